@@ -1,7 +1,9 @@
-/// Checks the workers' rules in random histories of a fleet. `TROUPE_SEED` repeats one.
+/// Checks the rules of workers and backlogs in random histories of a fleet. `TROUPE_SEED` repeats
+/// one.
 
 #include <catch2/catch.hpp>
 
+#include "model/backlog_history.hpp"
 #include "model/fleet_history.hpp"
 #include "world.hpp"
 
@@ -25,6 +27,43 @@ void check_fleets(fleet_history::guarantee checked, std::uint64_t count) {
   CHECK(all.late_outcomes > 0);
   CHECK(all.returned_tasks > 0);
   CHECK(all.assigned_by_starts > 0);
+}
+
+void check_mixed_work(std::uint64_t count) {
+  std::size_t postponed = 0, archived = 0;
+  const auto seeds = scheduler_tests::simulated::seeds_wanted(1, count);
+  for (const auto seed : seeds) {
+    CAPTURE(seed);
+    backlog_history history{seed};
+    CHECK_NOTHROW(history.run_mixed_work());
+    postponed += history.effects.postponed;
+    archived += history.archived_runs;
+  }
+  if (seeds.size() < count) return;
+  CHECK(postponed > 0);
+  CHECK(archived > 0);
+}
+
+void check_latecomers(std::uint64_t count) {
+  for (const auto seed : scheduler_tests::simulated::seeds_wanted(1, count)) {
+    CAPTURE(seed);
+    CHECK_NOTHROW(backlog_history{seed}.run_latecomers());
+  }
+}
+
+TEST_CASE("a backlog loses, repeats and strands no run, and starts none early",
+          "[model][fleet][backlog]") {
+  check_mixed_work(12);
+}
+
+TEST_CASE("an urgent run or another tenant's only run is among the next five to start",
+          "[model][fleet][backlog]") {
+  check_latecomers(12);
+}
+
+TEST_CASE("the backlog's guarantees hold for 2000 fleets", "[model][fleet][backlog][long]") {
+  check_mixed_work(2'000);
+  check_latecomers(2'000);
 }
 
 TEST_CASE("hung handlers and outages strand no task, and discard no finished work",

@@ -20,7 +20,7 @@ public:
 
   void run(int commands) {
     both_.server.worker("w", 1);
-    both_.request("etl", "1", false);
+    both_.request({"etl", "1", ""});
     explore(commands);
   }
 
@@ -121,6 +121,23 @@ void check_random_histories(std::uint64_t count) {
   }
 }
 
+void check_histories_with_backlogs(std::uint64_t count) {
+  std::size_t left = 0, overtakings = 0;
+  const auto seeds = scheduler_tests::simulated::seeds_wanted(1, count);
+  for (const auto seed : seeds) {
+    CAPTURE(seed);
+    troupe::prng random{seed};
+    lockstep both{random_jobs_with_backlogs(random)};
+    both.has_backlogs = true;
+    check_history(both, [&] { random_history{both, random}.run(); });
+    left += both.runs_from_backlog;
+    overtakings += both.state.models.at("etl").backlog.overtakings;
+  }
+  if (seeds.size() < count) return;
+  CHECK(left > 5 * count);
+  CHECK(overtakings > 0);
+}
+
 void check_all_histories(const std::vector<task_graph>& graphs, int commands) {
   for (const auto& graph : graphs) {
     lockstep both{{modelled_job{"etl", graph}}};
@@ -134,6 +151,14 @@ TEST_CASE("the scheduler agrees with its model in random histories", "[model]") 
 
 TEST_CASE("the scheduler agrees with its model for 2000 seeds", "[model][long]") {
   check_random_histories(2'000);
+}
+
+TEST_CASE("the backlog agrees with its model in random histories", "[model][backlog]") {
+  check_histories_with_backlogs(50);
+}
+
+TEST_CASE("the backlog agrees with its model for 2000 seeds", "[model][backlog][long]") {
+  check_histories_with_backlogs(2'000);
 }
 
 TEST_CASE("the scheduler agrees with its model in all graphs of up to three tasks", "[model]") {

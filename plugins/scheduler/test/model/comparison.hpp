@@ -39,7 +39,8 @@ inline std::string job_text(const job_definition& job) {
   constexpr std::array rules{"all_success", "all_done", "one_success", "none_failed"};
   auto text = job.name + " " + policies.at(static_cast<std::size_t>(job.overlap.policy)) +
               " max_active=" + std::to_string(job.overlap.most_active) +
-              " max_queued=" + std::to_string(job.overlap.most_queued);
+              " max_queued=" + std::to_string(job.overlap.most_queued) +
+              " backlog=" + std::to_string(job.overlap.backlog);
   constexpr std::array misfires{"fire_once", "fire_all", "skip"};
   if (!job.schedule.empty()) {
     (text += " ") += misfires.at(static_cast<std::size_t>(job.misfire.policy));

@@ -7,11 +7,11 @@
 #include <set>
 #include <string>
 
+#include "backlog_model.hpp"
 #include "run_model.hpp"
 
 namespace scheduler_model {
 
-using scheduler::instant;
 using scheduler::overlap_policy;
 
 /// A job with a schedule fires at the multiples of this time.
@@ -59,6 +59,8 @@ public:
   job_model(const task_graph& graph, const scheduler::job_definition& job)
       : graph_(&graph), rules_(job.overlap), misfire_(job.misfire) {}
 
+  void redefine(const scheduler::job_definition& job) { rules_ = job.overlap; }
+
   /// Returns false if the job has had this run, or may have had it. Up to the watermark, only the
   /// scheduler knows whether it can still rule that out.
   bool follow(const ended_run& run, bool is_ruled_out) {
@@ -71,11 +73,11 @@ public:
   }
 
   [[nodiscard]] bool has_run(const std::string& name) const {
-    return runs.contains(name) || archived.contains(name);
+    return runs.contains(name) || archived.contains(name) || backlog.contains(name);
   }
 
   void note_if_idle() {
-    if (!must_wait() && follows.empty() && events.empty() && !is_backfill_due())
+    if (!must_wait() && follows.empty() && events.empty() && !is_backfill_due() && !is_rerun_due())
       past_.push_back(job_event::idle);
   }
 
@@ -86,7 +88,9 @@ public:
   }
 
   void delete_run(const std::string& name) {
+    take_from_backlog(name);
     runs.erase(name);
+    std::erase(failed_to_repair, name);
     std::erase(active_, name);
     leave_line(name);
     note_if_idle();
@@ -99,15 +103,48 @@ public:
     backfill_.evicted.insert(name);
   }
 
-  /// `tasks run`. Returns false for a refusal.
-  bool request(const std::string& name, bool now) {
-    if (archived.contains(name)) return true;
-    if (!runs.contains(name)) {
-      if (quota_full || is_at_max_active()) return false;
-      create(name, origin::manual);
+  /// `tasks run`, while the job has so many READY tasks. Returns false for a refusal.
+  bool request(const waiting_run& run, bool now, std::size_t ready) {
+    if (!has_run(run.name)) {
+      const auto unchanged = backlog;
+      if (quota_full || !submit(run, now, ready)) {
+        backlog = unchanged;
+        return false;
+      }
     }
-    if (now && runs.at(name).waiting) start(name);
+    if (now) start_out_of_turn(run.name);
+    if (now && runs.contains(run.name) && runs.at(run.name).waiting) start(run.name);
     return true;
+  }
+
+  void cancel(const std::string& name) {
+    start_out_of_turn(name);
+    change(name, [](run_model& run) { return run.cancel(); });
+  }
+
+  void pass_start_times() { backlog.pass_start_times(clock, lost_until); }
+
+  /// Whether a run may leave the backlog. The job's other sources come first.
+  [[nodiscard]] bool is_backlog_due(std::size_t ready) const {
+    if (is_paused || backlog.count(backlog_model::in_line) == 0 || !has_place(ready)) return false;
+    if (quota_full) return counted_runs() < 4;
+    return line_.empty() && follows.empty() && events.empty() && !is_backfill_due() &&
+           failed_to_repair.empty();
+  }
+
+  [[nodiscard]] bool is_rerun_due() const {
+    return !failed_to_repair.empty() && !is_at_max_active();
+  }
+
+  std::string start_from_backlog() {
+    auto name = backlog.take(clock);
+    create(name, origin::manual);
+    return name;
+  }
+
+  [[nodiscard]] std::size_t deferred_runs() const {
+    return count_active(
+        [](const auto& run) { return !run.is_backfill && run.graph.is_deferred(); });
   }
 
   /// Applies an operation of `run_model`. One that changes a finished run is a repair.
@@ -120,6 +157,7 @@ public:
     run.graph = std::move(graph);
     if (is_repair) {
       const bool waits = must_wait() && !now;
+      std::erase(failed_to_repair, name);
       run.from = origin::repair;
       run.counts = true;
       activate(name, waits);
@@ -145,19 +183,23 @@ public:
       held.insert(fire_times.extract(fire_times.begin()).mapped());
   }
 
-  /// Drops all held fire times. Returns false if there are none.
+  /// Drops all held fire times, and cancels all held runs. Returns false if there are none.
   bool dismiss() {
-    if (held.empty()) return false;
+    const bool holds_runs = backlog.count(backlog_model::held) > 0;
+    for (const auto& run : std::vector{backlog.runs})
+      if (run.state == backlog_model::held) cancel(run.name);
+    if (held.empty()) return holds_runs;
     dismissed_.emplace_back(*held.begin(), *held.rbegin());
     held.clear();
     return true;
   }
 
   /// Whether the job's timer must be due, because the first in line may start.
-  [[nodiscard]] bool is_line_due() const { return !is_paused && !line_.empty() && !executes(); }
+  [[nodiscard]] bool is_line_due() const { return !is_paused && !line_.empty() && has_turn(); }
 
   /// The job's timer rings.
   void ring() {
+    pass_start_times();
     if (is_paused) return;
     std::erase_if(line_, [&](const auto& entry) {
       return entry.first <= lost_until && !runs.contains(entry.second) &&
@@ -178,11 +220,13 @@ public:
 
   instant clock = 0;
   std::map<std::string, admitted_run> runs;
+  backlog_model backlog;
   std::set<std::string> archived;  ///< The runs in the history.
   // The pending requests, with the names of their runs.
   std::map<instant, std::string> fire_times;
   std::deque<std::string> follows;
   std::map<std::string, origin> events;
+  std::deque<std::string> failed_to_repair;  ///< What is left of `rerun --failed`.
   std::vector<ended_run> ended;    ///< The caller passes these on to followers and handlers.
   std::set<std::string> left_out;  ///< Fire times that a backfill has passed. The caller clears it.
   bool quota_full = false, is_paused = false;
@@ -213,10 +257,10 @@ private:
   }
   /// "During a backfill, and until the job has caught up, every policy acts as `queue`."
   [[nodiscard]] bool is_delayed() const {
-    const auto has_turn = [](const auto& run) {
+    const auto takes_turn = [](const auto& run) {
       return run.is_backfill && run.counts && !run.waiting;
     };
-    if (clock < deleted_until || count_active(has_turn) > 0) return true;
+    if (clock < deleted_until || count_active(takes_turn) > 0) return true;
     return past_.back() != job_event::idle && past_.back() != job_event::period_outlasted;
   }
   [[nodiscard]] bool is_past_deadline(instant due) const {
@@ -229,8 +273,50 @@ private:
       return range.first <= name && name <= range.second;
     });
   }
-  [[nodiscard]] bool is_at_max_active() const {
-    return count_active([](const auto& run) { return !run.is_backfill; }) >= rules_.most_active;
+  [[nodiscard]] std::size_t counted_runs() const {
+    return count_active([](const auto& run) { return !run.is_backfill; }) - deferred_runs();
+  }
+  [[nodiscard]] bool is_at_max_active() const { return counted_runs() >= rules_.most_active; }
+  /// Whether the first waiting run or queued fire time may start.
+  [[nodiscard]] bool has_turn() const { return is_exclusive() ? !executes() : !is_at_max_active(); }
+  [[nodiscard]] bool uses_backlog() const {
+    return rules_.backlog > 0 || backlog.count(backlog_model::in_line) > 0;
+  }
+  [[nodiscard]] bool has_place(std::size_t ready) const {
+    return !is_at_max_active() && !must_wait() && (rules_.backlog == 0 || ready < 4);
+  }
+
+  /// Accepts a new key, or returns false.
+  bool submit(const waiting_run& run, bool now, std::size_t ready) {
+    pass_start_times();
+    const auto in_line = backlog.count(backlog_model::in_line);
+    if (run.since > clock) {
+      backlog.add(run, clock);
+    } else if (now || !uses_backlog()) {
+      if (is_at_max_active()) return false;
+      create(run.name, origin::manual);
+    } else if (counted_runs() + in_line >= rules_.most_active + rules_.backlog) {
+      return false;
+    } else if (in_line == 0 && has_place(ready)) {
+      backlog.note_turn(run);
+      create(run.name, origin::manual);
+    } else {
+      backlog.add(run, clock);
+    }
+    return true;
+  }
+
+  bool take_from_backlog(const std::string& name) {
+    if (!backlog.contains(name)) return false;
+    pass_start_times();
+    backlog.remove(name);
+    return true;
+  }
+
+  void start_out_of_turn(const std::string& name) {
+    if (!take_from_backlog(name)) return;
+    runs.emplace(name, admitted_run{run_model{*graph_}, origin::manual});
+    start(name);
   }
 
   /// Applies `misfire` and `start_deadline` to the pending fire times up to `until`.
@@ -296,12 +382,12 @@ private:
   }
 
   void start_next() {
-    if (executes()) return;
+    if (!has_turn()) return;
     std::erase_if(line_, [&](const auto& entry) {
       return !runs.contains(entry.second) && is_past_deadline(entry.first);
     });
     for (const auto& [arrival, name] : std::multimap{line_}) {
-      if (executes() || (quota_full && !runs.contains(name))) continue;
+      if (!has_turn() || (quota_full && !runs.contains(name))) continue;
       if (!runs.contains(name)) create(name, origin::fire_time);
       start(name);
     }
@@ -311,7 +397,7 @@ private:
     // Followers see the order of these ends. An index lists the waiting runs first, and by name.
     auto names = active_;
     const auto place = [&](const auto& name) { return std::pair{!runs.at(name).waiting, name}; };
-    if (rules_.most_active > max_listed_runs) std::ranges::sort(names, {}, place);
+    if (rules_.most_active > scheduler::max_listed_runs) std::ranges::sort(names, {}, place);
     for (const auto& name : names) {
       auto& run = runs.at(name);
       if (run.from > origin::event && (run.from != origin::manual || run.waiting)) continue;
@@ -344,6 +430,10 @@ private:
       return !run.waiting && !run.is_backfill && run.since < due - fire_interval;
     };
     if (count_active(is_slow) > 0) past_.push_back(job_event::period_outlasted);
+    if (!is_exclusive() && is_at_max_active() && uses_backlog()) {
+      if (line_.size() < rules_.most_queued) line_.emplace(due, name);
+      return true;
+    }
     if (!must_wait() || (!is_delayed() && rules_.policy != overlap_policy::queue))
       return offer(name, origin::fire_time);
     const auto queued = line_.size() - count_active([](const auto& run) { return run.waiting; });

@@ -19,12 +19,14 @@ struct handler_effects {
   std::map<std::string, std::uint64_t> last_started;  ///< The fence.
   std::set<std::string> may_fail;                     ///< A handler has hung or was abandoned.
   std::size_t hangs = 0, late_outcomes = 0, returned_tasks = 0, assigned_by_starts = 0;
+  std::size_t postponed = 0;
 };
 
 class library_model {
 public:
   /// An `old` library offers the slots of hung handlers, and drops outcomes after a long outage.
-  enum class kind : std::uint8_t { old, current, never_hangs };
+  /// The handlers of one that `postpones` never hang, but some raise RetryLater.
+  enum class kind : std::uint8_t { old, current, never_hangs, postpones };
 
   library_model(looped_desk& server, handler_effects& effects, std::string name, kind release,
                 std::uint32_t slots)
@@ -72,6 +74,7 @@ private:
     std::uint64_t fence = 0;
     instant returns_at = 0;
     bool is_abandoned = false;
+    duration retry_after = 0;  ///< If set, the handler raises RetryLater.
   };
 
   [[nodiscard]] const task_record& record_of(const task_name& task) const {
@@ -111,7 +114,13 @@ private:
         server_.commit([&](book& with) { heartbeat(with, handler.task, by, ""); });
       return false;
     }
-    if (!handler.is_abandoned) {
+    if (handler.retry_after > 0) {
+      ++effects_.postponed;
+      server_.commit([&](book& with) {
+        retry_later(with, handler.task, by, handler.retry_after, "");
+        server_.assign_after_report(with);
+      });
+    } else if (!handler.is_abandoned) {
       report_success(handler);
     } else if (record_of(handler.task).state != task_state::lost) {
       const bool is_late = !is_listed(handler);
@@ -151,12 +160,14 @@ private:
       if (follows_itself && server_.now() < task.attempts.back().assigned + 30'000) continue;
       server_.commit([&](book& with) { scheduler::begin(with, name, by); });
       auto returns_at = server_.now() + 1'000 + static_cast<duration>(random.below(3'000));
-      if (kind_ != kind::never_hangs && random.chance(1, 25)) {
+      if (kind_ < kind::never_hangs && random.chance(1, 25)) {
         returns_at = never;
         effects_.may_fail.insert(name.run);
         ++effects_.hangs;
       }
       handlers_.push_back({name, task.attempt, task.fence, returns_at});
+      if (kind_ == kind::postpones && random.chance(1, 5))
+        handlers_.back().retry_after = 1 + static_cast<duration>(random.below(20'000));
       effects_.last_started[name.run] = task.fence;
     }
   }

@@ -15,6 +15,8 @@
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/ending.hpp"
+#include "decisions/runs/rerun_failed.hpp"
+#include "decisions/sources/backlog_source.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/restoring.hpp"
 #include "guarantees.hpp"
@@ -49,6 +51,7 @@ public:
       define_job(with, job);
       store_failure_action(with, job, std::make_shared<const std::vector<troupe::identity>>());
     });
+    state.models.at(job.name).redefine(job);
   }
 
   void pause(const std::string& job, bool wanted) {
@@ -124,7 +127,7 @@ public:
 
   void dismiss(const std::string& job) {
     note("dismiss " + job);
-    call(state.models.at(job).dismiss(), [&](book& with) { dismiss_held(with, job, ""); });
+    call(state.models.at(job).dismiss(), [&](book& with) { dismiss_held_runs(with, job, ""); });
   }
 
   void fill_quota(const std::string& full_job) {
@@ -135,13 +138,15 @@ public:
       model.quota_full = job == full_job;
   }
 
-  void request(const std::string& job, const std::string& key, bool now) {
-    note("run " + job + ".k-" + key + (now ? " --now" : ""));
-    const bool accepted = call(state.models.at(job).request("k-" + key, now),
-                               [&](book& with) { request_run(with, {job, key, "", now}); });
-    if (accepted) state.open_requests[job]["k-" + key] = origin::manual;
-    if (now && state.stored[job].contains("k-" + key))
-      state.stored[job]["k-" + key].may_overlap = true;
+  void request(const run_request& wanted) {
+    note("run " + request_text(wanted));
+    auto& model = state.models.at(wanted.job);
+    auto& runs = state.stored[wanted.job];
+    const auto run = waiting_run_of(wanted, definition_of(wanted.job), model.clock);
+    const bool accepted = call(model.request(run, wanted.now, ready_tasks(runs, model)),
+                               [&](book& with) { request_run(with, wanted); });
+    if (accepted) state.open_requests[wanted.job][run.name] = origin::manual;
+    if (wanted.now && runs.contains(run.name)) runs[run.name].may_overlap = true;
   }
 
   /// `from` is `event`, or `failure` to deliver a failure event as the trigger recipe does.
@@ -164,22 +169,28 @@ public:
     if (server.decide([&](book& with) { return with.trigger(job)->backfill_from != 0; })) return;
     note("backfill " + job + " " + run_of(from) + " " + run_of(until) + " --at-a-time " +
          std::to_string(at_a_time) + (now ? " --now" : "") + (force ? " --force" : ""));
-    const auto names = runs_due(from - 1, std::min(until, server.tree.now().ms));
+    auto names = runs_due(from - 1, std::min(until, server.tree.now().ms));
+    if (definition_of(job).schedule.empty()) names.clear();
     for (const auto& name : names)
       state.open_requests[job][name] = origin::backfill;
-    state.models.at(job).begin_backfill({names, at_a_time, now, force});
+    auto& model = state.models.at(job);
+    if (!definition_of(job).schedule.empty()) model.begin_backfill({names, at_a_time, now, force});
+    model.pass_start_times();
+    model.backlog.release_held(from, until, model.clock);
     decide([&](book& with) { backfill(with, job, from, until, at_a_time, {now, force}); });
   }
 
   void cancel(const run_name& name) {
     note("cancel " + name.job + "." + name.run);
-    call(state.models.at(name.job).change(name.run, [](auto& run) { return run.cancel(); }),
-         [&](book& with) { cancel_all(with, name.job, name.run); });
+    state.models.at(name.job).cancel(name.run);
+    call(true, [&](book& with) { cancel_all(with, name.job, name.run); });
   }
 
   void repair(const run_name& name, bool latest = false, bool now = false) {
     note("rerun " + name.job + "." + name.run + (latest ? " --latest" : "") +
          (now ? " --now" : ""));
+    if (state.models.at(name.job).backlog.contains(name.run))
+      return void(call(false, [&](book& with) { rerun(with, name.job, name.run, {}); }));
     auto& stored = state.stored[name.job][name.run];
     const bool changes_revision = latest && server.decide([&](book& with) {
       return with.job(name.job)->revision != stored.revision;
@@ -190,6 +201,12 @@ public:
     call(state.models.at(name.job).change(name.run, operation, now),
          [&](book& with) { rerun(with, name.job, name.run, {"", latest, now}); });
     if (now && stored.state == run_state::active) stored.may_overlap = true;
+  }
+
+  void repair_failed(const std::string& job) {
+    note("rerun " + job + " --failed");
+    state.models.at(job).failed_to_repair = failed_runs(state.stored[job]);
+    decide([&](book& with) { rerun_failed(with, job, false, ""); });
   }
 
   /// Returns false for a refusal.
@@ -233,6 +250,23 @@ public:
     end_attempt(name, succeeds ? task_state::succeeded : task_state::dead, items.size());
   }
 
+  void report_retry_later(const task_name& name, duration wait) {
+    note("retry " + entry_of(name) + " after " + std::to_string(wait));
+    const auto before = stored(name);
+    const auto by = claim_of(name);
+    state.workers.end(name, by.fence);
+    decide([&](book& with) { retry_later(with, name, by, wait, ""); });
+    auto& task = modelled(name);
+    if (task.state == task_state::cancelling || task.outdated) return follow_attempt(name);
+    const auto limit = definition_of(name.job).tasks.at(before.definition).limits.schedule_to_close;
+    const auto retry_at = server.tree.now().ms + wait;
+    if (limit != 0 && retry_at >= before.first_ready + limit)
+      return end_attempt(name, task_state::dead);
+    MODEL_EXPECT(stored(name).forgiven == before.forgiven + 1, "RetryLater uses an attempt");
+    task.retry_at = retry_at;
+    end_attempt(name, task_state::ready);
+  }
+
   /// A report on an attempt that has ended can only confirm the stop of a deleted task.
   void report_late(worker_report kind, const task_name& name, const claim& by) {
     // The fleet model covers the outcomes of lost attempts.
@@ -241,14 +275,16 @@ public:
     const auto reply = send_report(kind, name, by, {});
     const auto is_about_stop = [&](const std::string& path) {
       if (path == server.common.paths.inbox(by.worker)) return true;  // The worker's stall ends.
-      return kind <= worker_report::give_up &&
-             (path.starts_with(server.common.paths.folder("triggers")) ||
+      return kind <= worker_report::give_up &&  // `check` follows a backlog that moves on.
+             (!state.models.at(name.job).backlog.runs.empty() ||
+              path.starts_with(server.common.paths.folder("triggers")) ||
               path.starts_with(server.common.paths.folder("timers")));
     };
     MODEL_EXPECT((reply == hearing::stale || reply == hearing::known) &&
                      std::ranges::all_of(server.tree.changed(), is_about_stop),
                  "a report with an old fence had an effect: " + entry_of(name));
     if (!server.tree.changed().empty()) state.models.at(name.job).note_if_idle();
+    follow_backlogs();
   }
 
   /// Runs a decision that gives tasks to workers, or takes tasks from them.
@@ -269,9 +305,13 @@ public:
       if (is_held(task.state) && task.fence != fences[i]) end_attempt(before[i], task_state::ready);
       follow_attempt(before[i]);
     }
+    follow_backlogs(label != "assign");
+    for (const auto& name : held_tasks())
+      follow_attempt(name);
   }
 
   void pass(duration time) {
+    follow_backlogs();
     const auto from = server.tree.now().ms;
     server.pass(time);
     if (time > 100) note("at " + std::to_string(from + time));
@@ -321,12 +361,16 @@ public:
   }
 
   void check() {
+    follow_backlogs();
     for (const auto& job : jobs) {
       auto& runs = state.stored[job.definition.name];
       pass_on_ended_runs(job.definition);
       close_requests(job.definition.name);
       if (job.definition.overlap.policy != overlap_policy::allow) check_one_run_executes(runs);
-      compare_job(job.definition.name, runs, state.models.at(job.definition.name));
+      auto& model = state.models.at(job.definition.name);
+      compare_job(job.definition.name, runs, model);
+      if (has_backlogs)
+        server.decide([&](book& with) { compare_backlog(with, job.definition.name, model); });
       for (auto& [name, run] : runs) {
         if (!std::exchange(run.changed, false) || run.state == run_state::active) continue;
         run.may_overlap = false;
@@ -337,57 +381,14 @@ public:
     check_restore_rules();
   }
 
+  bool has_backlogs = false;  ///< The history includes backlogs, start times and RetryLater.
+
 private:
   static std::deque<std::string> runs_due(instant after, instant until) {
     std::deque<std::string> names;
     for (auto due = (after / fire_interval + 1) * fire_interval; due <= until; due += fire_interval)
       names.push_back(run_of(due));
     return names;
-  }
-
-  [[nodiscard]] bool is_source(const task_name& name) const {
-    return std::ranges::any_of(jobs, [&](const auto& job) {
-      return job.definition.name == name.job &&
-             std::ranges::count(job.definition.tasks, name.task, &task_definition::each_of) > 0;
-    });
-  }
-
-  bool is_last_start_lost(const task_name& name, const claim& by) {
-    const auto& runs = state.stored[name.job];
-    const auto run = runs.find(name.run);
-    if (run == runs.end() || !run->second.parts.contains(name.task)) return false;
-    const auto& task = stored(name);
-    if (task.losses == 0 || is_over(task.state) || by.fence <= lost_fence_) return false;
-    return std::ranges::all_of(task.attempts, [&](const attempt_record& attempt) {
-      if (attempt.fence == by.fence) return attempt.why == reason::grace_over;
-      return attempt.fence < by.fence || attempt.started == 0;
-    });
-  }
-
-  task_model& modelled(const task_name& name) {
-    return state.models.at(name.job).runs.at(name.run).graph.at(id_of(name.task));
-  }
-
-  void end_attempt(const task_name& name, task_state outcome, std::size_t items = 0) {
-    state.models.at(name.job).change(name.run, [&](run_model& run) {
-      run.end_attempt(id_of(name.task), outcome, items);
-      return true;
-    });
-  }
-
-  /// Tells the model what placement, a retry rule or a timeout did with a started task.
-  void follow_attempt(const task_name& name) {
-    auto& task = modelled(name);
-    const auto now = modelled_state(stored(name).state);
-    if (now == task.state || task.is_paused || task.ended() || task.state == task_state::blocked)
-      return;
-    note("  " + entry_of(name) + " " + std::string{to_string(now)});
-    if (!is_held(now)) return end_attempt(name, now == task_state::dead ? now : task_state::ready);
-    if (task.state == task_state::cancelling) return;
-    task.state = now;
-    task.timed_out = now == task_state::cancelling;
-    MODEL_EXPECT(!task.timed_out || state.workers.find(name)->has_timed_out(server.tree.now().ms),
-                 "an attempt is stopped before its timeout: " + entry_of(name));
   }
 
   void follow_eviction(const std::string& job, job_model& model) {
@@ -397,6 +398,7 @@ private:
                    "an active run is evicted: " + entry.first);
       note("  archived " + job + "." + entry.first);
       model.archived.insert(entry.first);
+      std::erase(model.failed_to_repair, entry.first);
       return true;
     });
     const auto kept = server.decide([&](book& with) { return archived_runs(with, job); });
@@ -414,7 +416,13 @@ private:
     // A job with a full quota tries again once a second.
     if (!state.full_job.empty() || now <= state.quota_changed_at + 1'100) return;
     for (const auto& [job, model] : state.models) {
-      if (!model.is_line_due()) continue;
+      for (const auto& run : model.backlog.runs) {
+        MODEL_EXPECT(run.state != backlog_model::scheduled || run.since > now - 100,
+                     "a start time has passed without effect: " + job + "." + run.name);
+      }
+      if (!model.is_line_due() && !model.is_backlog_due(ready_tasks(state.stored[job], model)) &&
+          (model.is_paused || !model.is_rerun_due()))
+        continue;
       const auto timer = server.decide([&](book& with) { return with.trigger(job)->timer; });
       MODEL_EXPECT(!timer.empty() && !is_armed_after(timer, now),
                    "a run waits although it is its turn: " + job);
@@ -439,7 +447,7 @@ private:
 
   bool is_named_as_dropped(const std::string& job, const std::string& run, origin from) {
     const auto& model = state.models.at(job);
-    if (model.archived.contains(run)) return true;
+    if (model.archived.contains(run) || model.backlog.contains(run)) return true;
     if (from == origin::fire_time && model.held.contains(run)) return true;
     if (from == origin::backfill) return model.left_out.contains(run);
     if (from > origin::event || !server.has_node(server.common.paths.dropped(job))) return false;
@@ -481,7 +489,7 @@ private:
     }
   }
 
-  std::uint64_t max_fence_ = 0, lost_fence_ = 0;  ///< The highest so far, and before the restore.
+  std::uint64_t max_fence_ = 0;
   std::uint32_t epoch_ = 0;
 };
 

@@ -13,14 +13,14 @@ namespace scheduler_model {
 
 class looped_desk : public scheduler_tests::desk {
 public:
-  looped_desk() { elect(); }
+  explicit looped_desk(duration keep_runs = one_day) : keep_runs_(keep_runs) { elect(); }
 
   [[nodiscard]] instant now() const { return tree.now().ms; }
 
   /// A new leader has only the tree.
   void elect() {
     common = settings{common.paths, common.zones, {}};
-    loop_.emplace(common.paths, loop_options{.keep_runs = one_day, .rebalance = 10'000});
+    loop_.emplace(common.paths, loop_options{.keep_runs = keep_runs_, .rebalance = 10'000});
     for (const auto& worker : node_names(common.paths.folder("workers")))
       loop_->add({step_kind::greet, worker});
     for (const auto& worker : node_names(common.paths.folder("inbox")))
@@ -84,6 +84,7 @@ private:
     on_change();
   }
 
+  duration keep_runs_;
   std::optional<leader_loop> loop_;
 };
 

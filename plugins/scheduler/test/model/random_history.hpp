@@ -76,6 +76,18 @@ inline std::vector<modelled_job> random_jobs(troupe::prng& random) {
   return jobs;
 }
 
+/// One small job, or three with all sources of runs. Most of them have a backlog.
+inline std::vector<modelled_job> random_jobs_with_backlogs(troupe::prng& random) {
+  auto jobs = random_jobs(random);
+  if (jobs.size() == 1) jobs = {random_job(random, "etl", 2)};
+  for (auto& job : jobs) {
+    auto& overlap = job.definition.overlap;
+    if (random.chance(3, 4)) overlap.backlog = static_cast<std::uint32_t>(1 + random.below(12));
+    if (random.chance(1, 2)) overlap.policy = overlap_policy::allow;
+  }
+  return jobs;
+}
+
 class random_history {
 public:
   random_history(lockstep& both, troupe::prng& random) : both_(both), random_(random) {}
@@ -84,7 +96,7 @@ public:
     add_worker();
     const bool has_restores = random_.chance(1, 3);
     if (both_.jobs.size() > 1 && random_.chance(1, 4)) begin_with_backfill();
-    for (int i = 0; i < 200; ++i) {
+    for (int i = 0; i < (both_.has_backlogs ? 150 : 200); ++i) {
       both_.loses_decisions = random_.chance(1, 10);
       both_.pass(1);
       step();
@@ -115,6 +127,7 @@ private:
   }
 
   void step() {
+    if (both_.has_backlogs && random_.chance(1, 4)) return use_backlog();
     const auto choice = random_.below(108);
     if (choice < 30) return report();
     if (choice < 50) return assign();
@@ -126,6 +139,47 @@ private:
     if (choice < 104) return evict();
     if (choice < 106) return pause_or_resume();
     delete_run_or_job();
+  }
+
+  void use_backlog() {
+    auto& job = pick(both_.jobs).definition;
+    const auto& waiting = both_.state.models.at(job.name).backlog.runs;
+    const auto choice = random_.below(22);
+    if (choice >= 20) return both_.repair_failed(job.name);
+    if (choice < 9) return submit_burst(job.name);
+    if (const auto held = both_.held_tasks(); choice < 13 && !held.empty())
+      return both_.report_retry_later(pick(held), static_cast<duration>(random_.below(5'000)));
+    if (choice == 13) return redefine(job);
+    if (waiting.empty()) return submit_burst(job.name);
+    const auto run = pick(waiting);
+    if (run.state == backlog_model::held && random_.chance(1, 2))
+      return both_.start_backfill(job.name, run.since, run.since + 3'000, 1, false, false);
+    if (choice < 16) return both_.cancel({job.name, run.name});
+    if (choice == 16) return both_.remove_run({job.name, run.name});
+    if (choice == 17) return both_.repair({job.name, run.name});
+    both_.request({job.name, run.name.substr(2), "", random_.chance(1, 2)});
+  }
+
+  void submit_burst(const std::string& job) {
+    for (auto count = 1 + random_.below(4); count > 0; --count, both_.check()) {
+      run_request request{job, new_key(), ""};
+      request.tenant = std::string(random_.below(3), 't');
+      request.priority = static_cast<std::int32_t>(random_.below(4)) - 1;
+      // Whole seconds make equal start times likely.
+      const auto time = static_cast<duration>(1'000 * random_.below(random_.chance(1, 8) ? 40 : 6));
+      const auto choice = random_.below(8);
+      if (choice == 0) request.delay = time;
+      if (choice == 1) request.start_at = both_.server.tree.now().ms / 1'000 * 1'000 + time;
+      both_.request(request);
+    }
+  }
+
+  void redefine(job_definition& job) {
+    job.overlap.backlog = static_cast<std::uint32_t>(4 * random_.below(4));
+    if (job.overlap.most_active <= max_listed_runs)
+      job.overlap.most_active = static_cast<std::uint32_t>(1 + random_.below(6));
+    pick(job.tasks).priority = static_cast<std::int32_t>(random_.below(3));
+    both_.define(job);
   }
 
   void evict() {
@@ -183,7 +237,8 @@ private:
                                   random_.chance(1, 5) ? 2 : 1, now, force);
     }
     if (random_.chance(1, 3)) return both_.send_event(job.name, new_key(), origin::event);
-    both_.request(job.name, random_.chance(1, 5) ? std::to_string(last_key_) : new_key(), now);
+    const auto key = random_.chance(1, 5) ? std::to_string(last_key_) : new_key();
+    both_.request({job.name, key, "", now});
   }
 
   void report() {
@@ -324,7 +379,13 @@ private:
       MODEL_EXPECT(round < 500, unfinished_work());
       if (!both_.state.undelivered.empty()) both_.send_event("handler", new_key(), origin::failure);
       both_.check();
-      both_.pass(100);
+      bool has_start_times = false;
+      for (const auto& [job, model] : both_.state.models) {
+        if (model.backlog.count(backlog_model::held) > 0) both_.dismiss(job);
+        has_start_times = has_start_times || model.backlog.count(backlog_model::scheduled) > 0;
+        both_.check();
+      }
+      both_.pass(has_start_times ? 1'000 : 100);
       for (int rings = 0; both_.ring_timer(); both_.check())
         MODEL_EXPECT(++rings < 200, "a timer rings without end");
       assign();
@@ -342,6 +403,9 @@ private:
       return "a request has no run and is not named as dropped: " + job + "." +
              requests.begin()->first;
     }
+    for (const auto& [job, model] : both_.state.models)
+      if (!model.backlog.runs.empty() || !model.failed_to_repair.empty())
+        return "a backlog does not drain, or a failed run is not repaired: " + job;
     const auto open = both_.tasks_where([](const auto& task) { return !is_over(task.state); });
     if (!open.empty()) return "a task does not end: " + entry_of(open.front());
     return both_.state.undelivered.empty() ? "" : "failures do not end";

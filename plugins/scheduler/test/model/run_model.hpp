@@ -39,6 +39,7 @@ struct task_model {
   bool expanded = false;     ///< A group whose items may run.
   bool timed_out = false;    ///< It is CANCELLING only because of a timeout.
   std::vector<task_model> items = {};
+  scheduler::instant retry_at = 0;  ///< The end of its wait after RetryLater.
   bool operator==(const task_model&) const = default;
 
   [[nodiscard]] bool ended() const { return state == succeeded || state == skipped || broke(); }
@@ -61,6 +62,7 @@ struct task_model {
     state = outcome;
     by_operator = true;
     is_paused = outdated = false;
+    retry_at = 0;
   }
   void cancel() {
     timed_out = false;
@@ -103,6 +105,16 @@ public:
     return any(&task_model::broke) ? run_state::cancelled : run_state::succeeded;
   }
 
+  /// Whether the run only waits for RetryLater.
+  [[nodiscard]] bool is_deferred() const {
+    const auto waits = [](const task_model& task) {
+      return task.state == ready && task.retry_at != 0;
+    };
+    return any(waits) && !any([&](const task_model& task) {
+             return !waits(task) && !task.ended() && !task.is_undecided();
+           });
+  }
+
   /// Applies the dependency rules. A run that waits its turn may not start tasks.
   void advance(bool may_start) {
     for (std::size_t i = 0; i < tasks.size(); ++i) {
@@ -138,6 +150,7 @@ public:
     auto& task = at(id);
     if (task.ended() || task.has_worker() || task.is_paused == wanted) return false;
     task.is_paused = wanted;
+    task.retry_at = 0;  // The rest of that wait counts against `max_active`.
     return true;
   }
 

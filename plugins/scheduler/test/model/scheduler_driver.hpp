@@ -5,7 +5,7 @@
 #include <set>
 
 #include "../desk.hpp"
-#include "comparison.hpp"
+#include "backlog_comparison.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -71,12 +71,79 @@ public:
   lockstep_state state;
   std::size_t batch_size = 0;    ///< If set, a batch is full after so many tasks.
   bool loses_decisions = false;  ///< Each decision runs twice, and only the second one commits.
+  std::size_t runs_from_backlog = 0;
 
 protected:
   void note(const std::string& line) { (state.trace += line) += '\n'; }
 
   stored_task& stored(const task_name& name) {
     return state.stored.at(name.job).at(name.run).parts.at(name.task);
+  }
+
+  [[nodiscard]] const job_definition& definition_of(const std::string& name) const {
+    return std::ranges::find(jobs, name, [](auto& job) { return job.definition.name; })->definition;
+  }
+
+  [[nodiscard]] bool is_source(const task_name& name) const {
+    const auto& tasks = definition_of(name.job).tasks;
+    return std::ranges::count(tasks, name.task, &task_definition::each_of) > 0;
+  }
+
+  bool is_last_start_lost(const task_name& name, const claim& by) {
+    const auto& runs = state.stored[name.job];
+    const auto run = runs.find(name.run);
+    if (run == runs.end() || !run->second.parts.contains(name.task)) return false;
+    const auto& task = stored(name);
+    if (task.losses == 0 || is_over(task.state) || by.fence <= lost_fence_) return false;
+    return std::ranges::all_of(task.attempts, [&](const attempt_record& attempt) {
+      if (attempt.fence == by.fence) return attempt.why == reason::grace_over;
+      return attempt.fence < by.fence || attempt.started == 0;
+    });
+  }
+
+  task_model& modelled(const task_name& name) {
+    return state.models.at(name.job).runs.at(name.run).graph.at(id_of(name.task));
+  }
+
+  void end_attempt(const task_name& name, task_state outcome, std::size_t items = 0) {
+    state.models.at(name.job).change(name.run, [&](run_model& run) {
+      run.end_attempt(id_of(name.task), outcome, items);
+      return true;
+    });
+  }
+
+  /// Tells the model what placement, a retry rule or a timeout did with a started task.
+  void follow_attempt(const task_name& name) {
+    auto& task = modelled(name);
+    const auto now = modelled_state(stored(name).state);
+    if (now == task.state || task.is_paused || task.ended() || task.state == task_state::blocked)
+      return;
+    note("  " + entry_of(name) + " " + std::string{to_string(now)});
+    if (!is_held(now)) return end_attempt(name, now == task_state::dead ? now : task_state::ready);
+    if (task.state == task_state::cancelling) return;
+    task.state = now;
+    task.timed_out = now == task_state::cancelling;
+    MODEL_EXPECT(!task.timed_out || state.workers.find(name)->has_timed_out(server.tree.now().ms),
+                 "an attempt is stopped before its timeout: " + entry_of(name));
+  }
+
+  /// Tells the models which retries, repairs and runs of a backlog have got their turn.
+  void follow_backlogs(bool counts_ready = true) {
+    // A repair in batches takes READY tasks back for a while.
+    if (std::exchange(has_used_batches_, false)) counts_ready = false;
+    for (auto& entry : state.models) {
+      const auto& job = entry.first;
+      auto& model = entry.second;
+      follow_retries(state.stored[job], model);
+      follow_rerun_failed(state.stored[job], model);
+      if (model.backlog.runs.empty()) continue;
+      const auto left = server.decide([&](book& with) {
+        return follow_backlog(with, job, state.stored[job], model, counts_ready);
+      });
+      for (const auto& run : left)
+        note("  " + job + "." + run + " leaves the backlog");
+      runs_from_backlog += left.size();
+    }
   }
 
   void decide(const decision& body) {
@@ -115,11 +182,13 @@ protected:
   }
 
   std::size_t excess_znodes = 0;  ///< A decision has no room until it has removed so many.
+  std::uint64_t lost_fence_ = 0;  ///< The highest fence before the newest restore.
 
 private:
   struct lost_decision {};
 
   void transact(const decision& body, bool commits) {
+    has_used_batches_ = has_used_batches_ || batch_size > 0;
     tree_with_quotas tree{server.tree, state.full_job, excess_znodes};
     server.transact([&](auto&) {
       book with{tree, server.common, tree.next_zxid().value};
@@ -140,6 +209,7 @@ private:
       model.deleted_until = state.workers.deleted_until(job);
   }
 
+  bool has_used_batches_ = false;
   std::set<std::string> worker_names_;  ///< Claims view these names, and outlive a task's record.
 };
 

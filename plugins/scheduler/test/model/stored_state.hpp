@@ -30,6 +30,7 @@ struct stored_task : task_record {
 
 struct stored_run : run_record {
   std::map<std::string, stored_task> parts;  ///< Tasks and items.
+  std::uint64_t created_at = 0;              ///< The zxid.
   bool changed = true;                       ///< Since the last check.
   bool may_overlap = false;                  ///< It was started with `now` or `at_a_time`.
 };
@@ -72,6 +73,7 @@ inline void read_changes(const troupe::testing::memory_tree& tree, const layout&
       run.parts.erase(path.substr(second + 1));
     } else if (second == path.npos) {
       MODEL_EXPECT(decode(node->second.data.view(), run), path + " is corrupt");
+      run.created_at = node->second.stat.czxid.value;
     } else {
       read_task(node->second.data.view(), run.parts[path.substr(second + 1)],
                 tree.contents().last_zxid);

@@ -1,0 +1,118 @@
+/// Compares a job's backlog with its model.
+///
+/// A run may leave in the decision that makes its place, or at the job's timer. The model therefore
+/// takes from the scheduler how many runs have left, and checks which, and that each was allowed
+/// to.
+#pragma once
+
+#include "comparison.hpp"
+#include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
+#include "decisions/sources/jobs.hpp"
+
+namespace scheduler_model {
+
+inline std::string request_text(const run_request& request) {
+  return request.job + ".k-" + request.key + (request.now ? " --now" : "") +
+         " tenant=" + request.tenant + " priority=" + std::to_string(request.priority) +
+         " in=" + std::to_string(request.delay) + " at=" + std::to_string(request.start_at);
+}
+
+inline waiting_run waiting_run_of(const run_request& request, const job_definition& job,
+                                  instant now) {
+  const auto usual = std::ranges::max(job.tasks, {}, &task_definition::priority).priority;
+  return {"k-" + request.key, request.tenant,
+          request.priority == no_priority ? usual : request.priority,
+          std::max(now + request.delay, request.start_at)};
+}
+
+/// Counts the READY tasks of the runs that the model knows as started.
+inline std::size_t ready_tasks(const stored_runs& runs, const job_model& model) {
+  std::size_t count = 0;
+  for (const auto& [name, run] : runs) {
+    if (run.state != run_state::active || !model.runs.contains(name)) continue;
+    for (const auto& [part, task] : run.parts)
+      if (task.state == task_state::ready) ++count;
+  }
+  return count;
+}
+
+/// Ends the model's waits after RetryLater whose timers have rung.
+inline void follow_retries(const stored_runs& runs, job_model& model) {
+  for (auto& [name, run] : model.runs) {
+    if (!run.graph.any([](const task_model& task) { return task.retry_at != 0; })) continue;
+    for (const auto& [part, task] : runs.at(name).parts) {
+      auto& expected = run.graph.at(id_of(part));
+      if (expected.retry_at == 0) continue;
+      const bool waits = task.state == task_state::retry_wait;
+      MODEL_EXPECT(waits ? task.until == expected.retry_at
+                         : expected.retry_at <= model.clock || expected.state != task_state::ready,
+                   "a task does not wait as its RetryLater says: " + name + "." + part);
+      if (!waits) expected.retry_at = 0;
+    }
+  }
+}
+
+/// The oldest run comes first.
+inline std::deque<std::string> failed_runs(const stored_runs& runs) {
+  std::deque<std::string> names;
+  for (const auto& [name, run] : runs)
+    if (run.state == run_state::failed) names.push_back(name);
+  std::ranges::stable_sort(names, {}, [&](const auto& name) { return runs.at(name).created_at; });
+  return names;
+}
+
+/// Repairs the model's next failed runs, as far as the scheduler has come.
+inline void follow_rerun_failed(const stored_runs& runs, job_model& model) {
+  while (!model.failed_to_repair.empty()) {
+    const auto name = model.failed_to_repair.front();
+    if (runs.at(name).state == run_state::failed) return;
+    MODEL_EXPECT(model.is_rerun_due(), "a repair exceeds max_active: " + name);
+    model.failed_to_repair.pop_front();
+    model.change(name, [](run_model& run) { return run.rerun(); });
+  }
+}
+
+/// Returns the runs that have left. `counts_ready` is false if free slots may have let them leave.
+inline std::vector<std::string> follow_backlog(book& with, const std::string& job,
+                                               const stored_runs& runs, job_model& model,
+                                               bool counts_ready) {
+  auto& backlog = model.backlog;
+  if (trigger_of(with, job).backlog.scheduled < backlog.count(backlog_model::scheduled))
+    model.pass_start_times();
+  std::vector<std::string> left;
+  const auto has_left = [&](const waiting_run& run) { return runs.contains(run.name); };
+  for (auto found = backlog.runs.begin();
+       (found = std::ranges::find_if(backlog.runs, has_left)) != backlog.runs.end();) {
+    const auto observed = job + "." + found->name;
+    MODEL_EXPECT(found->state == backlog_model::in_line, "a run starts early: " + observed);
+    MODEL_EXPECT(model.is_backlog_due(counts_ready ? ready_tasks(runs, model) : 0),
+                 "a run leaves the backlog without a place: " + observed);
+    const auto& name = left.emplace_back(model.start_from_backlog());
+    MODEL_EXPECT(runs.contains(name), observed + " leaves the backlog instead of " + name);
+    MODEL_EXPECT(runs.at(name).revision == with.job(job)->revision,
+                 "a run leaves the backlog with an old definition: " + name);
+  }
+  return left;
+}
+
+inline void compare_backlog(book& with, const std::string& job, const job_model& model) {
+  const auto& trigger = trigger_of(with, job);
+  const auto& backlog = model.backlog;
+  MODEL_EXPECT(trigger.backlog.scheduled == backlog.count(backlog_model::scheduled) &&
+                   trigger.backlog.in_line == backlog.count(backlog_model::in_line) &&
+                   trigger.backlog.held == backlog.count(backlog_model::held),
+               "the backlog's counts differ: " + job);
+  MODEL_EXPECT(trigger.deferred == model.deferred_runs(),
+               "the number of runs that wait for RetryLater differs: " + job);
+  constexpr std::array states{backlog_state::scheduled, backlog_state::in_line,
+                              backlog_state::held};
+  for (const auto& run : backlog.runs) {
+    const auto found = find_in_backlog(with, job, run.name);
+    MODEL_EXPECT(found && found->tenant == run.tenant &&
+                     found->state == states.at(static_cast<std::size_t>(run.state)),
+                 "a run of the backlog differs: " + job + "." + run.name);
+  }
+}
+
+}  // namespace scheduler_model
