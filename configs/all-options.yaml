@@ -1026,8 +1026,8 @@ components:
     ageing: 1m
     # How long a finished run keeps its key, tasks and results before it moves to the history. A
     # failed run keeps its tasks for seven days, and a job's newest finished run until the next
-    # one finishes. Runs move earlier if their job has over 4,000, or if space is short.
-    # (duration, from 0s to 720h; members must agree)
+    # one finishes. Runs move earlier if space is short. (duration, from 0s to 720h; members must
+    # agree)
     keep_runs: 1h
     # Maximum total size of all task logs. The team with the most output loses the oldest of its
     # largest job first. 0 stores no logs. (size, from 0B to 1GiB; members must agree)

@@ -159,7 +159,8 @@ func (c Tasks) Register(ctx context.Context, p TasksRegisterParams) error {
 
 // Report: Reports the progress or the end of up to 256 assignments. Returns one reply for each
 // report. For a worker with the feature `next-task`, a call that ends an attempt may also assign
-// tasks. It returns them in `next`, and a waiting `poll` does not end for them.
+// tasks. It returns them in `next`, and a waiting `poll` does not end for them. The worker promises
+// to start `start_next` of them at once, so this call may also count as their report `running`.
 func (c Tasks) Report(ctx context.Context, p TasksReportParams) (TasksReportResult, error) {
 	return Send[TasksReportResult](ctx, c.Caller, c.route("report", true), p)
 }
@@ -860,7 +861,8 @@ type TasksRegisterParams struct {
 }
 
 type TasksReportParams struct {
-	Reports []TasksReport `json:"reports,omitempty"`
+	Reports   []TasksReport `json:"reports,omitempty"`
+	StartNext *int64        `json:"start_next,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64  `json:"wait_ms,omitempty"`
 	Worker string `json:"worker"`
@@ -903,6 +905,8 @@ type TasksNextTask struct {
 	Assignment *TasksAssignment `json:"assignment"`
 	// What `describe_task` returns, without `payload` and `item`. If this is absent, call that method.
 	Details *TasksTaskDetails `json:"details"`
+	// The task is running, and needs no report `running`.
+	Started bool `json:"started"`
 }
 
 type TasksRerunParams struct {

@@ -238,16 +238,19 @@ class Tasks(_api.Calls[_api.CallerT]):
             "takeover_key": takeover_key, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
 
     @_api.method
-    def report(self, *, reports: Sequence[Report] | None = None, wait_ms: int | None = None,
-               worker: str) -> _api.Request[ReportResult]:
+    def report(self, *, reports: Sequence[Report] | None = None, start_next: int | None = None,
+               wait_ms: int | None = None, worker: str) -> _api.Request[ReportResult]:
         """Reports the progress or the end of up to 256 assignments. Returns one reply for each
         report. For a worker with the feature `next-task`, a call that ends an attempt may also
-        assign tasks. It returns them in `next`, and a waiting `poll` does not end for them.
+        assign tasks. It returns them in `next`, and a waiting `poll` does not end for them. The
+        worker promises to start `start_next` of them at once, so this call may also count as their
+        report `running`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "report", ReportResult, {
-            "reports": reports, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
+            "reports": reports, "start_next": start_next, "wait_ms": wait_ms,
+            "worker": worker}, needs_session=True)
 
     @_api.method
     def rerun(self, *, job: str, latest: bool | None = None, now: bool | None = None, run: str,
@@ -964,9 +967,11 @@ class NextTask:
     """
     details: What `describe_task` returns, without `payload` and `item`. If this is absent, call
         that method.
+    started: The task is running, and needs no report `running`.
     """
     assignment: Assignment | None
     details: TaskDetails | None
+    started: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)

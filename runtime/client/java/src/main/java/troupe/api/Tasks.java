@@ -186,7 +186,8 @@ public final class Tasks {
   /**
    * Reports the progress or the end of up to 256 assignments. Returns one reply for each report.
    * For a worker with the feature `next-task`, a call that ends an attempt may also assign tasks.
-   * It returns them in `next`, and a waiting `poll` does not end for them.
+   * It returns them in `next`, and a waiting `poll` does not end for them. The worker promises to
+   * start `start_next` of them at once, so this call may also count as their report `running`.
    */
   public ReportResult report(ReportParams params) {
     return route("report", true).send(caller, params, ReportResult.class);
@@ -1137,9 +1138,11 @@ public final class Tasks {
 
   public static final class ReportParams {
     private List<Report> reports;
+    private Long startNext;
     private Long waitMs;
     private String worker;
     public ReportParams reports(List<Report> value) { reports = value; return this; }
+    public ReportParams startNext(long value) { startNext = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public ReportParams waitMs(long value) { waitMs = value; return this; }
     /** Required. */
@@ -1210,8 +1213,14 @@ public final class Tasks {
   /**
    * @param details What `describe_task` returns, without `payload` and `item`. If this is absent,
    *   call that method.
+   * @param started The task is running, and needs no report `running`.
    */
-  public record NextTask(Assignment assignment, TaskDetails details) {}
+  public record NextTask(Assignment assignment, TaskDetails details, boolean started) {
+    /** Leaves the components of later releases empty. */
+    public NextTask(Assignment assignment, TaskDetails details) {
+      this(assignment, details, false);
+    }
+  }
 
   public static final class RerunParams {
     private String job;
