@@ -22,11 +22,11 @@ class HttpWorker:
     def poll(self, *known: str) -> Any:
         return self.call("poll", known=known, wait_ms=60_000)["assignments"]
 
-    def finish(self, task: Any) -> list[Any]:
+    def finish(self, task: Any, **fields: Any) -> list[Any]:
         """Every report of one task has the same idempotency key."""
         report = {key: task[key] for key in ("name", "attempt", "fence")} | {"state": "succeeded"}
         reply = self.api.with_key(task["name"]).call("tasks", "report", worker=self.name,
-                                                     reports=[report])
+                                                     reports=[report], **fields)
         return list(reply.ok().json["next"])
 
 
@@ -54,6 +54,23 @@ class NextTask(unittest.TestCase):
         low, = worker.finish(urgent["assignment"])
         self.assertEqual(low["assignment"]["task"], "low")
         self.assertEqual(worker.finish(low["assignment"]), [])
+
+    def test_a_report_starts_as_many_first_attempts_as_its_worker_promises(self) -> None:
+        def states(tasks: list[Any]) -> list[tuple[bool, str]]:
+            return [(task["started"], self.call("describe_task", job="etl", run="k-1",
+                                                task=task["assignment"]["task"])["state"])
+                    for task in tasks]
+
+        self.start({"name": "each", "shards": 3, "depends_on": ["first"], "backoff_ms": 1})
+        worker = HttpWorker(self.api, "ann", slots=2)
+        tasks = worker.finish(*worker.poll(), start_next=1)
+        self.assertEqual(states(tasks), [(True, "running"), (False, "assigned")])
+        failure = {key: tasks[0]["assignment"][key] for key in ("name", "attempt", "fence")}
+        third = worker.call("report", reports=[failure | {"state": "failed"}])["next"]
+        self.assertEqual(states(third), [(False, "assigned")])
+        wait_until(lambda: states(tasks)[0][1] == "ready", "the retry")
+        self.assertEqual(states(worker.finish(third[0]["assignment"], start_next=1)),
+                         [(False, "assigned")])
 
     def test_a_less_loaded_worker_gets_the_task(self) -> None:
         self.start({"name": "second", "depends_on": ["first"]})

@@ -12,7 +12,7 @@ import re
 import sys
 import tempfile
 import threading
-import unittest
+import unittest.mock
 import uuid
 
 from support.case import Worker, main
@@ -213,6 +213,40 @@ class PythonWorker(PythonCase):
         self.assertEqual([self.task(f"t{number}")["result"] for number in range(7)],
                          [f"t{number}" for number in range(7)])
         self.assertRegex(self.task("t7")["error"], "feature level 7.*retry in 600 s")
+
+    def test_the_next_task_needs_no_report_of_its_start(self):
+        proxy, names = self.proxy(), []
+        self.client, proxy.requests = self.connect(proxy.url), []
+        self.start(lambda task: names.append(task.name), [{"name": "t", "shards": 20}])
+        self.assertEqual(self.outcome(), "succeeded")
+        self.assertCountEqual(names, [f"t~{index}" for index in range(20)])
+        # A poll that overtakes a reply costs one report.
+        self.assertLess(b"".join(proxy.requests).count(b'"state": "running"'), 20)
+
+    def test_a_task_whose_reply_a_poll_has_overtaken_runs_once(self):
+        names, call = [], troupe._core.worker_reports.Reports._report
+
+        async def delayed(reports, batch, start_next):
+            reply = await call(reports, batch, start_next)
+            if batch[0].get("items"):  # Such a report has a call of its own.
+                self.assertTrue(reply["next"][0]["started"])
+                wait_until(lambda: self.task("second")["state"] == "succeeded", "the poll",
+                           DEADLINE_S)
+                wait_until(lambda: not reports._receiver.__self__._attempts, "the reply",
+                           DEADLINE_S)
+            return reply
+
+        def work(task):
+            names.append(task.name)
+            task.items = ["item"] if task.name == "first" else []
+        self.enterContext(unittest.mock.patch.object(troupe._core.worker_reports.Reports, "_report",
+                                                     delayed))
+        self.start(work, [{"name": "first"},
+                          {"name": "second", "depends_on": ["first"], "for_each": "first"}])
+        self.assertEqual(self.outcome(), "succeeded")
+        wait_until(lambda: not any(self.job in thread.name for thread in threading.enumerate()),
+                   "the end of all attempts", DEADLINE_S)
+        self.assertEqual(names, ["first", "second~0"])
 
     def test_output_and_the_traceback_reach_the_log_of_their_task(self):
         def log_of(name):

@@ -51,7 +51,9 @@ class Services:
 class Attempt:
     """Runs the function for one assignment, and reports its start, heartbeats and outcome."""
 
-    def __init__(self, services: Services, assignment: Json, details: Json | None) -> None:
+    def __init__(self, services: Services, assignment: Json, details: Json | None,
+                 started_in: Session | None) -> None:
+        """With `started_in`, the scheduler has recorded the start in that session."""
         self._services = services
         self._registration = services.registration
         self.task = Task(self._registration, assignment)
@@ -61,12 +63,12 @@ class Attempt:
         self.progress = Progress(assignment["name"])
         self._mutex = PerProcess(threading.Lock)  # For the end of the stage WAITING.
         self._lacks_slot = False
-        self._reported_in: Session | None = None  # The session of the last report `running`.
+        self._reported_in = started_in  # The session of the last report `running`.
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
         self._command_note = ""
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
-        self._timeout_at = math.inf  # The scheduler's timer ends no earlier.
+        self._timeout_at = math.inf
         self._port = self._registration.port
         self._returned: Event | None = None  # None until the function has run for a while.
         # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
@@ -126,9 +128,9 @@ class Attempt:
             self._port.spawn(self._run(), self._name)
 
     def give_back(self) -> None:
-        """Returns the task to the scheduler, unless it has got a slot meanwhile."""
+        """Returns the task to the scheduler, unless it has got a slot or counts as started."""
         with self._mutex():
-            if self.progress.stage is Stage.WAITING:
+            if self.progress.stage is Stage.WAITING and self._reported_in is None:
                 self._lacks_slot = True
                 self.cancel()
 
@@ -142,10 +144,12 @@ class Attempt:
             if self._command_note == RETURNED_NOTE:
                 return None
             await self._services.turns.acquire(self._identity["name"], self._cancelled)
-            self._reported_in = self._registration.session
+            is_reported = self._reported_in is not None and not self._reported_in.lost
+            if not is_reported:
+                self._reported_in = self._registration.session
             if timeout_ms := self.task._assignment.get("timeout_ms"):
                 self._timeout_at = time.monotonic() + timeout_ms / 1000
-            if not self._cancelled.is_set():
+            if not is_reported and not self._cancelled.is_set():
                 self._obey(await self._report(state="running"))
             return None if self._cancelled.is_set() else await self._execute(grace_s)
         finally:

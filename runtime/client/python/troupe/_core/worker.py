@@ -17,7 +17,7 @@ from .._values import Json
 from .components import Component
 from .idling import idling
 from .runner import Runner
-from .session import Sessions
+from .session import Session, Sessions
 from .task import Task as Task
 from .task_attempt import Attempt, Execute, Services
 from .task_function import TaskFunction, call_function
@@ -26,7 +26,7 @@ from .worker_child import Child
 from .worker_load import Load, check_load
 from .worker_processes import Processes
 from .worker_registration import Registration
-from .worker_reports import Reports
+from .worker_reports import Receiver, Reports
 from .worker_slots import Offer, Slots, Stage
 from .worker_timer import SharedTimer
 
@@ -54,13 +54,14 @@ class _Attempts:
         self._registration = registration
         self._slots = slots
         self._services = Services(registration, execute, slots, TaskTurns(registration.port),
-                                  Reports(registration, self._continue),
+                                  Reports(registration, self._receiver),
                                   SharedTimer(registration.port))
         self._has_room = registration.port.event()  # Only a poll clears it.
         self._runner = runner
-        self._mutex = PerProcess(threading.Lock)  # For the next two members.
+        self._mutex = PerProcess(threading.Lock)  # For the next three members.
         self._attempts: dict[_Key, Attempt] = {}
         self._withdrawn: list[Attempt] = []  # They may still owe their final report.
+        self._polled = 0  # The number of new assignments that polls have brought.
         self._is_inbox_final = False  # It was read after the scheduler had learnt of the drain.
 
     async def poll(self, is_draining: bool) -> None:
@@ -81,6 +82,7 @@ class _Attempts:
                 self._withdraw(key)
             for key, assignment in current.items():
                 if key not in known:
+                    self._polled += key not in self._attempts
                     self._start(assignment, assignment.get("details"))
                 if assignment["cancelled"] and key in self._attempts:
                     self._attempts[key].cancel(is_revoked=True)
@@ -104,21 +106,30 @@ class _Attempts:
             for attempt in attempts[self._slots.count - hung:]:
                 attempt.give_back()
 
-    def _continue(self, ended: list[Json], tasks: list[Json]) -> None:
-        """During a drain, the next poll delivers the tasks, so that they bring no further ones."""
-        if self._runner.is_stopping:
-            return
-        with self._mutex():
-            for report in ended:
-                self._withdraw(_key_of(report))
-            for task in tasks:
-                self._start(task["assignment"], task.get("details"))
-            if len(self._attempts) < self._slots.count:
-                self._has_room.set()
+    def _receiver(self) -> Receiver:
+        def on_reply(ended: list[Json], tasks: list[Json]) -> None:
+            if self._runner.is_stopping:  # A poll delivers the tasks, and brings no further ones.
+                return
+            with self._mutex():
+                for report in ended:
+                    self._withdraw(_key_of(report))
+                for task in tasks:
+                    # If a poll has overtaken the reply, the task may have been executed already.
+                    is_started = task.get("started") and self._polled == polled
+                    self._start(task["assignment"], task.get("details"),
+                                session if is_started else None)
+                if len(self._attempts) < self._slots.count:
+                    self._has_room.set()
 
-    def _start(self, assignment: Json, details: Json | None) -> None:
+        with self._mutex():
+            polled, session = self._polled, self._registration.session
+            has_surplus = len(self._attempts) > self._slots.count or self._slots.has_lingering
+        return Receiver(not has_surplus and not self._runner.is_stopping, on_reply)
+
+    def _start(self, assignment: Json, details: Json | None,
+               started_in: Session | None = None) -> None:
         if (key := _key_of(assignment)) not in self._attempts:
-            self._attempts[key] = Attempt(self._services, assignment, details)
+            self._attempts[key] = Attempt(self._services, assignment, details, started_in)
 
     def _withdraw(self, key: _Key) -> None:
         if (attempt := self._attempts.pop(key, None)) is not None:

@@ -3,19 +3,27 @@
 import dataclasses
 import threading
 from collections.abc import Callable
+from typing import NamedTuple
 
 from .._errors import Error
 from .._fork import PerProcess
 from .._log import log
 from .._values import Json
+from .calls import UNSUPPORTED
 from .port import Event
+from .session import Session
 from .worker_registration import Registration
 
 MAX_SHARED_REPORTS = 32
 MAX_SHARED_OUTPUT_BYTES = 4 << 10
 
-#: Gets the reports that have ended their attempts, and the worker's next tasks.
-OnReply = Callable[[list[Json], list[Json]], None]
+
+class Receiver(NamedTuple):
+    """The worker's part in one call."""
+
+    starts_at_once: bool  # A slot that an outcome frees would be the next task's.
+    #: Gets the reports that have ended their attempts, and the worker's next tasks.
+    on_reply: Callable[[list[Json], list[Json]], None]
 
 
 @dataclasses.dataclass(eq=False)
@@ -31,9 +39,10 @@ class _Pending:
 class Reports:
     """A report never waits for further ones, and its call runs in the thread of a sender."""
 
-    def __init__(self, registration: Registration, on_reply: OnReply) -> None:
+    def __init__(self, registration: Registration, receiver: Callable[[], Receiver]) -> None:
         self._registration = registration
-        self._on_reply = on_reply
+        self._receiver = receiver
+        self._refused_in: Session | None = None  # A member before 0.7.0 has refused `start_next`.
         self._mutex = PerProcess(threading.Lock)  # For the next two members.
         self._is_calling = False
         self._queue: list[_Pending] = []
@@ -87,10 +96,23 @@ class Reports:
         return batch[:1]
 
     async def _call(self, batch: list[_Pending]) -> None:
-        result = await self._registration.call("report", reports=[each.report for each in batch])
+        receiver, reports = self._receiver(), [each.report for each in batch]
+        outcomes = sum(report["state"] in ("succeeded", "failed") for report in reports)
+        result = await self._report(reports, outcomes if receiver.starts_at_once else 0)
         for pending, reply in zip(batch, result["replies"], strict=True):
             pending.reply = reply
         ended = [each.report for each in batch
                  if each.reply == "accepted" and each.report["state"] != "running"]
         if ended or result.get("next"):
-            self._on_reply(ended, result.get("next") or [])
+            receiver.on_reply(ended, result.get("next") or [])
+
+    async def _report(self, reports: list[Json], start_next: int) -> Json:
+        if start_next and (session := self._registration.session) is not self._refused_in:
+            try:
+                return await self._registration.call("report", reports=reports,
+                                                     start_next=start_next)
+            except Error as error:
+                if error.code not in UNSUPPORTED:
+                    raise
+                self._refused_in = session
+        return await self._registration.call("report", reports=reports)
