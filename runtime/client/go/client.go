@@ -94,6 +94,7 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	t.http.MaxIdleConnsPerHost, t.http.IdleConnTimeout = 16, 20*time.Second // The server allows 30 s.
 	t.http.DialContext = dial
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.components.searching = make(chan struct{}, 1)
 	c.runReads = make(chan struct{}, maxRunReads)
 	c.shared = c.newRenewedSession(false)
 	if err := c.open(ctx); err != nil {

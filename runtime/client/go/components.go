@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"troupe.example/troupe/api"
 )
@@ -30,6 +31,8 @@ type defaultComponent struct {
 type components struct {
 	chosen sync.Map                    // A component for each defaultComponent.
 	locks  atomic.Pointer[[]component] // Nil before the first lock with a whole path.
+
+	searching chan struct{} // A mutex for which a call can stop waiting.
 }
 
 var (
@@ -59,6 +62,18 @@ func (c *Client) withComponent(ctx context.Context, call api.Call) (api.Call, er
 // several others, it returns an error of the given kind, which recommends option.
 func (c *Client) findComponent(ctx context.Context, wanted defaultComponent, option string,
 	kind *Error) (component, error) {
+	if chosen, ok := c.components.chosen.Load(wanted); ok {
+		return chosen.(component), nil
+	}
+	// The list is costly for the server, so concurrent first calls wait for one search, within limits.
+	limit := time.NewTimer(c.transport.timeout / membersPerTimeout)
+	defer limit.Stop()
+	select {
+	case c.components.searching <- struct{}{}:
+		defer func() { <-c.components.searching }()
+	case <-limit.C:
+	case <-ctx.Done():
+	}
 	if chosen, ok := c.components.chosen.Load(wanted); ok {
 		return chosen.(component), nil
 	}

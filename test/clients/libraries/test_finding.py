@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """Checks how every library finds the component of a recipe."""
 
+import contextlib
+
 from driver import Driver, selected_languages
 from support.case import main
-from support.python_package import PythonCase
+from support.python_package import CuttingProxy, PythonCase
 from support.renamed_recipes import write_deployment
 
 
@@ -52,6 +54,21 @@ class RenamedComponents(FindingCase):
             self.expect_lock(driver, f"/spare/{name}", f"/spare/{name}")
             driver.send("publish", topic=name, data="hello").result()
             self.assertEqual(len(self.client.recipe("topics").read(topic=name)["messages"]), 1)
+        self.play(scenario)
+
+    def test_concurrent_first_calls_share_one_search(self):
+        def scenario(shared, name):
+            proxy = self.enterContext(contextlib.closing(CuttingProxy(self.http.port)))
+            driver = self.enterContext(Driver(shared.language))
+            driver.connect([proxy.url]).result()
+            proxy.requests = []
+            proxy.answering.clear()
+            puts = [driver.send("put", queue=name, data="") for _ in range(20)]
+            driver.send("name", job=name, key="a").result()  # The driver has read the puts.
+            proxy.answering.set()
+            for put in puts:
+                put.result()
+            self.assertEqual(b"".join(proxy.requests).count(b"GET /v1/recipes "), 1)
         self.play(scenario)
 
     def test_an_error_lists_the_candidates(self):

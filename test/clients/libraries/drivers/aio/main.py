@@ -229,7 +229,8 @@ class Command:
             result = await self._handle("task", is_deaf, data=data,
                                         attempt=task.attempt, env=task.env, secrets=task.secrets,
                                         fire_time=task.fire_time, date=task.date, key=task.key,
-                                        tenant=task.tenant, input=await task.json() if json else None)
+                                        tenant=task.tenant,
+                                        input=await task.json() if json else None)
             if effects:
                 with open(effects, "a") as file:
                     file.write(f"{data}\n")

@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.stream.Collectors;
 import troupe.api.Call;
 import troupe.api.Codec;
@@ -24,6 +26,7 @@ final class Components {
 
   private final Transport transport;
   private final Map<Default, Listed> chosen = new ConcurrentHashMap<>();
+  private final ReentrantLock searching = new ReentrantLock();
   private volatile List<Listed> lockComponents = List.of();
 
   /** The component and the whole path of a lock. */
@@ -82,6 +85,21 @@ final class Components {
   private Listed find(Default wanted, String option, String code) {
     Listed known = chosen.get(wanted);
     if (known != null) return known;
+    // The list is costly for the server, so concurrent first calls wait for one search, for a time.
+    try {
+      boolean hasTurn =
+          searching.tryLock(transport.share(transport.timeout).toNanos(), TimeUnit.NANOSECONDS);
+      try {
+        return chosen.containsKey(wanted) ? chosen.get(wanted) : search(wanted, option, code);
+      } finally {
+        if (hasTurn) searching.unlock();
+      }
+    } catch (InterruptedException interruption) {
+      throw TroupeException.Interrupted.restoringStatus();
+    }
+  }
+
+  private Listed search(Default wanted, String option, String code) {
     Listing listing = get("/v1/recipes", Listing.class);
     List<Listed> candidates = candidates(listing, wanted);
     Listed found = candidates.stream().filter(listed -> listed.component().equals(wanted.name()))
