@@ -68,6 +68,26 @@ struct MemberStatus {
   data @3 :Data;
   # The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read it.
   dataBytes @4 :UInt32;
+  leaving @5 :Bool $Recipe.addedIn(7);
+  # The member has called `mark_leaving`.
+  entities @6 :UInt32 $Recipe.addedIn(7);
+  unreachable @7 :List(Text) $Recipe.addedIn(7);
+  stuckKeys @8 :List(Text) $Recipe.addedIn(7);
+  # These three are from the member's last `report`. Only `describe` returns them.
+}
+
+struct Alarm {
+  key @0 :Text;
+  alarm @1 :UInt64;
+  # Identifies the alarm: the version of the save that has set it.
+}
+
+struct StateSummary {
+  key @0 :Text;
+  version @1 :UInt64;
+  bytes @2 :UInt32;
+  wakeInMs @3 :Int64 = -1;
+  # The time until the alarm fires or repeats; -1 without an alarm.
 }
 
 struct Summary {
@@ -83,6 +103,9 @@ struct Summary {
   # The partitions that wait for their owner's `release`.
   unowned @6 :UInt32;
   settleMs @7 :Int64;
+  durable @8 :Bool $Recipe.addedIn(7);
+  states @9 :UInt64 $Recipe.addedIn(7);
+  # The keys that have a state or an alarm.
 }
 
 interface Groups {
@@ -90,13 +113,18 @@ interface Groups {
 
   join @0 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
            member :Text $Recipe.jsonRequired, data :Data, weight :UInt32 = 1,
-           fixedPartitions :UInt32 $Recipe.addedIn(6))
-       -> (joined :Bool, incarnation :UInt64, guardPrefix :Text $Recipe.addedIn(6))
+           fixedPartitions :UInt32 $Recipe.addedIn(6), durable :Bool $Recipe.addedIn(7),
+           takeoverKey :Text $Recipe.addedIn(7))
+       -> (joined :Bool, incarnation :UInt64, guardPrefix :Text $Recipe.addedIn(6),
+           durable :Bool $Recipe.addedIn(7))
        $Recipe.needsSession;
   # Makes the caller a member until `leave` or the end of its session, and creates a missing group.
   # It waits while the name `member` is taken; `joined` is false if the wait is over first.
   # The first `fixedPartitions` sets the number of partitions for good, and each later member with a
   # weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
+  # A `durable` group stores the states of entities, and needs feature level 7. All members with a
+  # weight must agree on `durable`. `takeover_key` is a random secret of the member's process. With
+  # the same key, a new session takes the name from a lost one at once, from feature level 7 on.
 
   leave @1 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
             incarnation :UInt64) -> () $Recipe.needsSession;
@@ -146,8 +174,50 @@ interface Groups {
              member :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
   # Ends a membership as `removed`, and fences the member's partitions without its `release`.
 
-  delete @10 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
-  # Deletes a group that has no members, with its views and its configuration.
+  delete @10 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
+              withStates :Bool $Recipe.addedIn(7)) -> () $Recipe.sessionless;
+  # Deletes a group that has no members, with its views and its configuration. A group that has
+  # states needs `with_states`.
+
+  markLeaving @11 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
+                   incarnation :UInt64 $Recipe.jsonRequired) -> () $Recipe.needsSession;
+  # Revokes the caller's partitions at once, and grants it no others. It stays a member until
+  # `leave`. This method and the following ones need feature level 7.
+
+  report @12 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
+              incarnation :UInt64 $Recipe.jsonRequired, entities :UInt32, unreachable :List(Text),
+              stuckKeys :List(Text)) -> () $Recipe.needsSession;
+  # Replaces the caller's report: its number of entities, the members that it cannot reach, and the
+  # keys whose actors do not stop. The two lists become findings, and have up to 8 entries each.
+
+  loadState @13 (group :Text $Recipe.jsonRequired, key :Text $Recipe.jsonRequired, token :UInt64)
+             -> (state :Data, version :UInt64, alarm :UInt64) $Recipe.sessionless;
+  # Returns a key's state, linearizably. `version` is zero if nothing is stored, and `alarm` if the
+  # key has no alarm. Fails with `fenced` if `token` is given and does not own the key's partition.
+
+  saveState @14 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
+                 key :Text $Recipe.jsonRequired, token :UInt64 $Recipe.jsonRequired,
+                 version :UInt64, setsState :Bool, state :Data, wakeAfterMs :Int64 = -1,
+                 endsAlarm :Bool)
+             -> (version :UInt64, alarm :UInt64) $Recipe.sessionless;
+  # Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the key's
+  # partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces the
+  # state, `wake_after_ms` replaces the alarm, and `ends_alarm` removes it. A key with an empty state
+  # and no alarm is deleted, and has the version zero.
+
+  takeAlarms @15 (group :Text $Recipe.jsonRequired, grants :List(Grant), limit :UInt32 = 100)
+              -> (alarms :List(Alarm), nextMs :Int64 = -1) $Recipe.sessionless;
+  # Returns up to `limit` due alarms of these partitions, and skips a grant with a stale token. Each
+  # returned alarm is due again after a backoff, until a save ends or replaces it. No other alarm of
+  # these partitions is due within `next_ms`, which is -1 if they have none. The call never waits.
+
+  listStates @16 (group :Text $Recipe.jsonRequired, after :Text)
+              -> (states :List(StateSummary), next :Text) $Recipe.sessionless;
+  # Returns a page of the stored keys. Unless `next` is empty, pass it as `after` to continue.
+
+  deleteState @17 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
+                   key :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
+  # Deletes a key's state and alarm. A running entity of that key stops at its next save.
 }
 
 struct StoredMember {

@@ -5,9 +5,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include <caf/actor.hpp>
@@ -19,10 +22,25 @@
 
 namespace troupe::groups {
 
+/// Connects the members of one group. `groups::tcp` returns one. `listen` and `connect` may block or
+/// throw. Each call of these two has its own thread, so calls can overlap.
+class network {
+public:
+  virtual ~network() = default;
+  /// Makes `member` reachable, and returns the address that other members pass to `connect`. After
+  /// an error it is called again, and the process joins the group only when it has succeeded.
+  virtual caf::expected<std::string> listen(const caf::actor& member) = 0;
+  /// Undoes a successful `listen` when the member ends. It must not block or throw.
+  virtual void close() noexcept = 0;
+  /// Returns the member at `address`. The handle must report its end when the connection is lost.
+  virtual caf::expected<caf::actor> connect(const std::string& address) = 0;
+};
+
 struct entities_options {
   std::string group = {};
   std::uint32_t partitions = 64;  ///< The group's first member fixes this number.
-  std::string address = {};       ///< Unique in the group. Other members pass it to `connect`.
+  /// Unique in the group. Other members pass it to `connect`. Default: that of `network`.
+  std::string address = {};
   /// Returns the actor that another member has published. It may block or throw. Each call has its
   /// own thread, so calls can overlap.
   std::function<caf::expected<caf::actor>(const std::string& address)> connect = {};
@@ -32,9 +50,15 @@ struct entities_options {
   /// Bounds the time until partitions leave a dead process. Default: that of the endpoint.
   std::optional<milliseconds> session_timeout = {};
   /// An entity that must stop has half of this time to answer its requests. It then gets an exit
-  /// message, and is killed after the other half.
+  /// message, and is killed after the other half. With `network` or `durable`, it has all of this
+  /// time to answer, and its partition then moves even if the actor has not ended.
   milliseconds stop_timeout{10'000};
   std::string mount = {};  ///< Default: the client finds the recipe.
+  std::shared_ptr<groups::network> network = {};  ///< Replaces `connect`, and publishes the actor.
+  bool durable = false;  ///< Troupe keeps each entity's state and alarm. Needs feature level 7.
+  /// With `network` or `durable`, an entity has at most this many unanswered requests. Others wait
+  /// outside its mailbox, where one key can take a tenth of `max_buffered`.
+  std::uint32_t max_unanswered = 32;
 };
 
 struct entity {
@@ -42,7 +66,36 @@ struct entity {
   std::uint32_t partition = 0;
   std::uint64_t token = 0;  ///< The partition's fencing token. It grows with each handover.
   std::string path;         ///< Names the partition in `znodes::guard{path, token}`.
+  std::string state = {};   ///< The bytes that were saved last. Empty for a new key.
+  /// Takes `save` and `passivate` from the entity's own actor, and requests to other entities.
+  caf::actor runtime = {};
 };
+
+/// A structured binding of an `entity` has its first four members.
+template <std::size_t Index, class Entity>
+  requires std::is_same_v<std::remove_cvref_t<Entity>, entity>
+constexpr auto&& get(Entity&& id) noexcept {
+  if constexpr (Index == 0) return std::forward<Entity>(id).key;
+  if constexpr (Index == 1) return std::forward<Entity>(id).partition;
+  if constexpr (Index == 2) return std::forward<Entity>(id).token;
+  if constexpr (Index == 3) return std::forward<Entity>(id).path;
+}
+
+/// A durable entity's request to `entity::runtime`. The answer has no value, and comes when the
+/// change is committed. An omitted field stays unchanged. A failed save stops the entity.
+struct save {
+  std::optional<std::string> state = {};  ///< An empty state without an alarm deletes the key.
+  std::optional<milliseconds> wake_after = {};  ///< Replaces the entity's one alarm.
+  bool cancel_wake = false;                     ///< Removes the alarm, unless `wake_after` is set.
+};
+
+/// The request to an entity whose alarm is due. It repeats with a backoff until the entity answers
+/// it without an error, or saves another alarm.
+struct wake {};
+
+/// An entity's message to `entity::runtime`. The entity gets an exit message when it has answered
+/// the requests in its mailbox, and later requests start a new actor.
+struct passivate {};
 
 /// Why a request has failed, as in `to_call_error(error).is(entity_error::buffer_full)`.
 enum class entity_error : std::uint8_t {
@@ -63,7 +116,7 @@ std::string_view name_of(entity_error error) noexcept;
 std::uint32_t partition_of(std::string_view key, std::uint32_t partitions);
 
 /// Makes this process a member of the group, and returns the actor that routes its requests.
-/// Publish that actor at `options.address`.
+/// Without `options.network`, publish that actor at `options.address`.
 ///
 /// The first value of a request is the key, as a `std::string`. The key's entity receives the other
 /// values at most once, and its answer is the answer to the request. The member that owns the key
@@ -82,4 +135,22 @@ caf::actor spawn_entities(caf::actor_system& system, endpoint servers, entities_
                         actor_api::untyped(std::move(spawn_entity)));
 }
 
+/// Returns an actor that takes the same requests, in a process that hosts no entities. It joins the
+/// group with the weight 0, and does not listen. It needs the options `group`, `partitions`, and
+/// `network` or `connect`.
+/// @throws std::invalid_argument if an option is missing or out of range.
+caf::actor spawn_entity_client(caf::actor_system& system, endpoint servers,
+                               entities_options options);
+
 }  // namespace troupe::groups
+
+template <>
+struct std::tuple_size<troupe::groups::entity> : std::integral_constant<std::size_t, 4> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, troupe::groups::entity>
+    : std::tuple_element<Index,
+                         std::tuple<std::string, std::uint32_t, std::uint64_t, std::string>> {};
+
+TROUPE_SESSION_MESSAGE(troupe::groups::save);
+TROUPE_SESSION_MESSAGE(troupe::groups::wake);
+TROUPE_SESSION_MESSAGE(troupe::groups::passivate);
