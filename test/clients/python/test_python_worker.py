@@ -224,12 +224,12 @@ class PythonWorker(PythonCase):
         self.assertLess(b"".join(proxy.requests).count(b'"state": "running"'), 20)
 
     def test_a_task_whose_reply_a_poll_has_overtaken_runs_once(self):
-        names, call = [], troupe._core.worker_reports.Reports._report
+        names, started, call = [], [], troupe._core.worker_reports.Reports._report
 
         async def delayed(reports, batch, start_next):
             reply = await call(reports, batch, start_next)
             if batch[0].get("items"):  # Such a report has a call of its own.
-                self.assertTrue(reply["next"][0]["started"])
+                started.append(reply["next"][0]["started"])
                 wait_until(lambda: self.task("second")["state"] == "succeeded", "the poll",
                            DEADLINE_S)
                 wait_until(lambda: not reports._receiver.__self__._attempts, "the reply",
@@ -246,7 +246,7 @@ class PythonWorker(PythonCase):
         self.assertEqual(self.outcome(), "succeeded")
         wait_until(lambda: not any(self.job in thread.name for thread in threading.enumerate()),
                    "the end of all attempts", DEADLINE_S)
-        self.assertEqual(names, ["first", "second~0"])
+        self.assertEqual((names, started), (["first", "second~0"], [True]))
 
     def test_output_and_the_traceback_reach_the_log_of_their_task(self):
         def log_of(name):
