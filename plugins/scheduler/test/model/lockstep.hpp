@@ -175,7 +175,6 @@ public:
       state.open_requests[job][name] = origin::backfill;
     auto& model = state.models.at(job);
     if (!definition_of(job).schedule.empty()) model.begin_backfill({names, at_a_time, now, force});
-    model.pass_start_times();
     model.backlog.release_held(from, until, model.clock);
     decide([&](book& with) { backfill(with, job, from, until, at_a_time, {now, force}); });
   }
