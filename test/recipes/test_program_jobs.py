@@ -133,7 +133,8 @@ class Status(ProgramCase):
         self.expect("task main has a delay until 20")
         self.call("start_run", job="turns", key="b")
         self.assertIn("run k-a is active", self.status(run="k-b")["waiting"])
-        self.call("start_run", job="turns", key="c", start_at_ms=2_051_222_400_000, parameters="later")
+        self.call("start_run", job="turns", key="c", start_at_ms=2_051_222_400_000,
+                  parameters="later")
         booked = self.status(run="k-c")
         self.assertIn("2035-01-01", booked["waiting"])
         self.assertEqual(booked["parameters"], "later")

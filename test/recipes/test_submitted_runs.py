@@ -120,6 +120,7 @@ class Backlog(SubmitCase):
         self.assertRegex(self.tasks("runs burst --backlog").stdout,
                          r" 9 +\\x1b\[2Jb +two\\x0alines\nk-second .* acme +second\n$")
         self.assertIn("runs burst --backlog", self.tasks("runs burst").stderr)
+        self.assertIn("runs --backlog JOB", self.tasks("backlog burst", code=2).stderr)
         self.assertEqual(self.listed("burst"), ["first"])
         jobs = {job["job"]: job["backlog"] for job in self.json("tasks", "jobs")["jobs"]}
         self.assertEqual(jobs["burst"], "2")

@@ -10,7 +10,6 @@
 #include "commands/crontab.hpp"
 #include "commands/json_output.hpp"
 #include "commands/script_warnings.hpp"
-#include "commands/task_verbs.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
 #include "decisions/tasks/successors.hpp"

@@ -13,6 +13,14 @@
 
 namespace troupe::cli {
 
+/// For the help and the errors of `apply`, `define` and `check`.
+inline constexpr const char* job_file_sample = "A job is defined in a file, such as:\n"
+                                               "  name: etl\n"
+                                               "  schedule: \"0 5 * * *\"  # optional\n"
+                                               "  tasks:\n"
+                                               "    - name: pack\n"
+                                               "      command: echo hello";
+
 /// A valid job in the form that the scheduler stores, and its origin.
 struct sourced_job {
   scheduler::job_definition job;

@@ -19,6 +19,7 @@
 #include "commands/log_views.hpp"
 #include "commands/missing_workers.hpp"
 #include "commands/task_names.hpp"
+#include "core/znodes/layout.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -355,7 +356,8 @@ void add_beginnings(declarer& to) {
       ->local_path()
       ->required();
   auto& run_command =
-      to.about(to.add("run", "Start a run of a job", start_job_run, "etl --key first --wait"), 1, 1);
+      to.add("run", "Start a run of a job", start_job_run, "etl --key first --wait");
+  to.about(run_command, 1, 1);
   run_command.example("tasks run deliver --key order:17 --in 2h --tenant acme");
   run_command
       .add_option(

@@ -47,14 +47,6 @@ struct task_wish {
   bool failed = false, backlog = false, newest_first = false;
 };
 
-/// For the help and the errors of `apply` and `define`.
-inline constexpr const char* job_file_sample = "A job is defined in a file, such as:\n"
-                                               "  name: etl\n"
-                                               "  schedule: \"0 5 * * *\"  # optional\n"
-                                               "  tasks:\n"
-                                               "    - name: pack\n"
-                                               "      command: echo hello";
-
 /// Declares `tasks` and its subcommands.
 void add_task_verbs(command_spec& app, const take_job& take);
 

@@ -48,12 +48,12 @@ export function volumeFigures(context: Context, job: Job): Child {
     ui.link(context.href("backlog", job.job), ui.format.count(count));
   return ui.stats([
     ["Active runs", ui.format.count(job.active_runs)],
-    ["Succeeded per minute", ui.format.count(succeeded)],
-    ["Failed per minute", ui.format.count(failed), failed > 0 ? "bad" : undefined],
+    ["Successes a minute", ui.format.count(succeeded)],
+    ["Failures a minute", ui.format.count(failed), failed > 0 ? "bad" : undefined],
     ...backlog ? [
       ["In the backlog", inBacklog(backlog.runs)] as const,
-      ["Of those, for later", ui.format.count(backlog.scheduled)] as const,
-      ["Waiting since", ui.time(backlog.oldest_ms)] as const,
+      ["Booked for later", ui.format.count(backlog.scheduled)] as const,
+      ["Oldest in line", ui.time(backlog.oldest_ms)] as const,
     ] : [],
   ]);
 }

@@ -58,7 +58,7 @@ class SubmittedWork(BrowserCase):
         for state in ("succeeded", "succeeded", "failed"):
             self.finish(state)
         browser.click("deliver")
-        self.see_figures(succeeded_per_minute="2", failed_per_minute="1", in_the_backlog="106")
+        self.see_figures(successes_a_minute="2", failures_a_minute="1", in_the_backlog="106")
         browser.see("Largest tenants", "acme", HOSTILE, "k-order:0", "a program")
         browser.fill(**{"run-key": "order:999"})
         browser.click("Find")
