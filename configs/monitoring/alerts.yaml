@@ -542,12 +542,12 @@ groups:
 
       - alert: TroupeRestoreUnfinished
         expr: >-
-          max by (job, component, finding)
-          (troupe_health_finding{finding=~"scheduler_runs_held|restore_hook_failed"}) == 1
+          max by (job, component, finding) (troupe_health_finding{
+          finding=~"scheduler_runs_held|scheduler_backlog_restored|restore_hook_failed"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.component }} of {{ $labels.job }} holds back work after a restore."
+          summary: "{{ $labels.component }} of {{ $labels.job }} holds back or may repeat work after a restore."
           description: Run `troupe doctor`, and see docs/operate/after-a-restore.md.
 
       - alert: TroupeNoWorker
@@ -569,6 +569,16 @@ groups:
         annotations:
           summary: "Work in {{ $labels.component }} of {{ $labels.job }} makes no progress: {{ $labels.finding }}."
           description: Run `troupe doctor`, which names the job, topic or rule, and says what to do.
+
+      - alert: TroupeBacklogFull
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="scheduler_backlog_full"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A job in {{ $labels.component }} of {{ $labels.job }} has a nearly full backlog."
+          description: Run `troupe doctor`, which names the job. Add workers, or raise its limits.
 
       - alert: TroupeWorkerHung
         expr: >-

@@ -570,6 +570,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_worker_hung"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_backlog_full"}'
+        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="trigger_backlog"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="discovery_service_down"}'
@@ -603,6 +605,7 @@ tests:
           - { labels: '{alertname="TroupeRestoreUnfinished"}', value: 1 }
           - { labels: '{alertname="TroupeNoWorker"}', value: 1 }
           - { labels: '{alertname="TroupeWorkerHung"}', value: 1 }
+          - { labels: '{alertname="TroupeBacklogFull"}', value: 1 }
           - { labels: '{alertname="TroupeWorkStalled"}', value: 1 }
           - { labels: '{alertname="TroupeServiceDown"}', value: 1 }
           - { labels: '{alertname="TroupeQueueUnconsumed"}', value: 1 }
