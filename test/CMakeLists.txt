@@ -177,7 +177,10 @@ if(plugin_tests)
 endif()
 troupe_test_program(unit_tests unit unit)
 target_link_libraries(unit_tests PRIVATE troupe_cli)
-# The only test program that links Troupe::entities.
+if(TARGET Troupe::entities_tcp)
+  troupe_small_test_program(entity_tcp_tests patterns recipes/patterns/entity_tcp_test.cpp)
+  target_link_libraries(entity_tcp_tests PRIVATE Troupe::entities_tcp)
+endif()
 troupe_small_test_program(entity_tests patterns recipes/patterns/entities_test.cpp
                           recipes/patterns/entity_router_test.cpp)
 target_link_libraries(entity_tests PRIVATE Troupe::entities)

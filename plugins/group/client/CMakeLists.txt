@@ -6,3 +6,4 @@ target_include_directories(troupe_entities
 troupe_public_library(troupe_entities entities SEPARATE)
 
 install(DIRECTORY include/ DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT development)
+add_subdirectory(tcp)

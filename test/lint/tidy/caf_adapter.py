@@ -5,7 +5,8 @@ from collections.abc import Iterator
 
 from source_tree import SourceFile
 
-ADAPTER = ("runtime/base/adapter/", "runtime/include/troupe/adapter/")
+ADAPTER = ("runtime/base/adapter/", "runtime/include/troupe/adapter/",
+           "plugins/group/client/tcp/broker_adapter.hpp")
 # Sources of earlier releases stay as they were, and the envelope exists only on CAF 0.17.
 EXEMPT = ("test/frozen/", "test/unit/reactor/envelope_test.cpp")
 
