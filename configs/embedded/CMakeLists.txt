@@ -14,12 +14,14 @@ target_link_libraries(orders PRIVATE Troupe::queue_pool Troupe::lock_structs)
 add_executable(bookkeeper bookkeeper.cpp)
 target_link_libraries(bookkeeper PRIVATE Troupe::singleton)
 
+if(TARGET Troupe::entities_tcp) # It needs CAF's io module.
+  add_executable(bank bank.cpp)
+  target_link_libraries(bank PRIVATE Troupe::entities_tcp)
+endif()
+
 # CAF 1.1 has another syntax for typed actors, and another test framework.
 if(CAF_VERSION VERSION_LESS 1)
   find_library(CAF_IO_LIBRARY caf_io REQUIRED)
-  add_executable(carts carts.cpp)
-  target_link_libraries(carts PRIVATE Troupe::entities ${CAF_IO_LIBRARY})
-
   add_executable(reception reception.cpp)
   target_link_libraries(reception PRIVATE Troupe::troupe ${CAF_IO_LIBRARY})
 

@@ -32,7 +32,16 @@ function(troupe_example_test name case)
 endfunction()
 troupe_example_test(orders Orders)
 troupe_example_test(singleton Singleton)
-if(TARGET carts)
+if(TARGET bank)
+  troupe_do_not_optimise(bank)
+  troupe_process_test(embedded:bank embedded/test_bank.py 300 BUSY ARGUMENTS Example Compact
+                      NEEDS bank ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+  troupe_process_test(embedded:bank_faults embedded/test_bank.py 1200 BUSY TIER long
+                      ARGUMENTS Faults NEEDS bank ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+endif()
+if(CAF_VERSION VERSION_LESS 1)
+  add_subdirectory("${PROJECT_SOURCE_DIR}/test/frozen/release-0.6.0/carts"
+                   "${CMAKE_BINARY_DIR}/test/embedded/carts")
   troupe_do_not_optimise(carts)
   troupe_process_test(embedded:carts embedded/test_carts.py 300 BUSY ARGUMENTS Small NEEDS carts
                       ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")

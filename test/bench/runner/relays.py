@@ -13,16 +13,17 @@ from .ensembles import Ensemble, ZooKeeperMember
 
 
 class DelayProxy(socketserver.ThreadingTCPServer):
-    """Forwards between two loopback ports, and holds all bytes back for `one_way_s`."""
+    """Forwards between the ports of two `hosts`, and holds all bytes back for `one_way_s`."""
 
     allow_reuse_address = daemon_threads = True
     request_queue_size = 64
     one_way_s = 0.0
 
-    def __init__(self, port: int, target: int) -> None:
-        self._target = target
+    def __init__(self, port: int, target: int,
+                 hosts: tuple[str, str] = ("127.0.0.1", "127.0.0.1")) -> None:
+        self._target = hosts[1], target
         self._closed = threading.Event()  # Ends the simulated latency.
-        super().__init__(("127.0.0.1", port), socketserver.BaseRequestHandler)
+        super().__init__((hosts[0], port), socketserver.BaseRequestHandler)
 
     def server_close(self) -> None:
         self._closed.set()
@@ -32,7 +33,7 @@ class DelayProxy(socketserver.ThreadingTCPServer):
         assert isinstance(request, socket.socket)
         self._closed.wait(2 * self.one_way_s)  # TCP's handshake.
         with contextlib.suppress(OSError), \
-                socket.create_connection(("127.0.0.1", self._target)) as upstream:
+                socket.create_connection(self._target) as upstream:
             answers = threading.Thread(target=self._forward, args=(upstream, request), daemon=True)
             answers.start()
             self._forward(request, upstream)

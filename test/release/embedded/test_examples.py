@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -21,9 +22,9 @@ DEADLINE_S = 60
 ELECTION = "/troupe/locks/bookkeeper"
 
 
-def run(*command):
+def run(*command, **variables):
     done = subprocess.run([str(word) for word in command], capture_output=True, text=True,
-                          check=False, timeout=280)
+                          check=False, timeout=280, env={**os.environ, **variables})
     if done.returncode != 0:
         raise AssertionError(f"{command}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
@@ -142,6 +143,8 @@ class Installed(ExampleCase):
             f"-DCMAKE_CXX_FLAGS={os.environ.get('CXXFLAGS', '')} -Wall -Wextra -Wpedantic -Werror")
         run("cmake", "--build", source / "build", "--parallel", "1")
         self.check_orders(source / "build" / "orders", plugins=None)
+        run(sys.executable, "-B", pathlib.Path(__file__).with_name("test_bank.py"), "Compact",
+            BANK_PROGRAM=str(source / "build" / "bank"))
 
 
 class FencedStore:

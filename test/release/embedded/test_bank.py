@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""The bank of configs/embedded on three hosts, under load and through faults of all kinds."""
+
+import json
+import subprocess
+import sys
+import threading
+import unittest
+
+from bench.runner.relays import DelayProxy
+from support import network
+from support.bank import BANK_PORT, EXAMPLES, PEER_PORT, Bank
+from support.case import main
+from support.servers import ROOT
+
+WHY_NOT = network.impossible()
+
+
+class Example(unittest.TestCase):
+
+    def test_the_manual_shows_the_whole_bank(self):
+        source = (EXAMPLES / "bank.cpp").read_text("utf-8")
+        self.assertIn(source, (ROOT / "docs/use/embedding.md").read_text("utf-8"))
+        self.assertLessEqual(len(source.splitlines()), 90)
+
+
+@unittest.skipIf(WHY_NOT, WHY_NOT)
+class BankCase(unittest.TestCase):
+
+    def setUp(self):
+        self.bank = Bank(self)
+
+    def restart_in_turn(self, *numbers):
+        for number in numbers:
+            self.bank.stop(number)
+            self.bank.start(number)
+            self.bank.await_service(1, 2, 3)
+        self.assertEqual(self.bank.failures, [])
+
+    def vanish_and_return(self, number):
+        """Returns the host's old address, at which all packets are dropped."""
+        address = self.bank.vanish(number)
+        self.bank.start(number)
+        self.bank.await_service(1, 2, 3)
+        return address
+
+
+class Compact(BankCase):
+
+    def test_a_rolling_restart_fails_no_request_and_a_vanished_host_loses_no_money(self):
+        self.bank.open()
+        self.restart_in_turn(1, 2, 3)
+        self.vanish_and_return(2)
+        self.bank.audit()
+
+
+class Faults(BankCase):
+
+    def test_kills_and_pauses_of_each_host(self):
+        self.bank.open()
+        for number in (1, 2, 3):
+            others = {1, 2, 3} - {number}
+            self.bank.hosts[number].kill()
+            self.bank.await_service(*others)
+            self.bank.start(number)
+            self.bank.await_service(1, 2, 3)
+            self.bank.hosts[number].pause()
+            self.bank.await_service(*others)
+            self.bank.hosts[number].resume()
+            self.bank.await_service(1, 2, 3)
+        self.bank.audit()
+
+    def test_accounts_move_to_a_lagging_follower(self):
+        relay = self.enterContext(DelayProxy(PEER_PORT, PEER_PORT,
+                                             hosts=(network.CLIENTS, self.bank.addresses[1])))
+        relay.one_way_s = 0.3
+        threading.Thread(target=relay.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(relay.shutdown)
+        # Server 1 cannot dial, so all its links pass the relay.
+        self.bank.run(1, "ip", "rule", "add", "dport", str(PEER_PORT), "blackhole")
+        self.bank.open(first_server=network.CLIENTS)
+        self.restart_in_turn(1, 1, 1)
+        self.bank.audit()
+
+    def test_each_host_vanishes_and_returns_with_another_address(self):
+        self.bank.open()
+        for number in (1, 2, 3):
+            address = self.vanish_and_return(number)
+            for other in {1, 2, 3} - {number}:
+                words = ["ss", "-Htn", "state", "established",
+                         f"dst {address} and ( sport = {BANK_PORT} or dport = {BANK_PORT} )"]
+                self.bank.wait(lambda other=other, words=words: not self.bank.run(other, *words),
+                               f"host {other} to close its connection to {address}")
+        self.bank.audit()
+
+    def test_the_quorum_is_lost_by_kills_and_by_the_network(self):
+        self.bank.open()
+        for number in (2, 3):
+            self.bank.hosts[number].kill()
+        self.bank.await_failure("no_owner")
+        for number in (2, 3):
+            self.bank.start(number)
+        self.bank.await_service(1, 2, 3)
+        for number in (1, 2):
+            network.ip("link", "set", f"member{number}", "nomaster")
+        self.bank.await_failure("no_owner")
+        for number in (1, 2):
+            network.ip("link", "set", f"member{number}", "master", "members")
+        self.bank.await_service(1, 2, 3)
+        self.bank.audit()
+
+    def findings(self):
+        report = self.bank.troupe(2, "doctor", codes=(0, 1, 2))
+        return [json.dumps(found) for found in (report["findings"] if report else [{}])
+                if found.get("check", "group_members_unreachable") == "group_members_unreachable"]
+
+    def test_doctor_reports_a_cut_and_an_interrupted_transfer_arrives(self):
+        self.bank.open()
+        self.bank.end_load()
+        payer, payee = self.bank.new_account_at(1), self.bank.new_account_at(2)
+        rules = [["ip", "rule", "add", side, str(BANK_PORT), "blackhole"]
+                 for side in ("sport", "dport")]
+        for rule in rules:
+            self.bank.run(1, *rule)
+        self.bank.transfer(payer, payee, 70, 1)
+        self.bank.hosts[2].send(payer)
+        self.bank.wait(lambda: any(f"host-1:{BANK_PORT}" in text for text in self.findings()),
+                       "doctor to name host 1")
+        self.assertEqual([self.bank.capital(name) for name in (payer, payee)], [930, 1000])
+
+        self.bank.hosts[1].kill()
+        self.bank.wait(lambda: not self.findings(), "the finding to end with the member")
+        self.bank.audit()
+
+    def test_a_member_that_cannot_listen_takes_no_partitions(self):
+        squatter = self.enterContext(subprocess.Popen(
+            [*self.bank.network.inside(3), sys.executable, "-c",
+             f"import socket; held = socket.create_server(('', {BANK_PORT})); print(flush=True); "
+             "input()"], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        self.addCleanup(squatter.kill)
+        squatter.stdout.readline()
+        self.bank.open(serving=(1, 2))
+        self.bank.wait(lambda: f"cannot listen at host-3:{BANK_PORT}" in self.bank.hosts[3].log(),
+                       "host 3 to log the reason")
+        self.assertEqual(set(self.bank.partitions(1)), {1, 2})
+        squatter.kill()
+        self.bank.await_service(1, 2, 3)
+        self.bank.audit()
+
+
+if __name__ == "__main__":
+    network.enter()
+    main()
