@@ -103,6 +103,14 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
          "{from a failure to its webhook, maximum} ms"),
         ("scheduler", "the same across a leader change",
          "{the same across a leader change, maximum} ms")]),
+    "celery": (("empty tasks in Python", "Troupe", "Celery on Redis"), [
+        ("celery", "round trip of one task", "{round trip, troupe} ms",
+         "{round trip, celery ~ round trip, troupe} ms"),
+        *(("celery", f"tasks per s with {load}", f"{{{load}, troupe}}",
+           f"{{{load}, celery ~ {load}, troupe}}") for load in ("one slot", "eight slots")),
+        *(("celery", f"processor time of the {party} per task, with eight slots",
+           *(f"{{eight slots, {kind}, processor time of the {party}}} ms"
+             for kind in ("troupe", "celery"))) for party in ("submitter", "server", "worker"))]),
     "task costs": (RESULT, [
         ("task-instructions", "instructions per task of a one-slot worker",
          "{task of a one-slot worker}"),

@@ -15,9 +15,10 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from typing import Any
+
+from support.servers import wait_until
 
 import troupe
 import troupe.aio
@@ -45,7 +46,7 @@ def use_everything(task: Any) -> object:
 
 def use_multiprocessing(_task: Any) -> int:
     with multiprocessing.get_context("fork").Pool(1) as pool:
-        pool.apply_async(time.sleep, [600])
+        pool.apply_async(signal.pause)
     return os.getpid()
 
 
@@ -86,8 +87,7 @@ def stop(_task: Any) -> None:
 
 def await_file(task: Any) -> int:
     task.progress([os.getpid()])
-    while not pathlib.Path(folder, task.key).exists():
-        time.sleep(0.01)
+    wait_until(pathlib.Path(folder, task.key).exists, "the test's file", 600)
     return os.getpid()
 
 

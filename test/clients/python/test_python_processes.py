@@ -15,7 +15,7 @@ from typing import Any
 
 from support.case import main
 from support.python_package import DEADLINE_S, PACKAGE, PythonCase, troupe
-from support.servers import wait_until
+from support.servers import ROOT, wait_until
 
 PROGRAM = pathlib.Path(__file__).resolve().with_name("process_worker.py")
 SHORT_SESSION_S = 2
@@ -57,7 +57,7 @@ class Blocking(PythonCase):  # type: ignore[misc]
             [sys.executable, "-B", PROGRAM, self.flavour, url or self.url, self.job.name,
              self.folder, str(session_timeout_s)],
             stdout=self.enterContext((self.folder / "output").open("ab")), stderr=subprocess.STDOUT,
-            env=os.environ | {"PYTHONPATH": str(PACKAGE)}, start_new_session=True))
+            env=os.environ | {"PYTHONPATH": f"{PACKAGE}:{ROOT / 'test'}"}, start_new_session=True))
         self.addCleanup(self.worker.kill)
 
     def define(self, task: dict[str, Any] | None = None, *others: object, **job: object) -> None:
