@@ -53,6 +53,17 @@ milliseconds checked_wait(std::int64_t wait_ms, bool may_be_unlimited) {
   throw api_error{400, "invalid_value", message, {}, limit, 0, "wait_ms"};
 }
 
+std::string listing_entry(const role::recipe::mounted& recipe,
+                          const result<sdk::recipe_schema>& schema) {
+  json listed{{"component", recipe.component},
+              {"type", recipe.type},
+              {"mount", recipe.mount},
+              {"doc", schema ? schema->doc() : schema.error().message},
+              {"methods", json::parse(schema ? schema->methods_json() : "[]")}};
+  if (recipe.console_page.size() > 0) listed["page"] = console_page_path(recipe.component);
+  return dump(listed);
+}
+
 }  // namespace
 
 bool recipe_catalog::serves(const api_request& request) {
@@ -76,9 +87,11 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
   for (const auto& recipe : mounts) {
     // A recipe that is not running is listed without its schema.
     if (!recipe.recipe || components_.contains(recipe.component)) continue;
+    auto schema = sdk::recipe_schema::load(recipe.schema, recipe.interfaces);
+    auto listed = listing_entry(recipe, schema);
     components_[recipe.component] = std::make_shared<const entry>(
-        entry{recipe.type, recipe.mount, sdk::recipe_schema::load(recipe.schema, recipe.interfaces),
-              recipe.console_page, recipe.uses_retry_store});
+        entry{recipe.type, recipe.mount, std::move(schema), recipe.console_page,
+              recipe.uses_retry_store, std::move(listed)});
   }
 }
 
@@ -158,21 +171,14 @@ api_response recipe_catalog::console_page(const api_request& request) const {
 }
 
 api_response recipe_catalog::listing(const std::vector<role::recipe::mounted>& mounts) const {
-  auto recipes = json::array();
-  for (const auto& [component, recipe] : components_) {
-    recipes.push_back(
-        {{"component", component},
-         {"type", recipe->type},
-         {"mount", recipe->mount},
-         {"doc", recipe->schema ? recipe->schema->doc() : recipe->schema.error().message},
-         {"methods", json::parse(recipe->schema ? recipe->schema->methods_json() : "[]")}});
-    if (recipe->console_page.size() > 0) recipes.back()["page"] = console_page_path(component);
-  }
+  std::string recipes;
+  for (const auto& [component, recipe] : components_)
+    recipes.append(recipes.empty() ? "" : ",").append(recipe->listed);
   auto configured = json::array();
   for (const auto& recipe : mounts)
     configured.push_back(
         {{"component", recipe.component}, {"type", recipe.type}, {"mount", recipe.mount}});
-  return json_response({{"recipes", std::move(recipes)}, {"configured", std::move(configured)}});
+  return {200, R"({"configured":)" + dump(configured) + R"(,"recipes":[)" + recipes + "]}\n"};
 }
 
 api_response recipe_catalog::openapi() const {

@@ -34,6 +34,7 @@ private:
     result<sdk::recipe_schema> schema;  ///< A plugin need not embed its schema.
     blob console_page;                  ///< Null if the plugin has no page.
     bool uses_retry_store = false;
+    std::string listed = {};  ///< Its JSON object in `/v1/recipes`, which each new client reads.
   };
 
   [[nodiscard]] api_plan plan_call(const api_request& request, std::uint64_t random) const;
