@@ -563,12 +563,12 @@ groups:
       - alert: TroupeWorkStalled
         expr: >-
           max by (job, component, finding) (troupe_health_finding{
-          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog"}) == 1
+          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog|group_members_unreachable|group_keys_stuck"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Work in {{ $labels.component }} of {{ $labels.job }} makes no progress: {{ $labels.finding }}."
-          description: Run `troupe doctor`, which names the job, topic or rule, and says what to do.
+          description: Run `troupe doctor`, which names the job, topic, rule or group, and says what to do.
 
       - alert: TroupeBacklogFull
         expr: >-

@@ -12,13 +12,13 @@ troupe_add_plugin(
   group
   DEFAULT_COMPONENT "groups: { type: recipe.group, mount: /troupe/groups }"
   SOURCES component.cpp methods.cpp group_reader.cpp group_store.cpp view_history.cpp
-          core/assignment.cpp
+          member_codec.cpp member_reports.cpp state_methods.cpp state_store.cpp core/assignment.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::groups
   CONSOLE_PAGE console/page.ts
   COMMANDS commands/group_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
-  TESTS test/group_test.cpp)
+  TESTS test/group_test.cpp test/state_test.cpp)
 
 if(TROUPE_PLUGIN_SHIPPED AND TARGET Troupe::server)
   add_subdirectory(client)

@@ -8,7 +8,9 @@
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
+#include "member_reports.hpp"
 #include "methods.hpp"
+#include "state_store.hpp"
 #include "view_history.hpp"
 
 namespace groups {
@@ -45,7 +47,8 @@ shared_settings settings_of(sdk::recipe& recipe) {
   };
   const auto events = [&](const char* event) {
     return recipe.metrics().counter("group_events_total",
-                                    "New views, joins, departures and partition grants, by event.",
+                                    "New views, joins, departures, partition grants, saved states "
+                                    "and fired alarms, by event.",
                                     {{"event", event}});
   };
   return std::make_shared<const settings>(
@@ -56,6 +59,8 @@ shared_settings settings_of(sdk::recipe& recipe) {
                .views = events("view"),
                .joined = events("joined"),
                .granted = events("granted"),
+               .saved = events("saved"),
+               .fired = events("fired"),
                .departed = {{api::State::LEFT, events("left")},
                             {api::State::FAILED, events("failed")},
                             {api::State::REMOVED, events("removed")},
@@ -106,19 +111,22 @@ void define_gauges(sdk::recipe& recipe, const shared_settings& options) {
   const auto excluded =
       metrics.gauge("group_members_excluded",
                     "Member znodes that a limit or an invalid name keeps out of views.");
-  recipe.measure({metrics.gauge("group_members", "Members in the current views of all groups."),
-                  excluded, partitions("owned"), partitions("revoked"), partitions("unowned")},
-                 [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
-                   const group_store group{txn, *options, name};
-                   values[0] += static_cast<double>(group.members().size());
-                   values[1] += static_cast<double>(group.excluded());
-                   for (const auto& partition : group.partitions()) {
-                     if (partition.owner == no_member)
-                       ++values[4];
-                     else
-                       ++values[partition.is_revoked() ? 3 : 2];
-                   }
-                 });
+  recipe.measure(
+      {metrics.gauge("group_members", "Members in the current views of all groups."), excluded,
+       partitions("owned"), partitions("revoked"), partitions("unowned"),
+       metrics.gauge("group_states", "Keys of all groups that have a state or an alarm.")},
+      [options](sdk::txn& txn, const std::string& name, std::span<double> values) {
+        const group_store group{txn, *options, name};
+        values[0] += static_cast<double>(group.members().size());
+        values[1] += static_cast<double>(group.excluded());
+        values[5] += static_cast<double>(count_states(txn, name));
+        for (const auto& partition : group.partitions()) {
+          if (partition.owner == no_member)
+            ++values[4];
+          else
+            ++values[partition.is_revoked() ? 3 : 2];
+        }
+      });
 }
 
 /// Follows the revoked partition with the oldest grant, so that later views do not hide it.
@@ -153,7 +161,8 @@ std::optional<troupe::reclaimable> inspect_group(sdk::txn& txn, const settings& 
                                                  const sdk::znode& root, sdk::idle_clock& idle) {
   if (!sdk::may_expire(txn, root, idle)) return std::nullopt;
   const auto stat = txn.find(root).value().stat;
-  if (stat.num_children > 0 || stat.version != 0) return std::nullopt;
+  if (stat.num_children > 0 || stat.version != 0 || count_states(txn, root.name()) > 0)
+    return std::nullopt;
   const group_store group{txn, options, root.name()};
   if (!group.exists() || !group.partitions().empty() || group.settle_ms() != 0 ||
       txn.find(group.header()).value().stat.czxid != stat.czxid)
@@ -184,10 +193,33 @@ void bound_groups(sdk::recipe& recipe, const shared_settings& options) {
       {inspect, remove, [options](sdk::txn& txn) { return group_limit(txn, *options); }});
 }
 
+void watch_entities(sdk::recipe& recipe, const shared_settings& options) {
+  recipe.guard_children([](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
+    if (count_states(txn, name) == 0) return std::nullopt;
+    return "this znode holds the ACL of a group with states; use `troupe group delete`";
+  });
+  sdk::report_objects(recipe,
+                      {"group_members_unreachable", "groups in which a member cannot reach another",
+                       "run `troupe group show`. Check that member's address, its port and the "
+                       "network, or stop it"},
+                      [options](sdk::txn& txn, const std::string& name) {
+                        return unreachable_member(txn, {txn, *options, name});
+                      });
+  sdk::report_objects(recipe,
+                      {"group_keys_stuck", "groups in which an entity does not stop",
+                       "run `troupe group show`. Restart that member, and find what blocks the "
+                       "entity"},
+                      [options](sdk::txn& txn, const std::string& name) {
+                        return stuck_key(txn, {txn, *options, name});
+                      });
+}
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.support_quotas({{troupe::private_znodes::relative_data("*")}});
   serve_methods(recipe, options);
+  serve_state_methods(recipe, options);
+  watch_entities(recipe, options);
   follow_members(recipe, options);
   bound_groups(recipe, options);
   recipe.on_restore(

@@ -77,17 +77,19 @@ struct MemberStatus {
 }
 
 struct Alarm {
-  key @0 :Text;
+  key @0 :Data;
   alarm @1 :UInt64;
   # Identifies the alarm: the version of the save that has set it.
 }
 
 struct StateSummary {
-  key @0 :Text;
+  key @0 :Data;
   version @1 :UInt64;
   bytes @2 :UInt32;
   wakeInMs @3 :Int64 = -1;
   # The time until the alarm fires or repeats; -1 without an alarm.
+  firings @4 :UInt32;
+  # How often the alarm has fired without being ended.
 }
 
 struct Summary {
@@ -104,7 +106,7 @@ struct Summary {
   unowned @6 :UInt32;
   settleMs @7 :Int64;
   durable @8 :Bool $Recipe.addedIn(7);
-  states @9 :UInt64 $Recipe.addedIn(7);
+  states @9 :UInt32 $Recipe.addedIn(7);
   # The keys that have a state or an alarm.
 }
 
@@ -120,8 +122,8 @@ interface Groups {
        $Recipe.needsSession;
   # Makes the caller a member until `leave` or the end of its session, and creates a missing group.
   # It waits while the name `member` is taken; `joined` is false if the wait is over first.
-  # The first `fixedPartitions` sets the number of partitions for good, and each later member with a
-  # weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
+  # The first `fixedPartitions` fixes the number of partitions, and each later member with a weight
+  # must pass the same. `guardPrefix` and a partition's number form the path for a guard.
   # A `durable` group stores the states of entities, and needs feature level 7. All members with a
   # weight must agree on `durable`. `takeover_key` is a random secret of the member's process. With
   # the same key, a new session takes the name from a lost one at once, from feature level 7 on.
@@ -159,7 +161,8 @@ interface Groups {
   configure @6 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired, partitions :Int64 = -1,
                 settleMs :Int64 = -1) -> () $Recipe.sessionless;
   # Sets the number of partitions, and for how long changes of the members are collected into one
-  # view. An omitted value stays as it is. It creates a missing group.
+  # view. An omitted value stays as it is. It creates a missing group. Fixed partitions can change
+  # only while the group has no members, from feature level 7 on.
 
   describe @7 (group :Text $Recipe.jsonRequired)
            -> (summary :Summary $Recipe.jsonInline, members :List(MemberStatus))
@@ -181,31 +184,33 @@ interface Groups {
 
   markLeaving @11 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
                    incarnation :UInt64 $Recipe.jsonRequired) -> () $Recipe.needsSession;
-  # Revokes the caller's partitions at once, and grants it no others. It stays a member until
-  # `leave`. This method and the following ones need feature level 7.
+  # Revokes the caller's partitions at once, grants it no others, and ends a settle period. The
+  # caller stays a member until `leave`. This method and the following ones need feature level 7.
 
   report @12 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
               incarnation :UInt64 $Recipe.jsonRequired, entities :UInt32, unreachable :List(Text),
               stuckKeys :List(Text)) -> () $Recipe.needsSession;
   # Replaces the caller's report: its number of entities, the members that it cannot reach, and the
-  # keys whose actors do not stop. The two lists become findings, and have up to 8 entries each.
+  # keys whose actors do not stop. The two lists become findings; 8 entries of each are kept.
 
-  loadState @13 (group :Text $Recipe.jsonRequired, key :Text $Recipe.jsonRequired, token :UInt64)
+  loadState @13 (group :Text $Recipe.jsonRequired, key :Data $Recipe.jsonRequired, token :UInt64)
              -> (state :Data, version :UInt64, alarm :UInt64) $Recipe.sessionless;
   # Returns a key's state, linearizably. `version` is zero if nothing is stored, and `alarm` if the
   # key has no alarm. Fails with `fenced` if `token` is given and does not own the key's partition.
 
   saveState @14 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
-                 key :Text $Recipe.jsonRequired, token :UInt64 $Recipe.jsonRequired,
+                 key :Data $Recipe.jsonRequired, token :UInt64 $Recipe.jsonRequired,
                  version :UInt64, setsState :Bool, state :Data, wakeAfterMs :Int64 = -1,
                  endsAlarm :Bool)
              -> (version :UInt64, alarm :UInt64) $Recipe.sessionless;
   # Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the key's
   # partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces the
-  # state, `wake_after_ms` replaces the alarm, and `ends_alarm` removes it. A key with an empty state
-  # and no alarm is deleted, and has the version zero.
+  # state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes it. A key with an
+  # empty state and no alarm is deleted, and has the version zero. A state has at most 256 KiB.
+  # `sets_state` may be omitted unless the new state is empty.
 
-  takeAlarms @15 (group :Text $Recipe.jsonRequired, grants :List(Grant), limit :UInt32 = 100)
+  takeAlarms @15 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired, grants :List(Grant),
+                  limit :UInt32 = 100)
               -> (alarms :List(Alarm), nextMs :Int64 = -1) $Recipe.sessionless;
   # Returns up to `limit` due alarms of these partitions, and skips a grant with a stale token. Each
   # returned alarm is due again after a backoff, until a save ends or replaces it. No other alarm of
@@ -216,7 +221,7 @@ interface Groups {
   # Returns a page of the stored keys. Unless `next` is empty, pass it as `after` to continue.
 
   deleteState @17 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
-                   key :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
+                   key :Data $Recipe.jsonRequired) -> () $Recipe.sessionless;
   # Deletes a key's state and alarm. A running entity of that key stops at its next save.
 }
 
@@ -227,6 +232,9 @@ struct StoredMember {
   departedMs @3 :Int64;
   # The elapsed time of the member's departure. Zero if it is alive, or if a leader of a release
   # before 0.4.0 has written the record; the next view then drops a departed member.
+  isLeaving @4 :Bool;
+  takeoverHash @5 :Text;
+  # A hash of the member's `takeoverKey`. These two are set only from feature level 7 on.
 }
 
 struct StoredPartition {
@@ -247,5 +255,30 @@ struct StoredGroup {
   joins @4 :List(StoredMember);
   partitions @5 :List(StoredPartition);
   isFixed @6 :Bool;
-  # The number of partitions cannot change. It is set only from feature level 6 on.
+  # The number of partitions cannot change while the group has members. It is set only from feature
+  # level 6 on.
+  isDurable @7 :Bool;
+  isPurging @8 :Bool;
+  # `delete` has begun to remove the states, so no member may use the remaining ones.
+}
+
+struct StoredState {
+  # The data of a key's znode below .sdk/data/states (docs/internals/formats.md).
+
+  key @0 :Data;
+  state @1 :Data;
+  version @2 :UInt64;
+  alarm @3 :UInt64;
+  # Zero if the key has no alarm.
+  dueMs @4 :Int64;
+  # The elapsed time at which the alarm fires or repeats.
+  firings @5 :UInt32;
+}
+
+struct StoredReport {
+  # The data of a member's znode below .sdk/data/reports.
+
+  entities @0 :UInt32;
+  unreachable @1 :List(Text);
+  stuckKeys @2 :List(Text);
 }

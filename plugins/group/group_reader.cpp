@@ -1,5 +1,7 @@
 #include "group_store.hpp"
 
+#include <set>
+
 namespace groups {
 namespace {
 
@@ -20,6 +22,21 @@ member_index stored_index(capnp::List<api::StoredMember>::Reader sorted, std::st
   return no_member;
 }
 
+/// Returns `no_member` unless `token` is that of the partition's last grant.
+member_index stored_owner(capnp::List<api::StoredPartition>::Reader partitions,
+                          std::uint32_t number, std::uint64_t token) {
+  if (number >= partitions.size() || partitions[number].getToken() != token) return no_member;
+  return partitions[number].getOwner();
+}
+
+/// The header may not have followed the end of a member's session yet.
+bool is_present(const group_reader& group, capnp::List<api::StoredMember>::Reader members,
+                member_index index) {
+  if (index < 0 || static_cast<unsigned>(index) >= members.size()) return false;
+  const auto member = members[static_cast<unsigned>(index)].getMember();
+  return group.znode_of(sdk::view_of(member.getMember()), member.getIncarnation()).has_value();
+}
+
 }  // namespace
 
 group_reader::group_reader(sdk::txn& txn, std::string_view name)
@@ -36,6 +53,16 @@ group_reader::znode_of(std::string_view member, std::uint64_t incarnation) const
   auto found = txn_.find(root_ / member);
   if (found && found->stat.czxid.value != incarnation) found.reset();
   return found;
+}
+
+group_layout group_reader::stored_layout() const {
+  group_layout layout;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    layout = {stored.getPartitions().size(), stored.getIsDurable()};
+    return true;
+  };
+  if (!read_header(read)) refuse_corrupt();
+  return layout;
 }
 
 std::int64_t group_reader::stored_view() const {
@@ -66,17 +93,28 @@ std::vector<owned_partition> group_reader::stored_partitions(std::string_view me
   return owned;
 }
 
+std::vector<std::uint32_t> group_reader::owned_among(capnp::List<api::Grant>::Reader grants) const {
+  std::set<std::uint32_t> owned;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    const auto partitions = stored.getPartitions();
+    const auto members = stored.getMembers();
+    std::map<member_index, bool> presence;
+    for (const auto grant : grants) {
+      const auto owner = stored_owner(partitions, grant.getPartition(), grant.getToken());
+      if (!presence.contains(owner)) presence[owner] = is_present(*this, members, owner);
+      if (presence[owner]) owned.insert(grant.getPartition());
+    }
+    return true;
+  };
+  if (!read_header(read)) refuse_corrupt();
+  return {owned.begin(), owned.end()};
+}
+
 bool group_reader::is_owner(std::uint32_t partition, std::uint64_t token) const {
   bool owns = false;
   const auto read = [&](api::StoredGroup::Reader stored) {
-    if (partition >= stored.getPartitions().size()) return true;
-    const auto grant = stored.getPartitions()[partition];
-    if (grant.getOwner() == no_member || grant.getToken() != token) return true;
-    const auto index = static_cast<unsigned>(grant.getOwner());
-    if (index >= stored.getMembers().size()) return false;
-    // The header may not have followed the end of the owner's session yet.
-    const auto owner = stored.getMembers()[index].getMember();
-    owns = znode_of(sdk::view_of(owner.getMember()), owner.getIncarnation()).has_value();
+    owns = is_present(*this, stored.getMembers(),
+                      stored_owner(stored.getPartitions(), partition, token));
     return true;
   };
   return read_header(read) && owns;

@@ -5,17 +5,16 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/ensemble_finding.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
+#include "state_store.hpp"
 #include "view_history.hpp"
 
 namespace groups {
 namespace {
-
-/// Adding a settle period to a stored time cannot overflow.
-constexpr std::int64_t max_departed_ms = std::int64_t{1} << 62U;
 
 bool is_alive(const group_member& member) { return member.state == api::State::ALIVE; }
 
@@ -24,34 +23,6 @@ member_index position_in(const std::vector<group_member>& sorted, std::string_vi
   const auto found = std::ranges::lower_bound(sorted, name, std::less{}, &group_member::name);
   if (found == sorted.end() || found->name != name) return no_member;
   return static_cast<member_index>(found - sorted.begin());
-}
-
-std::vector<group_member> read_members(capnp::List<api::StoredMember>::Reader stored) {
-  std::vector<group_member> members;
-  for (const auto entry : stored) {
-    const auto member = entry.getMember();
-    members.push_back({std::string{sdk::view_of(member.getMember())}, member.getIncarnation(),
-                       member.getWeight(), entry.getNative(), entry.getState(),
-                       entry.getDepartedMs()});
-  }
-  return members;
-}
-
-void write_members(const std::vector<group_member>& members,
-                   capnp::List<api::StoredMember>::Builder stored) {
-  for (unsigned i = 0; i < stored.size(); ++i) {
-    write_member(members[i], stored[i].initMember());
-    stored[i].setNative(members[i].native);
-    stored[i].setState(members[i].state);
-    stored[i].setDepartedMs(members[i].departed_ms);
-  }
-}
-
-bool is_valid_member(const group_member& member) {
-  return !member.name.empty() && is_usable_name(member.name) &&
-         member.name.find('/') == std::string::npos && member.state != api::State::JOINING &&
-         member.state <= api::State::GONE && member.departed_ms >= 0 &&
-         member.departed_ms <= max_departed_ms;
 }
 
 }  // namespace
@@ -70,12 +41,6 @@ std::vector<std::string> group_names(sdk::txn& txn, std::size_t limit, std::stri
   return names;
 }
 
-void write_member(const group_member& member, api::Member::Builder out) {
-  out.setMember(member.name);
-  out.setIncarnation(member.incarnation);
-  out.setWeight(member.weight);
-}
-
 // ---------------------------------------------------------------- reading
 
 group_store::group_store(sdk::txn& txn, const settings& options, std::string_view name)
@@ -87,32 +52,41 @@ group_store::group_store(sdk::txn& txn, const settings& options, std::string_vie
 bool group_store::load(api::StoredGroup::Reader stored) {
   auto members = read_members(stored.getMembers());
   auto joins = read_members(stored.getJoins());
+  if (!members || !joins) return false;
   const auto is_index = [&](member_index index) {
-    return index >= no_member && index < std::ssize(members);
+    return index >= no_member && index < std::ssize(*members);
   };
   std::vector<group_partition> partitions;
   for (const auto partition : stored.getPartitions()) {
     if (!is_index(partition.getAssignee()) || !is_index(partition.getOwner())) return false;
     partitions.push_back({partition.getAssignee(), partition.getOwner(), partition.getToken()});
   }
-  if (stored.getView() < 0 || !std::ranges::all_of(members, is_valid_member) ||
-      !std::ranges::all_of(joins, is_valid_member) ||
-      std::ranges::adjacent_find(members, std::greater_equal{}, &group_member::name) !=
-          members.end())
+  if (stored.getView() < 0 || std::ranges::adjacent_find(*members, std::greater_equal{},
+                                                         &group_member::name) != members->end())
     return false;
   timer_ = stored.getTimer();
   exists_ = true;
   is_fixed_ = stored.getIsFixed();
+  is_durable_ = stored.getIsDurable();
+  is_purging_ = stored.getIsPurging();
   view_ = stored.getView();
   settle_ms_ = stored.getSettleMs();
-  members_ = std::move(members);
-  joins_ = std::move(joins);
+  members_ = *std::move(members);
+  joins_ = *std::move(joins);
   partitions_ = std::move(partitions);
   return true;
 }
 
 std::size_t group_store::alive_count() const {
   return static_cast<std::size_t>(std::ranges::count_if(members_, is_alive));
+}
+
+std::vector<group_member> group_store::present_members() const {
+  std::vector<group_member> present;
+  for (const auto* known : {&members_, &joins_})
+    for (const auto& member : *known)
+      if (znode_of(member.name, member.incarnation)) present.push_back(member);
+  return present;
 }
 
 std::vector<group_member> group_store::newcomers() const {
@@ -162,14 +136,40 @@ void group_store::require_slot() const {
 
 // ---------------------------------------------------------------- changes
 
-void group_store::join(std::string_view member, std::string_view data, std::uint32_t weight) {
+/// States may fill a quota or the mount, and the members that could shrink them must still join.
+/// Another group's states count only against the quotas that it shares with this one.
+bool group_store::join_needs_room() const {
+  if (is_durable_) return !exists_;
+  if (!exists_ || txn_.child_count(all_states(txn_)) == 0) return true;
+  const auto quota = txn_.quota_at(root_);
+  return quota.bytes || quota.znodes;
+}
+
+void group_store::join(group_member member, std::string_view data) {
   require_slot();
-  txn_.require_room();
+  if (join_needs_room()) txn_.require_room();
   sdk::txn::check_limit("max_members", txn_.child_count(root_) + 1, options_.max_members, root_);
-  txn_.create_ephemeral(txn_.ensure(root_) / member, data);
-  joins_.push_back({std::string{member}, txn_.id().value, weight, true});
+  txn_.create_ephemeral(txn_.ensure(root_) / member.name, data);
+  member.incarnation = txn_.id().value;
+  member.native = true;
+  joins_.push_back(std::move(member));
   dirty_ = true;
   refresh();
+}
+
+void group_store::mark_leaving(std::uint64_t incarnation) {
+  for (auto* known : {&members_, &joins_})
+    for (auto& member : *known)
+      if (member.native && member.incarnation == incarnation)
+        dirty_ = !std::exchange(member.is_leaving, true);
+  if (!dirty_) return;
+  mark_departures();
+  cancel_timer();
+  if (needs_view())
+    publish_view();
+  else
+    reassign(members_);
+  save();
 }
 
 void group_store::depart(std::string_view member, api::State reason) {
@@ -192,12 +192,6 @@ void group_store::release(member_index owner, capnp::List<api::Grant>::Reader gr
 
 void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
   require_slot();
-  if (is_fixed_ && partitions != partitions_.size())
-    sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     "the " + std::to_string(partitions_.size()) + " partitions of the group " +
-                         name_ +
-                         " are fixed, because a change would give a key two owners; stop its "
-                         "members and delete the group first");
   if (!exists_ || partitions > partitions_.size()) txn_.require_room();
   txn_.ensure(root_);
   mark_departures();
@@ -255,7 +249,17 @@ void group_store::renew_tokens() {
   save();
 }
 
-bool group_store::erase() {
+bool group_store::prepare_states() {
+  state_store states{txn_, name_, partitions_.size()};
+  if (!is_purging_) return states.reindex_some();
+  if (!states.purge_some()) return false;
+  is_purging_ = false;
+  dirty_ = true;
+  save();
+  return true;
+}
+
+bool group_store::erase(bool with_states) {
   for (const auto& name : txn_.children(root_, options_.max_members)) {
     const sdk::znode member{root_.path() + "/" + name};
     if (txn_.find(member).value().kind != troupe::node_kind::ephemeral) break;
@@ -266,8 +270,18 @@ bool group_store::erase() {
     txn_.remove(member);
   }
   sdk::require_no_children(txn_, root_);
+  if (const auto count = count_states(txn_, name_); count > 0 && !with_states)
+    sdk::txn::refuse(troupe::error_code::not_empty, "the group " + name_ + " stores " +
+                                                        troupe::health::quantity(count, "state") +
+                                                        "; pass --with-states to delete them too");
+  if (!state_store{txn_, name_, partitions_.size()}.purge_some()) {
+    dirty_ = exists_ && !std::exchange(is_purging_, true);
+    save();
+    return false;
+  }
   cancel_timer();
   options_.watched->remove(name_);
+  if (!txn_.remove_some(reports())) return false;
   if (!txn_.remove_some(views_) || !txn_.remove_some(header_)) return false;
   txn_.remove(root_);
   return true;
@@ -283,6 +297,8 @@ void group_store::mark_departures() {
   const auto is_absent = [&](const group_member& member) {
     return !znode_of(member.name, member.incarnation);
   };
+  for (const auto& member : joins_)
+    if (is_absent(member)) txn_.remove(report_of(member.incarnation));
   if (std::erase_if(joins_, is_absent) != 0) dirty_ = true;
   for (std::size_t i = 0; i < members_.size(); ++i) {
     if (!is_alive(members_[i]) || !is_absent(members_[i])) continue;
@@ -295,6 +311,7 @@ void group_store::mark_departed(member_index member, api::State reason) {
   auto& departed = members_.at(static_cast<std::size_t>(member));
   departed.state = reason;
   departed.departed_ms = txn_.elapsed().ms;
+  txn_.remove(report_of(departed.incarnation));
   for (auto& partition : partitions_)
     if (partition.owner == member) partition.owner = no_member;
   dirty_ = true;
@@ -347,7 +364,9 @@ void group_store::reassign(const std::vector<group_member>& next) {
                                                     : in_next(partition.assignee));
   }
   std::vector<std::uint32_t> weights;
-  std::ranges::transform(next, std::back_inserter(weights), &group_member::weight);
+  std::ranges::transform(next, std::back_inserter(weights), [](const group_member& member) {
+    return member.is_leaving ? 0 : member.weight;
+  });
   const auto assignees = assign(previous, weights);
   for (std::size_t i = 0; i < partitions_.size(); ++i)
     partitions_[i].assignee = assignees[i];
@@ -413,6 +432,8 @@ void group_store::save() {
     record.setSettleMs(settle_ms_);
     record.setTimer(timer_);
     record.setIsFixed(is_fixed_);
+    record.setIsDurable(is_durable_);
+    record.setIsPurging(is_purging_);
     write_members(members_, record.initMembers(static_cast<unsigned>(members_.size())));
     write_members(joins_, record.initJoins(static_cast<unsigned>(joins_.size())));
     auto partitions = record.initPartitions(static_cast<unsigned>(partitions_.size()));

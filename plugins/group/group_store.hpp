@@ -46,7 +46,7 @@ private:
 /// The options and counters of one mount, which all its handlers share.
 struct settings {
   std::uint64_t max_groups = 0, max_members = 0, max_partitions = 0, max_views = 0;
-  sdk::counter views, joined, granted;
+  sdk::counter views, joined, granted, saved, fired;
   std::map<api::State, sdk::counter> departed;
   std::shared_ptr<watched_groups> watched = std::make_shared<watched_groups>();
 };
@@ -58,7 +58,9 @@ struct group_member {
   std::uint32_t weight = 0;       ///< Zero unless `native`.
   bool native = false;            ///< It came through `join`, and not as a ZooKeeper client.
   api::State state = api::State::ALIVE;
-  std::int64_t departed_ms = 0;  ///< In elapsed time. Zero if the member is alive, or if unknown.
+  std::int64_t departed_ms = 0;    ///< In elapsed time. Zero if the member is alive, or if unknown.
+  bool is_leaving = false;         ///< It gets no partitions.
+  std::string takeover_hash = {};  ///< Empty if no other session may take the member's name.
 };
 
 /// The owner changes only through `no_member`: after a release, or after the owner's departure.
@@ -76,6 +78,11 @@ struct owned_partition {
   bool is_revoked = false;
 };
 
+struct group_layout {
+  std::size_t partitions = 0;
+  bool is_durable = false;
+};
+
 /// Reads single facts from a group's header without decoding all members. It serves the waiting
 /// calls, of which each change of the group runs one per member. Valid for one transaction.
 class group_reader {
@@ -90,14 +97,23 @@ public:
   [[nodiscard]] const sdk::znode& header() const noexcept { return header_; }
   /// Has a child for each view that is kept.
   [[nodiscard]] const sdk::znode& views() const noexcept { return views_; }
+  /// Has a child for each report. Reports are apart from the header, so they wake no waiting call.
+  [[nodiscard]] sdk::znode reports() const { return txn_.private_data() / "reports" / name_; }
+  [[nodiscard]] sdk::znode report_of(std::uint64_t incarnation) const {
+    return reports() / std::to_string(incarnation);
+  }
   /// Returns the member's znode, if it is that of this incarnation.
   [[nodiscard]] std::optional<troupe::tree_view::node_facts>
   znode_of(std::string_view member, std::uint64_t incarnation) const;
 
-  /// Both refuse the call if the header is corrupt.
+  /// These refuse the call if the header is corrupt.
+  [[nodiscard]] group_layout stored_layout() const;
   [[nodiscard]] std::int64_t stored_view() const;
   [[nodiscard]] std::vector<owned_partition> stored_partitions(std::string_view member,
                                                                std::uint64_t incarnation) const;
+  /// Returns the distinct partitions whose owners have the tokens in `grants`.
+  [[nodiscard]] std::vector<std::uint32_t>
+  owned_among(capnp::List<api::Grant>::Reader grants) const;
   /// Whether `token` is that of the partition's owner. False if the header is corrupt.
   [[nodiscard]] bool is_owner(std::uint32_t partition, std::uint64_t token) const;
 
@@ -123,13 +139,17 @@ public:
   [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   [[nodiscard]] std::int64_t view() const noexcept { return view_; }
   [[nodiscard]] std::int64_t settle_ms() const noexcept { return settle_ms_; }
-  /// Whether the number of partitions cannot change.
+  /// Whether the number of partitions cannot change while the group has members.
   [[nodiscard]] bool is_fixed() const noexcept { return is_fixed_; }
+  /// Whether the members store the states of their entities.
+  [[nodiscard]] bool is_durable() const noexcept { return is_durable_; }
   /// The members of the current view by name, including those that have departed since.
   [[nodiscard]] const std::vector<group_member>& members() const noexcept { return members_; }
   [[nodiscard]] const std::vector<group_partition>& partitions() const noexcept {
     return partitions_;
   }
+  /// Returns the members whose znodes exist, of the current view and of the calls of `join` since.
+  [[nodiscard]] std::vector<group_member> present_members() const;
   /// Returns the members that the next view will add.
   [[nodiscard]] std::vector<group_member> newcomers() const;
   /// Returns the number of member znodes that are neither in the view nor newcomers.
@@ -143,13 +163,17 @@ public:
   /// Refuses the call if the group is missing and the mount has no room for it.
   void require_slot() const;
   /// Creates the member's znode in the caller's session. Its incarnation is `txn.id()`.
-  void join(std::string_view member, std::string_view data, std::uint32_t weight);
+  void join(group_member member, std::string_view data);
+  /// Gives the member's partitions to the others at once, which ends a settle period.
+  void mark_leaving(std::uint64_t incarnation);
   /// Deletes the member's znode, which must exist.
   void depart(std::string_view member, api::State reason);
   void release(member_index owner, capnp::List<api::Grant>::Reader grants);
   /// Also ends a settle period.
   void configure(std::size_t partitions, std::int64_t settle_ms);
-  /// Sets the number of partitions for good.
+  /// Takes effect with the following `join`.
+  void set_durable(bool is_durable) noexcept { is_durable_ = is_durable; }
+  /// Sets the number of partitions for members that hash keys to them.
   void fix_partitions(std::size_t partitions) {
     configure(partitions, settle_ms_);
     is_fixed_ = dirty_ = true;
@@ -161,14 +185,18 @@ public:
   void end_settle_period();
   /// Gives each owner a new token, and the group a new view, above those that a restore has lost.
   void renew_tokens();
+  /// Does a step of the work on all states that `configure` or `erase` has begun. Returns true when
+  /// none is left; no member may join before that.
+  [[nodiscard]] bool prepare_states();
   /// Deletes some of the group's znodes. Returns true when all are gone.
-  [[nodiscard]] bool erase();
+  [[nodiscard]] bool erase(bool with_states = false);
 
 private:
   /// Returns false, and changes nothing, if the record breaks an invariant.
   [[nodiscard]] bool load(api::StoredGroup::Reader stored);
   [[nodiscard]] std::size_t alive_count() const;
   [[nodiscard]] bool needs_view() const;
+  [[nodiscard]] bool join_needs_room() const;
   void mark_departures();
   void mark_departed(member_index member, api::State reason);
   /// Returns the departed members, by name, that keep their partitions because their own settle
@@ -183,8 +211,9 @@ private:
   void save();
 
   const settings& options_;
-  bool exists_ = false, corrupt_ = false, is_fixed_ = false;
-  bool dirty_ = false;  ///< The fields below differ from the header.
+  bool exists_ = false, corrupt_ = false, is_fixed_ = false, is_durable_ = false;
+  bool is_purging_ = false;  ///< `erase` has deleted only some of the states.
+  bool dirty_ = false;       ///< The fields below differ from the header.
   std::int64_t view_ = 0, settle_ms_ = 0;
   std::string timer_;  ///< Set during a settle period.
   std::vector<group_member> members_;
@@ -203,5 +232,10 @@ private:
 [[nodiscard]] std::vector<std::string> group_names(sdk::txn& txn, std::size_t limit,
                                                    std::string_view after);
 void write_member(const group_member& member, api::Member::Builder out);
+/// Returns nothing if a member is invalid.
+[[nodiscard]] std::optional<std::vector<group_member>>
+read_members(capnp::List<api::StoredMember>::Reader stored);
+void write_members(const std::vector<group_member>& members,
+                   capnp::List<api::StoredMember>::Builder stored);
 
 }  // namespace groups

@@ -5,8 +5,11 @@
 #include <vector>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
+#include "member_reports.hpp"
+#include "state_store.hpp"
 #include "view_history.hpp"
 
 namespace groups {
@@ -27,13 +30,6 @@ group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Read
   txn.require(group.root(), wanted);
   group.require_valid();
   return group;
-}
-
-void require_exists(sdk::txn& txn, const group_store& group) {
-  if (!group.exists() && !group.is_corrupt() && !txn.find(group.root()) &&
-      !sdk::has_expired(txn, group.root()))
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no group " + group.name() + "; list the groups, or join this one");
 }
 
 // ---------------------------------------------------------------- members
@@ -72,12 +68,42 @@ void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_
   txn.require_level(troupe::feature_level::v0_6, "a group of entities");
   if (current != 0 && current != wanted)
     refuse("has " + std::to_string(current) + " partitions, not " + std::to_string(wanted) +
-           "; use that number, or stop its members and delete the group");
+           "; use that number, or stop its members and run `troupe group configure`");
   if (group.is_fixed()) return;
   txn.require(group.root(), troupe::permission_admin);
   sdk::txn::check_limit("max_partitions", wanted, options.max_partitions, group.root());
   if (txn.child_count(group.root()) > 0)
     refuse("has members that run no entities; stop them, or choose another group");
+}
+
+/// Members with a weight host entities. One without `durable` would ignore the stored states.
+void check_durable(sdk::txn& txn, const group_store& group, Groups::JoinParams::Reader params) {
+  const auto refuse = [&](const std::string& reason) {
+    sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " " + reason);
+  };
+  if (params.getDurable()) {
+    txn.require_level(troupe::feature_level::v0_7, "a durable group");
+    if (params.getFixedPartitions() == 0) refuse("needs fixed_partitions to be durable");
+  }
+  if (params.getWeight() == 0) return;
+  if (!params.getDurable() && count_states(txn, group.name()) > 0)
+    refuse("stores the states of entities; set `durable`, which needs release 0.7.0, or delete "
+           "the group with --with-states");
+  if (params.getDurable() == group.is_durable()) return;
+  for (const auto& other : group.present_members()) {
+    if (other.weight == 0 || other.name == view_of(params.getMember())) continue;
+    refuse(std::string{group.is_durable() ? "is durable" : "is not durable"} +
+           " while its member " + other.name +
+           " runs; give all members the same `durable`, or stop the others first");
+  }
+}
+
+/// Whether the member's znode belongs to an earlier session of the caller's process.
+bool may_take_over(const group_store& group, const group_member& caller) {
+  if (caller.takeover_hash.empty()) return false;
+  return std::ranges::any_of(group.present_members(), [&](const group_member& member) {
+    return member.name == caller.name && member.takeover_hash == caller.takeover_hash;
+  });
 }
 
 void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader params,
@@ -88,11 +114,22 @@ void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader par
                         max_data_bytes, node);
   sdk::txn::check_limit("the maximum weight", params.getWeight(), max_weight, node);
   check_fixed_partitions(txn, options, group, params);
-  if (txn.find(node)) return txn.wait_for(node);
   if (params.getFixedPartitions() > 0 && !group.is_fixed())
     group.fix_partitions(params.getFixedPartitions());
-  group.join(view_of(params.getMember()), view_of(params.getData()), params.getWeight());
+  if (!group.prepare_states()) return txn.run_again();
+  check_durable(txn, group, params);
+  group_member member{.name = node.name(), .weight = params.getWeight()};
+  if (params.getTakeoverKey().size() > 0 && txn.has_level(troupe::feature_level::v0_7))
+    member.takeover_hash = sdk::hashed_name(view_of(params.getTakeoverKey()));
+  if (txn.find(node)) {
+    if (!may_take_over(group, member)) return txn.wait_for(node);
+    // One view replaces the old incarnation, so the member keeps its partitions.
+    sdk::remove_leaf(txn, node);
+  }
+  if (member.weight > 0) group.set_durable(params.getDurable());
+  group.join(std::move(member), view_of(params.getData()));
   results.setJoined(true);
+  results.setDurable(group.is_durable());
   results.setIncarnation(txn.id().value);
   if (txn.has_level(troupe::feature_level::v0_6)) results.setGuardPrefix(guard_prefix(group));
 }
@@ -106,6 +143,30 @@ void leave(sdk::txn& txn, const settings& options, Groups::LeaveParams::Reader p
   if (!znode) return;
   require_own(txn, znode->stat, member);
   group.depart(member, api::State::LEFT);
+}
+
+/// For a call of a member about itself, which needs feature level 7.
+template <class Params>
+void require_own_member(sdk::txn& txn, const group_reader& group, Params params,
+                        std::string_view feature) {
+  txn.require_grant(group.root(), troupe::grant_write);
+  txn.require_level(troupe::feature_level::v0_7, feature);
+  require_own(txn, require_member(group, params), view_of(params.getMember()));
+}
+
+void mark_leaving(sdk::txn& txn, const settings& options, Groups::MarkLeavingParams::Reader params,
+                  Groups::MarkLeavingResults::Builder /*results*/) {
+  group_store group{txn, options, view_of(params.getGroup())};
+  require_own_member(txn, group, params, "marking a member as leaving");
+  group.require_valid();
+  group.mark_leaving(params.getIncarnation());
+}
+
+void report(sdk::txn& txn, Groups::ReportParams::Reader params,
+            Groups::ReportResults::Builder /*results*/) {
+  const group_reader group{txn, view_of(params.getGroup())};
+  require_own_member(txn, group, params, "a member's report");
+  store_report(txn, group, params);
 }
 
 void remove_member(sdk::txn& txn, const settings& options, Groups::RemoveParams::Reader params,
@@ -173,6 +234,7 @@ void write_statuses(sdk::txn& txn, const group_store& group, Results results) {
     const auto& member = members[i];
     write_member(member, all[i].initMember());
     all[i].setState(member.state);
+    all[i].setLeaving(member.is_leaving);
     write_assignment(group.owned_by(static_cast<member_index>(i)), all[i].initAssignment());
     const auto znode = group.znode_of(member.name, member.incarnation);
     if (!znode) continue;
@@ -236,6 +298,23 @@ void verify(sdk::txn& txn, const settings& options, Groups::VerifyParams::Reader
 
 // ---------------------------------------------------------------- administration
 
+void check_fixed_resize(sdk::txn& txn, const group_store& group, std::size_t partitions) {
+  if (!group.is_fixed() || partitions == group.partitions().size()) return;
+  const auto refuse = [&](const std::string& remedy) {
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the " + std::to_string(group.partitions().size()) +
+                         " partitions of the group " + group.name() +
+                         " are fixed, because a change would give a key two owners; " + remedy);
+  };
+  if (!txn.has_level(troupe::feature_level::v0_7))
+    refuse("stop its members and delete the group first");
+  if (txn.child_count(group.root()) > 0) refuse("stop its members first");
+  if (partitions == 0)
+    sdk::txn::refuse(error_code::bad_arguments,
+                     "the group " + group.name() +
+                         " needs at least one partition for its entities");
+}
+
 void configure(sdk::txn& txn, const settings& options, Groups::ConfigureParams::Reader params,
                Groups::ConfigureResults::Builder /*results*/) {
   auto group = open_group(txn, options, params.getGroup(), troupe::permission_admin);
@@ -252,10 +331,12 @@ void configure(sdk::txn& txn, const settings& options, Groups::ConfigureParams::
                                  group.partitions().size());
   const auto settle_ms = chosen("the maximum settle_ms", params.getSettleMs(), max_settle_ms,
                                 static_cast<std::uint64_t>(group.settle_ms()));
+  check_fixed_resize(txn, group, partitions);
   group.configure(partitions, static_cast<std::int64_t>(settle_ms));
+  if (!group.prepare_states()) txn.run_again();
 }
 
-void write_summary(const group_store& group, api::Summary::Builder summary) {
+void write_summary(sdk::txn& txn, const group_store& group, api::Summary::Builder summary) {
   const auto& partitions = group.partitions();
   summary.setGroup(group.name());
   summary.setView(group.view());
@@ -267,6 +348,8 @@ void write_summary(const group_store& group, api::Summary::Builder summary) {
   summary.setUnowned(static_cast<std::uint32_t>(
       std::ranges::count(partitions, no_member, &group_partition::owner)));
   summary.setSettleMs(group.settle_ms());
+  summary.setDurable(group.is_durable());
+  summary.setStates(static_cast<std::uint32_t>(count_states(txn, group.name())));
 }
 
 void describe(sdk::txn& txn, const settings& options, Groups::DescribeParams::Reader params,
@@ -274,8 +357,10 @@ void describe(sdk::txn& txn, const settings& options, Groups::DescribeParams::Re
   const auto group = open_group(txn, options, params.getGroup(), troupe::permission_read);
   require_exists(txn, group);
   group.require_slot();
-  write_summary(group, results.initSummary());
+  write_summary(txn, group, results.initSummary());
   write_statuses(txn, group, results);
+  for (auto status : results.getMembers())
+    write_report(txn, group, status.getMember().getIncarnation(), status);
 }
 
 void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader params,
@@ -297,7 +382,7 @@ void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader par
   if (has_more) results.setNext(names.back());
   auto all = results.initGroups(static_cast<unsigned>(names.size()));
   for (unsigned i = 0; i < all.size(); ++i)
-    write_summary(group_store{txn, options, names[i]}, all[i]);
+    write_summary(txn, group_store{txn, options, names[i]}, all[i]);
 }
 
 void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader params,
@@ -306,11 +391,18 @@ void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader 
   txn.require(group.root(), troupe::permission_delete);
   txn.require_at_parent(group.root(), troupe::permission_delete);
   require_exists(txn, group);
-  if (!group.erase()) return txn.run_again();
+  if (!group.erase(params.getWithStates())) return txn.run_again();
   sdk::forget_expired(txn, group.root());
 }
 
 }  // namespace
+
+void require_exists(sdk::txn& txn, const group_reader& group) {
+  if (!txn.find(group.header()) && !txn.find(group.root()) &&
+      count_states(txn, group.name()) == 0 && !sdk::has_expired(txn, group.root()))
+    sdk::txn::refuse(error_code::no_node,
+                     "there is no group " + group.name() + "; list the groups, or join this one");
+}
 
 bool is_holder(sdk::txn& txn, std::string_view path, std::uint64_t token) {
   // Below this level, the result would depend on the leader's release.
@@ -339,6 +431,8 @@ void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::listRequest, options, list);
   recipe.serve(&methods::removeRequest, options, remove_member);
   recipe.serve(&methods::deleteRequest, options, erase);
+  recipe.serve(&methods::markLeavingRequest, options, mark_leaving);
+  recipe.serve(&methods::reportRequest, report);
 }
 
 }  // namespace groups

@@ -69,6 +69,7 @@ troupe_process_test(recipes:discovery test_discovery.py 120
 troupe_process_test(recipes:registrants test_registrants.py 120 SPLIT long Expiry)
 troupe_process_test(recipes:expensive_handlers test_expensive_handlers.py 120 SERIAL TIER long
                     ENVIRONMENT ${unstable_plugins})
+troupe_process_test(recipes:group_states test_group_states.py 120)
 troupe_process_test(recipes:groups test_groups.py 120
                     SPLIT integration test_curator_in_both_directions)
 troupe_process_test(recipes:handler_faults test_handler_faults.py 120 TIER long

@@ -51,10 +51,12 @@ class FrozenSample(GroupCase):
         self.group.configure(partitions=1)
         self.kazoo().set(f"{MOUNT}/.sdk/data/groups/{self.name}",
                          (servers.ROOT / "test/frozen/fixed-group.bin").read_bytes())
-        with self.refused("bad_request", "are fixed"):
-            self.group.configure(partitions=1)
+        with self.refused("bad_request", "has fixed partitions"):
+            self.client.recipe("groups").join(group=self.name, member="bob")
         self.assertTrue(self.client.recipe("groups").join(
             group=self.name, member="bob", fixed_partitions=3)["joined"])
+        with self.refused("bad_request", "are fixed"):
+            self.group.configure(partitions=1)
 
 
 class Commands(GroupCase):

@@ -1,6 +1,9 @@
 /// `troupe group` (docs/recipes/groups.md).
+#include <algorithm>
+#include <map>
 #include <optional>
 #include <ostream>
+#include <vector>
 
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_completion.hpp>
@@ -21,13 +24,13 @@ using cli::recipe_client;
 constexpr troupe::milliseconds poll_interval{250};
 
 struct arguments {
-  std::string group, member, token;
+  std::string group, member, token, key;
   cli::value_source data;
   std::vector<std::string> command;
   std::optional<std::int64_t> partitions;
   std::int64_t after = 0, weight = 1, partition = 0;
   double wait_s = 0, settle_s = -1, max_outage_s = cli::unlimited_outage;
-  bool follow = false, rejoin = false;
+  bool follow = false, rejoin = false, with_states = false;
 };
 
 /// Returns one field of each object, with spaces between them.
@@ -166,18 +169,90 @@ int print_views(recipe_client& client, const arguments& given) {
   }
 }
 
+std::string trouble_lines(const json_value& member) {
+  const auto name = member.at("member").get<std::string>();
+  std::string lines;
+  for (const auto& other : member.value("unreachable", json_value::array()))
+    lines += cli::harmless(name + " cannot reach " + other.get<std::string>()) + "\n";
+  for (const auto& key : member.value("stuck_keys", json_value::array()))
+    lines += cli::harmless(name + " cannot stop the entity " + key.get<std::string>()) + "\n";
+  return lines;
+}
+
 int describe_group(recipe_client& client, const arguments& given) {
   const auto results = client.call("describe", {{"group", given.group}});
   auto fields = results;
   fields.erase("members");
-  auto text = cli::fields_text(fields);
+  if (!fields.value("durable", false) && fields.value("states", 0) == 0) {
+    fields.erase("durable");
+    fields.erase("states");
+  }
   auto rows = results.at("members");
-  for (auto& row : rows)
+  std::vector<std::string> columns{"member", "state", "weight", "owned", "revoked", "data"};
+  const auto has_entities = [](const json_value& row) { return row.value("entities", 0U) > 0; };
+  if (fields.contains("durable") || std::any_of(rows.begin(), rows.end(), has_entities))
+    columns.emplace_back("entities");
+  std::string troubles;
+  for (auto& row : rows) {
     for (const auto* column : {"owned", "revoked"})
       row[column] = words_of(row.at(column), "partition");
-  if (!rows.empty())
-    text += "\n" + cli::table_text(rows, {"member", "state", "weight", "owned", "revoked", "data"});
-  return client.print(results, text);
+    if (row.value("leaving", false) && row.at("state") == "alive") row["state"] = "leaving";
+    troubles += trouble_lines(row);
+  }
+  auto text = cli::fields_text(fields);
+  if (!rows.empty()) text += "\n" + cli::table_text(rows, columns);
+  return client.print(results, troubles.empty() ? text : text + "\n" + troubles);
+}
+
+std::string key_in(const json_value& state) {
+  if (!state.contains("key_base64")) return state.value("key", "");
+  return cli::data_in({{"data_base64", state.at("key_base64")}});
+}
+
+int list_states(recipe_client& client, const arguments& given) {
+  // `call_for_all` would pass the last key as a cursor, but these pages are not ordered by key.
+  auto states = json_value::array();
+  json_value params{{"group", given.group}};
+  do {
+    const auto page = client.call("list_states", params);
+    states.insert(states.end(), page.at("states").begin(), page.at("states").end());
+    params["after"] = page.at("next");
+  } while (!params.value("after", "").empty());
+  std::multimap<std::string, const json_value*> by_key;
+  for (const auto& state : states)
+    by_key.emplace(key_in(state), &state);
+  auto rows = json_value::array();
+  for (const auto& [key, state] : by_key) {
+    const auto wake_in_ms = state->at("wake_in_ms").get<std::int64_t>();
+    rows.push_back({{"key", key},
+                    {"bytes", state->at("bytes")},
+                    {"wake_in_ms", wake_in_ms < 0 ? "-" : std::to_string(wake_in_ms)},
+                    {"firings", state->at("firings")}});
+  }
+  return client.print({{"states", states}},
+                      cli::table_text(rows, {"key", "bytes", "wake_in_ms", "firings"}));
+}
+
+json_value key_params(const recipe_client& client, const arguments& given) {
+  return {{"group", given.group},
+          {"key_base64", cli::data_field(given.key, client.at).at("data_base64")}};
+}
+
+int show_state(recipe_client& client, const arguments& given) {
+  const auto results = client.call("load_state", key_params(client, given));
+  if (results.at("version") == "0")
+    throw cli::recipe_refusal{troupe::error_code::no_node,
+                              "the group " + given.group +
+                                  " stores nothing for this key; see `troupe group states " +
+                                  given.group + "`"};
+  json_value message{{"version", results.at("version")}, {"alarm", results.at("alarm")}};
+  for (const std::string suffix : {"", "_base64"})
+    if (results.contains("state" + suffix)) message["data" + suffix] = results.at("state" + suffix);
+  return client.print_data(message);
+}
+
+int delete_state(recipe_client& client, const arguments& given) {
+  return client.print(client.call("delete_state", key_params(client, given)), "");
 }
 
 int configure_group(recipe_client& client, const arguments& given) {
@@ -211,7 +286,9 @@ int remove_member(recipe_client& client, const arguments& given) {
 }
 
 int delete_group(recipe_client& client, const arguments& given) {
-  return client.print(client.call("delete", {{"group", given.group}}), "");
+  json_value params{{"group", given.group}};
+  if (given.with_states) params["with_states"] = true;  // An older server lacks the parameter.
+  return client.print(client.call("delete", params), "");
 }
 
 void add_suggestions_and_completion(cli::command_spec& root) {
@@ -274,12 +351,28 @@ void add_group_commands(cli::command_host& host) {
   }
   add("show", "Show a group's members and their partitions", describe_group)
       .command.alias("describe");
-  add("delete", "Delete a group that has no members", delete_group);
+  {
+    auto [command, given] = add("delete", "Delete a group that has no members", delete_group);
+    command.add_flag("--with-states", given.with_states,
+                     "Also delete the stored states and alarms of its entities");
+  }
+  add("states", "List the keys of entities that have a stored state or an alarm", list_states);
+  {
+    auto [command, given] = add("state", "Print an entity's stored state", show_state);
+    command.add_option("KEY", given.key, "The entity's key")->required();
+  }
+  {
+    auto [command, given] =
+        add("delete-state", "Delete an entity's stored state and its alarm", delete_state);
+    command.add_option("KEY", given.key, "The entity's key")->required();
+  }
   auto [command, given] = add("remove", "Remove a member, and fence its partitions", remove_member);
   command.add_option("MEMBER", given.member, "The member's name")->required();
   commands.add("list", "List the groups", list_groups);
   commands.add_examples({"configure crawlers --partitions 12", "verify crawlers 3 4294967301",
-                         "show crawlers", "delete crawlers", "remove crawlers crawler-1", "list"});
+                         "show crawlers", "delete crawlers", "remove crawlers crawler-1", "list",
+                         "states accounts", "state accounts account-9",
+                         "delete-state accounts account-9"});
   add_suggestions_and_completion(host.root);
 }
 

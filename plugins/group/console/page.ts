@@ -10,6 +10,8 @@ interface Summary {
   partitions: number;
   revoked: number;
   unowned: number;
+  durable?: boolean;
+  states?: number;
 }
 
 interface Grant {
@@ -24,6 +26,10 @@ interface Member {
   revoked: Grant[];
   data?: string;
   data_bytes: number;
+  leaving?: boolean;
+  entities?: number;
+  unreachable?: string[];
+  stuck_keys?: string[];
 }
 
 interface View {
@@ -96,15 +102,22 @@ function memberTable(context: Context, group: string, members: Member[]): Child 
   return ui.card("Members", ui.table([
     ["Member", ({ member }) =>
       ui.link(context.treeHref(`${context.recipe.mount}/${group}/${member}`), member)],
-    ["State", member => ui.badge(member.state, member.state === "alive" ? "good" : "info")],
+    ["State", member => member.leaving && member.state === "alive" ? ui.badge("leaving", "info")
+      : ui.badge(member.state, member.state === "alive" ? "good" : "info")],
     ["Data", ({ data, data_bytes }) => data ? ui.h("span", { class: "mono" }, data)
       : data_bytes > 0 ? ui.format.bytes(data_bytes) : "–"],
     ["Partitions", member => ranges(member.owned)],
     ["To release", member => ranges(member.revoked)],
+    ["Entities", member => member.entities || "–", "right"],
     ["Weight", member => member.weight, "right"],
     ["", ({ member }) =>
       ui.button("Remove", () => remove(context, group, member), "danger"), "right"],
   ], members, ui.empty("No members", undefined, JOIN)));
+}
+
+function troubles({ member, unreachable = [], stuck_keys = [] }: Member): string[] {
+  return [...unreachable.map(other => `${member} cannot reach ${other}.`),
+    ...stuck_keys.map(key => `${member} cannot stop the entity ${key}.`)];
 }
 
 function viewTable({ ui }: Context, views: View[]): Child {
@@ -141,9 +154,11 @@ function groupView(context: Context, group: string): Child {
     context.live(() => loadGroup(context, group), ({ status, views }) => [
       status.excluded > 0 && ui.notice("warn", `${status.excluded} znodes of ZooKeeper clients ` +
         "are not members, because the group is full or their names are invalid."),
+      status.members.flatMap(troubles).map(text => ui.notice("warn", text)),
       ui.stats([["View", status.view], ["Members", status.size], ["Partitions", status.partitions],
         ["Awaiting release", status.revoked, status.revoked > 0 ? "warn" : undefined],
-        ["Unowned", status.unowned, status.unowned > 0 ? "bad" : undefined]]),
+        ["Unowned", status.unowned, status.unowned > 0 ? "bad" : undefined],
+        ...status.durable ? [["Stored states", status.states ?? 0] as [string, number]] : []]),
       memberTable(context, group, status.members),
       viewTable(context, views),
     ]),

@@ -447,6 +447,11 @@ class RecipePages(BrowserCase):
         browser.see(HOSTILE + " joined", "<b>bold", "2–3")
         self.act("Remove", row=HOSTILE)
         browser.see(HOSTILE + " removed", "0–3")
+        call, ann = self.session().call, {"group": "accounts", "member": "ann"}
+        czxid = call("groups", "join", **ann, fixed_partitions=1, durable=True).json["incarnation"]
+        call("groups", "report", **ann, incarnation=czxid, entities=987, stuck_keys=[HOSTILE]).ok()
+        self.open("groups", "group", "accounts")
+        browser.see("Stored states", "987", "ann cannot stop the entity " + HOSTILE)
 
     def test_configuration(self):
         browser = self.start("config", "No keys yet", "troupe config set")

@@ -258,6 +258,10 @@ TEST_CASE("recipe.config") {
 
 TEST_CASE("recipe.group") {
   auto contract = contract_of("group");
+  const std::string durable_member =
+      R"("group": "d", "member": "ann", "incarnation": "${join/incarnation}")";
+  const std::string owned_key =
+      R"("group": "d", "key": "k", "token": "${assignment/owned/0/token}")";
   contract.samples = {
       {"configure", adds, R"({"group": "g", "partitions": 2, "settle_ms": 0})"},
       {"join", adds, R"({"group": "g", "member": "ann"})"},
@@ -278,11 +282,23 @@ TEST_CASE("recipe.group") {
       {"leave", frees, R"({"group": "g", "member": "bob", "incarnation": "${join/incarnation}"})"},
       {"remove", frees, R"({"group": "g", "member": "ann"})"},
       {"delete", frees, R"({"group": "g"})"},
+      {"join", adds, R"({"group": "d", "member": "ann", "fixed_partitions": 1, "durable": true})"},
+      {"assignment", reads, "{" + durable_member + "}"},
+      {"save_state", adds, "{" + owned_key + R"(, "state": "1", "wake_after_ms": 0})"},
+      {"load_state", reads, "{" + owned_key + "}"},
+      {"list_states", reads, R"({"group": "d"})"},
+      {"take_alarms", frees, R"({"group": "d", "grants": ${assignment/owned}})"},
+      {"save_state", frees,
+       "{" + owned_key + R"(, "version": "${load_state/version}", "ends_alarm": true})"},
+      {"report", frees, "{" + durable_member + R"(, "entities": 1})"},
+      {"delete_state", frees, R"({"group": "d", "key": "k"})"},
+      {"mark_leaving", frees, "{" + durable_member + "}"},
   };
-  contract.garbage = {"garbage", "bad", ".sdk/data/groups/bad"};
+  contract.garbage = {"garbage", "bad", ".sdk/data/groups/bad", ".sdk/data/states/d/garbage",
+                      ".sdk/data/alarms/d/1/0/garbage"};
   contract.garbage_cleanup = {{"delete", frees, R"({"group": "bad"})"}};
-  contract.session_scoped = {"release", "leave"};
-  contract.tokens = {"join/incarnation", "assignment/owned/0/token"};
+  contract.session_scoped = {"release", "leave", "mark_leaving", "report"};
+  contract.tokens = {"join/incarnation", "assignment/owned/0/token", "save_state/version"};
   require_contract(contract);
 }
 

@@ -30,14 +30,22 @@ func (c Groups) Assignment(ctx context.Context, p GroupsAssignmentParams) (Group
 }
 
 // Configure: Sets the number of partitions, and for how long changes of the members are collected
-// into one view. An omitted value stays as it is. It creates a missing group.
+// into one view. An omitted value stays as it is. It creates a missing group. Fixed partitions can
+// change only while the group has no members, from feature level 7 on.
 func (c Groups) Configure(ctx context.Context, p GroupsConfigureParams) error {
 	return Do(ctx, c.Caller, c.route("configure", false), p)
 }
 
-// Delete: Deletes a group that has no members, with its views and its configuration.
+// Delete: Deletes a group that has no members, with its views and its configuration. A group that
+// has states needs `with_states`.
 func (c Groups) Delete(ctx context.Context, p GroupsDeleteParams) error {
 	return Do(ctx, c.Caller, c.route("delete", false), p)
+}
+
+// DeleteState: Deletes a key's state and alarm. A running entity of that key stops at its next
+// save.
+func (c Groups) DeleteState(ctx context.Context, p GroupsDeleteStateParams) error {
+	return Do(ctx, c.Caller, c.route("delete_state", false), p)
 }
 
 // Describe: Returns the members of the current view and the joining ones, with their data and
@@ -48,8 +56,11 @@ func (c Groups) Describe(ctx context.Context, p GroupsDescribeParams) (GroupsDes
 
 // Join: Makes the caller a member until `leave` or the end of its session, and creates a missing
 // group. It waits while the name `member` is taken; `joined` is false if the wait is over first.
-// The first `fixedPartitions` sets the number of partitions for good, and each later member with a
-// weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
+// The first `fixedPartitions` fixes the number of partitions, and each later member with a weight
+// must pass the same. `guardPrefix` and a partition's number form the path for a guard. A `durable`
+// group stores the states of entities, and needs feature level 7. All members with a weight must
+// agree on `durable`. `takeover_key` is a random secret of the member's process. With the same key,
+// a new session takes the name from a lost one at once, from feature level 7 on.
 func (c Groups) Join(ctx context.Context, p GroupsJoinParams) (GroupsJoinResult, error) {
 	return Send[GroupsJoinResult](ctx, c.Caller, c.route("join", true), p)
 }
@@ -66,6 +77,26 @@ func (c Groups) List(ctx context.Context, p GroupsListParams) (GroupsListResult,
 	return Send[GroupsListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
+// ListStates: Returns a page of the stored keys. Unless `next` is empty, pass it as `after` to
+// continue.
+func (c Groups) ListStates(ctx context.Context, p GroupsListStatesParams) (GroupsListStatesResult, error) {
+	return Send[GroupsListStatesResult](ctx, c.Caller, c.route("list_states", false), p)
+}
+
+// LoadState: Returns a key's state, linearizably. `version` is zero if nothing is stored, and
+// `alarm` if the key has no alarm. Fails with `fenced` if `token` is given and does not own the
+// key's partition.
+func (c Groups) LoadState(ctx context.Context, p GroupsLoadStateParams) (GroupsLoadStateResult, error) {
+	return Send[GroupsLoadStateResult](ctx, c.Caller, c.route("load_state", false), p)
+}
+
+// MarkLeaving: Revokes the caller's partitions at once, grants it no others, and ends a settle
+// period. The caller stays a member until `leave`. This method and the following ones need feature
+// level 7.
+func (c Groups) MarkLeaving(ctx context.Context, p GroupsMarkLeavingParams) error {
+	return Do(ctx, c.Caller, c.route("mark_leaving", true), p)
+}
+
 // Release: Hands partitions of the caller to their next owners. A stale token changes nothing.
 // Fails with `fenced` if this incarnation is no longer a member.
 func (c Groups) Release(ctx context.Context, p GroupsReleaseParams) error {
@@ -75,6 +106,29 @@ func (c Groups) Release(ctx context.Context, p GroupsReleaseParams) error {
 // Remove: Ends a membership as `removed`, and fences the member's partitions without its `release`.
 func (c Groups) Remove(ctx context.Context, p GroupsRemoveParams) error {
 	return Do(ctx, c.Caller, c.route("remove", false), p)
+}
+
+// Report: Replaces the caller's report: its number of entities, the members that it cannot reach,
+// and the keys whose actors do not stop. The two lists become findings; 8 entries of each are kept.
+func (c Groups) Report(ctx context.Context, p GroupsReportParams) error {
+	return Do(ctx, c.Caller, c.route("report", true), p)
+}
+
+// SaveState: Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the
+// key's partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces
+// the state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes it. A key with
+// an empty state and no alarm is deleted, and has the version zero. A state has at most 256 KiB.
+// `sets_state` may be omitted unless the new state is empty.
+func (c Groups) SaveState(ctx context.Context, p GroupsSaveStateParams) (GroupsSaveStateResult, error) {
+	return Send[GroupsSaveStateResult](ctx, c.Caller, c.route("save_state", false), p)
+}
+
+// TakeAlarms: Returns up to `limit` due alarms of these partitions, and skips a grant with a stale
+// token. Each returned alarm is due again after a backoff, until a save ends or replaces it. No
+// other alarm of these partitions is due within `next_ms`, which is -1 if they have none. The call
+// never waits.
+func (c Groups) TakeAlarms(ctx context.Context, p GroupsTakeAlarmsParams) (GroupsTakeAlarmsResult, error) {
+	return Send[GroupsTakeAlarmsResult](ctx, c.Caller, c.route("take_alarms", false), p)
 }
 
 // Verify: Fails with `fenced` unless `token` is that of the partition's current owner.
@@ -112,14 +166,20 @@ type GroupsMemberStatus struct {
 	// The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read it.
 	Data      []byte `json:"data"`
 	DataBytes int64  `json:"data_bytes"`
+	Entities  int64  `json:"entities"`
 	// The czxid of the member's znode. It tells a restarted member from its predecessor.
 	Incarnation uint64 `json:"incarnation"`
-	Member      string `json:"member"`
+	// The member has called `mark_leaving`.
+	Leaving bool   `json:"leaving"`
+	Member  string `json:"member"`
 	// The partitions that the member is to work on.
 	Owned []GroupsGrant `json:"owned"`
 	// The partitions that the member still owns, but must stop working on and then `release`.
 	Revoked []GroupsGrant           `json:"revoked"`
 	State   GroupsMemberStatusState `json:"state"`
+	// These three are from the member's last `report`. Only `describe` returns them.
+	StuckKeys   []string `json:"stuck_keys"`
+	Unreachable []string `json:"unreachable"`
 	// The member's relative share of the partitions. Zero for a ZooKeeper client.
 	Weight int64 `json:"weight"`
 }
@@ -143,6 +203,14 @@ type GroupsConfigureParams struct {
 type GroupsDeleteParams struct {
 	Group string `json:"group"`
 	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs     int64 `json:"wait_ms,omitempty"`
+	WithStates *bool `json:"with_states,omitempty"`
+}
+
+type GroupsDeleteStateParams struct {
+	Group string `json:"group"`
+	Key   []byte `json:"key"`
+	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }
 
@@ -151,6 +219,7 @@ type GroupsDescribeParams struct {
 }
 
 type GroupsDescribeResult struct {
+	Durable bool `json:"durable"`
 	// Znodes of ZooKeeper clients that no view can have, because of `max_members` or their names.
 	Excluded   int64                `json:"excluded"`
 	Group      string               `json:"group"`
@@ -160,7 +229,9 @@ type GroupsDescribeResult struct {
 	Revoked  int64 `json:"revoked"`
 	SettleMs int64 `json:"settle_ms"`
 	// The members of that view.
-	Size    int64 `json:"size"`
+	Size int64 `json:"size"`
+	// The keys that have a state or an alarm.
+	States  int64 `json:"states"`
 	Unowned int64 `json:"unowned"`
 	// The number of the current view; zero if there is none yet.
 	View int64 `json:"view"`
@@ -168,9 +239,11 @@ type GroupsDescribeResult struct {
 
 type GroupsJoinParams struct {
 	Data            []byte `json:"data,omitempty"`
+	Durable         *bool  `json:"durable,omitempty"`
 	FixedPartitions *int64 `json:"fixed_partitions,omitempty"`
 	Group           string `json:"group"`
 	Member          string `json:"member"`
+	TakeoverKey     string `json:"takeover_key,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 	// Default: 1.
@@ -178,6 +251,7 @@ type GroupsJoinParams struct {
 }
 
 type GroupsJoinResult struct {
+	Durable     bool   `json:"durable"`
 	GuardPrefix string `json:"guard_prefix"`
 	Incarnation uint64 `json:"incarnation"`
 	Joined      bool   `json:"joined"`
@@ -199,6 +273,7 @@ type GroupsListResult struct {
 }
 
 type GroupsSummary struct {
+	Durable bool `json:"durable"`
 	// Znodes of ZooKeeper clients that no view can have, because of `max_members` or their names.
 	Excluded   int64  `json:"excluded"`
 	Group      string `json:"group"`
@@ -207,10 +282,50 @@ type GroupsSummary struct {
 	Revoked  int64 `json:"revoked"`
 	SettleMs int64 `json:"settle_ms"`
 	// The members of that view.
-	Size    int64 `json:"size"`
+	Size int64 `json:"size"`
+	// The keys that have a state or an alarm.
+	States  int64 `json:"states"`
 	Unowned int64 `json:"unowned"`
 	// The number of the current view; zero if there is none yet.
 	View int64 `json:"view"`
+}
+
+type GroupsListStatesParams struct {
+	After string `json:"after,omitempty"`
+	Group string `json:"group"`
+}
+
+type GroupsListStatesResult struct {
+	Next   string               `json:"next"`
+	States []GroupsStateSummary `json:"states"`
+}
+
+type GroupsStateSummary struct {
+	Bytes int64 `json:"bytes"`
+	// How often the alarm has fired without being ended.
+	Firings int64  `json:"firings"`
+	Key     []byte `json:"key"`
+	Version uint64 `json:"version"`
+	// The time until the alarm fires or repeats; -1 without an alarm. Default: -1.
+	WakeInMs int64 `json:"wake_in_ms"`
+}
+
+type GroupsLoadStateParams struct {
+	Group string  `json:"group"`
+	Key   []byte  `json:"key"`
+	Token *uint64 `json:"token,omitempty"`
+}
+
+type GroupsLoadStateResult struct {
+	Alarm   uint64 `json:"alarm"`
+	State   []byte `json:"state"`
+	Version uint64 `json:"version"`
+}
+
+type GroupsMarkLeavingParams struct {
+	Group       string `json:"group"`
+	Incarnation uint64 `json:"incarnation"`
+	Member      string `json:"member"`
 }
 
 type GroupsReleaseParams struct {
@@ -225,6 +340,55 @@ type GroupsRemoveParams struct {
 	Member string `json:"member"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type GroupsReportParams struct {
+	Entities    *int64   `json:"entities,omitempty"`
+	Group       string   `json:"group"`
+	Incarnation uint64   `json:"incarnation"`
+	Member      string   `json:"member"`
+	StuckKeys   []string `json:"stuck_keys,omitempty"`
+	Unreachable []string `json:"unreachable,omitempty"`
+}
+
+type GroupsSaveStateParams struct {
+	EndsAlarm *bool   `json:"ends_alarm,omitempty"`
+	Group     string  `json:"group"`
+	Key       []byte  `json:"key"`
+	SetsState *bool   `json:"sets_state,omitempty"`
+	State     []byte  `json:"state,omitempty"`
+	Token     uint64  `json:"token"`
+	Version   *uint64 `json:"version,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+	// Default: -1.
+	WakeAfterMs *int64 `json:"wake_after_ms,omitempty"`
+}
+
+type GroupsSaveStateResult struct {
+	Alarm   uint64 `json:"alarm"`
+	Version uint64 `json:"version"`
+}
+
+type GroupsTakeAlarmsParams struct {
+	Grants []GroupsGrant `json:"grants,omitempty"`
+	Group  string        `json:"group"`
+	// Default: 100.
+	Limit *int64 `json:"limit,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type GroupsTakeAlarmsResult struct {
+	Alarms []GroupsAlarm `json:"alarms"`
+	// Default: -1.
+	NextMs int64 `json:"next_ms"`
+}
+
+type GroupsAlarm struct {
+	// Identifies the alarm: the version of the save that has set it.
+	Alarm uint64 `json:"alarm"`
+	Key   []byte `json:"key"`
 }
 
 type GroupsVerifyParams struct {

@@ -34,7 +34,8 @@ class Groups(_api.Calls[_api.CallerT]):
     def configure(self, *, group: str, partitions: int | None = None, settle_ms: int | None = None,
                   wait_ms: int | None = None) -> _api.Request[None]:
         """Sets the number of partitions, and for how long changes of the members are collected into
-        one view. An omitted value stays as it is. It creates a missing group.
+        one view. An omitted value stays as it is. It creates a missing group. Fixed partitions can
+        change only while the group has no members, from feature level 7 on.
 
         partitions: Default: -1.
         settle_ms: Default: -1.
@@ -44,12 +45,25 @@ class Groups(_api.Calls[_api.CallerT]):
             "group": group, "partitions": partitions, "settle_ms": settle_ms, "wait_ms": wait_ms})
 
     @_api.method
-    def delete(self, *, group: str, wait_ms: int | None = None) -> _api.Request[None]:
-        """Deletes a group that has no members, with its views and its configuration.
+    def delete(self, *, group: str, wait_ms: int | None = None,
+               with_states: bool | None = None) -> _api.Request[None]:
+        """Deletes a group that has no members, with its views and its configuration. A group that
+        has states needs `with_states`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
-        return _api.recipe(self, "delete", None, {"group": group, "wait_ms": wait_ms})
+        return _api.recipe(self, "delete", None, {
+            "group": group, "wait_ms": wait_ms, "with_states": with_states})
+
+    @_api.method
+    def delete_state(self, *, group: str, key: bytes,
+                     wait_ms: int | None = None) -> _api.Request[None]:
+        """Deletes a key's state and alarm. A running entity of that key stops at its next save.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "delete_state", None, {
+            "group": group, "key": key, "wait_ms": wait_ms})
 
     @_api.method
     def describe(self, *, group: str) -> _api.Request[DescribeResult]:
@@ -59,21 +73,26 @@ class Groups(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "describe", DescribeResult, {"group": group})
 
     @_api.method
-    def join(self, *, data: bytes | None = None, fixed_partitions: int | None = None, group: str,
-             member: str, wait_ms: int | None = None,
+    def join(self, *, data: bytes | None = None, durable: bool | None = None,
+             fixed_partitions: int | None = None, group: str, member: str,
+             takeover_key: str | None = None, wait_ms: int | None = None,
              weight: int | None = None) -> _api.Request[JoinResult]:
         """Makes the caller a member until `leave` or the end of its session, and creates a missing
         group. It waits while the name `member` is taken; `joined` is false if the wait is over
-        first. The first `fixedPartitions` sets the number of partitions for good, and each later
-        member with a weight must pass the same. `guardPrefix` and a partition's number form the
-        path for a guard.
+        first. The first `fixedPartitions` fixes the number of partitions, and each later member
+        with a weight must pass the same. `guardPrefix` and a partition's number form the path for a
+        guard. A `durable` group stores the states of entities, and needs feature level 7. All
+        members with a weight must agree on `durable`. `takeover_key` is a random secret of the
+        member's process. With the same key, a new session takes the name from a lost one at once,
+        from feature level 7 on.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         weight: Default: 1.
         """
         return _api.recipe(self, "join", JoinResult, {
-            "data": data, "fixed_partitions": fixed_partitions, "group": group, "member": member,
-            "wait_ms": wait_ms, "weight": weight}, needs_session=True)
+            "data": data, "durable": durable, "fixed_partitions": fixed_partitions, "group": group,
+            "member": member, "takeover_key": takeover_key, "wait_ms": wait_ms,
+            "weight": weight}, needs_session=True)
 
     @_api.method
     def leave(self, *, group: str, incarnation: int | None = None,
@@ -90,6 +109,33 @@ class Groups(_api.Calls[_api.CallerT]):
         `next` is empty, pass it as `after` to continue.
         """
         return _api.recipe(self, "list", ListResult, {"after": after})
+
+    @_api.method
+    def list_states(self, *, after: str | None = None,
+                    group: str) -> _api.Request[ListStatesResult]:
+        """Returns a page of the stored keys. Unless `next` is empty, pass it as `after` to
+        continue.
+        """
+        return _api.recipe(self, "list_states", ListStatesResult, {"after": after, "group": group})
+
+    @_api.method
+    def load_state(self, *, group: str, key: bytes,
+                   token: int | None = None) -> _api.Request[LoadStateResult]:
+        """Returns a key's state, linearizably. `version` is zero if nothing is stored, and `alarm`
+        if the key has no alarm. Fails with `fenced` if `token` is given and does not own the key's
+        partition.
+        """
+        return _api.recipe(self, "load_state", LoadStateResult, {
+            "group": group, "key": key, "token": token})
+
+    @_api.method
+    def mark_leaving(self, *, group: str, incarnation: int, member: str) -> _api.Request[None]:
+        """Revokes the caller's partitions at once, grants it no others, and ends a settle period.
+        The caller stays a member until `leave`. This method and the following ones need feature
+        level 7.
+        """
+        return _api.recipe(self, "mark_leaving", None, {
+            "group": group, "incarnation": incarnation, "member": member}, needs_session=True)
 
     @_api.method
     def release(self, *, grants: Sequence[Grant] | None = None, group: str, incarnation: int,
@@ -109,6 +155,52 @@ class Groups(_api.Calls[_api.CallerT]):
         """
         return _api.recipe(self, "remove", None, {
             "group": group, "member": member, "wait_ms": wait_ms})
+
+    @_api.method
+    def report(self, *, entities: int | None = None, group: str, incarnation: int, member: str,
+               stuck_keys: Sequence[str] | None = None,
+               unreachable: Sequence[str] | None = None) -> _api.Request[None]:
+        """Replaces the caller's report: its number of entities, the members that it cannot reach,
+        and the keys whose actors do not stop. The two lists become findings; 8 entries of each are
+        kept.
+        """
+        return _api.recipe(self, "report", None, {
+            "entities": entities, "group": group, "incarnation": incarnation, "member": member,
+            "stuck_keys": stuck_keys, "unreachable": unreachable}, needs_session=True)
+
+    @_api.method
+    def save_state(self, *, ends_alarm: bool | None = None, group: str, key: bytes,
+                   sets_state: bool | None = None, state: bytes | None = None, token: int,
+                   version: int | None = None, wait_ms: int | None = None,
+                   wake_after_ms: int | None = None) -> _api.Request[SaveStateResult]:
+        """Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the
+        key's partition, and with `bad_version` unless `version` is the stored one. `sets_state`
+        replaces the state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes
+        it. A key with an empty state and no alarm is deleted, and has the version zero. A state has
+        at most 256 KiB. `sets_state` may be omitted unless the new state is empty.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        wake_after_ms: Default: -1.
+        """
+        return _api.recipe(self, "save_state", SaveStateResult, {
+            "ends_alarm": ends_alarm, "group": group, "key": key, "sets_state": sets_state,
+            "state": state, "token": token, "version": version, "wait_ms": wait_ms,
+            "wake_after_ms": wake_after_ms})
+
+    @_api.method
+    def take_alarms(self, *, grants: Sequence[Grant] | None = None, group: str,
+                    limit: int | None = None,
+                    wait_ms: int | None = None) -> _api.Request[TakeAlarmsResult]:
+        """Returns up to `limit` due alarms of these partitions, and skips a grant with a stale
+        token. Each returned alarm is due again after a backoff, until a save ends or replaces it.
+        No other alarm of these partitions is due within `next_ms`, which is -1 if they have none.
+        The call never waits.
+
+        limit: Default: 100.
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "take_alarms", TakeAlarmsResult, {
+            "grants": grants, "group": group, "limit": limit, "wait_ms": wait_ms})
 
     @_api.method
     def verify(self, *, group: str, partition: int | None = None, token: int) -> _api.Request[None]:
@@ -152,17 +244,23 @@ class MemberStatus:
     data: The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may not read
         it.
     incarnation: The czxid of the member's znode. It tells a restarted member from its predecessor.
+    leaving: The member has called `mark_leaving`.
     owned: The partitions that the member is to work on.
     revoked: The partitions that the member still owns, but must stop working on and then `release`.
+    stuck_keys: These three are from the member's last `report`. Only `describe` returns them.
     weight: The member's relative share of the partitions. Zero for a ZooKeeper client.
     """
     data: bytes
     data_bytes: int
+    entities: int = 0
     incarnation: int
+    leaving: bool = False
     member: str
     owned: list[Grant]
     revoked: list[Grant]
     state: MemberStatusState
+    stuck_keys: list[str] = _api.empty_list()
+    unreachable: list[str] = _api.empty_list()
     weight: int
 
 
@@ -182,8 +280,10 @@ class DescribeResult:
         names.
     revoked: The partitions that wait for their owner's `release`.
     size: The members of that view.
+    states: The keys that have a state or an alarm.
     view: The number of the current view; zero if there is none yet.
     """
+    durable: bool = False
     excluded: int
     group: str
     members: list[MemberStatus]
@@ -191,12 +291,14 @@ class DescribeResult:
     revoked: int
     settle_ms: int
     size: int
+    states: int = 0
     unowned: int
     view: int
 
 
 @dataclass(frozen=True, kw_only=True)
 class JoinResult:
+    durable: bool = False
     guard_prefix: str
     incarnation: int
     joined: bool
@@ -215,16 +317,70 @@ class Summary:
         names.
     revoked: The partitions that wait for their owner's `release`.
     size: The members of that view.
+    states: The keys that have a state or an alarm.
     view: The number of the current view; zero if there is none yet.
     """
+    durable: bool = False
     excluded: int
     group: str
     partitions: int
     revoked: int
     settle_ms: int
     size: int
+    states: int = 0
     unowned: int
     view: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListStatesResult:
+    next: str
+    states: list[StateSummary]
+
+
+@dataclass(frozen=True, kw_only=True)
+class StateSummary:
+    """
+    firings: How often the alarm has fired without being ended.
+    wake_in_ms: The time until the alarm fires or repeats; -1 without an alarm. Default: -1.
+    """
+    bytes_: int
+    firings: int
+    key: bytes
+    version: int
+    wake_in_ms: int
+    JSON_NAMES = {"bytes_": "bytes"}
+
+
+@dataclass(frozen=True, kw_only=True)
+class LoadStateResult:
+    alarm: int
+    state: bytes
+    version: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class SaveStateResult:
+    alarm: int
+    version: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class TakeAlarmsResult:
+    """
+    next_ms: Default: -1.
+    """
+    alarms: list[Alarm]
+    next_ms: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Alarm:
+    """
+    alarm: Identifies the alarm: the version of the save that has set it.
+    """
+    alarm: int
+    key: bytes
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -32,15 +32,24 @@ public final class Groups {
 
   /**
    * Sets the number of partitions, and for how long changes of the members are collected into one
-   * view. An omitted value stays as it is. It creates a missing group.
+   * view. An omitted value stays as it is. It creates a missing group. Fixed partitions can change
+   * only while the group has no members, from feature level 7 on.
    */
   public void configure(ConfigureParams params) {
     route("configure", false).send(caller, params, Empty.class);
   }
 
-  /** Deletes a group that has no members, with its views and its configuration. */
+  /**
+   * Deletes a group that has no members, with its views and its configuration. A group that has
+   * states needs `with_states`.
+   */
   public void delete(DeleteParams params) {
     route("delete", false).send(caller, params, Empty.class);
+  }
+
+  /** Deletes a key's state and alarm. A running entity of that key stops at its next save. */
+  public void deleteState(DeleteStateParams params) {
+    route("delete_state", false).send(caller, params, Empty.class);
   }
 
   /**
@@ -53,8 +62,11 @@ public final class Groups {
   /**
    * Makes the caller a member until `leave` or the end of its session, and creates a missing group.
    * It waits while the name `member` is taken; `joined` is false if the wait is over first. The
-   * first `fixedPartitions` sets the number of partitions for good, and each later member with a
-   * weight must pass the same. `guardPrefix` and a partition's number form the path for a guard.
+   * first `fixedPartitions` fixes the number of partitions, and each later member with a weight
+   * must pass the same. `guardPrefix` and a partition's number form the path for a guard. A
+   * `durable` group stores the states of entities, and needs feature level 7. All members with a
+   * weight must agree on `durable`. `takeover_key` is a random secret of the member's process. With
+   * the same key, a new session takes the name from a lost one at once, from feature level 7 on.
    */
   public JoinResult join(JoinParams params) {
     return route("join", true).send(caller, params, JoinResult.class);
@@ -76,6 +88,27 @@ public final class Groups {
     return route("list", false).send(caller, params, ListResult.class);
   }
 
+  /** Returns a page of the stored keys. Unless `next` is empty, pass it as `after` to continue. */
+  public ListStatesResult listStates(ListStatesParams params) {
+    return route("list_states", false).send(caller, params, ListStatesResult.class);
+  }
+
+  /**
+   * Returns a key's state, linearizably. `version` is zero if nothing is stored, and `alarm` if the
+   * key has no alarm. Fails with `fenced` if `token` is given and does not own the key's partition.
+   */
+  public LoadStateResult loadState(LoadStateParams params) {
+    return route("load_state", false).send(caller, params, LoadStateResult.class);
+  }
+
+  /**
+   * Revokes the caller's partitions at once, grants it no others, and ends a settle period. The
+   * caller stays a member until `leave`. This method and the following ones need feature level 7.
+   */
+  public void markLeaving(MarkLeavingParams params) {
+    route("mark_leaving", true).send(caller, params, Empty.class);
+  }
+
   /**
    * Hands partitions of the caller to their next owners. A stale token changes nothing. Fails with
    * `fenced` if this incarnation is no longer a member.
@@ -87,6 +120,35 @@ public final class Groups {
   /** Ends a membership as `removed`, and fences the member's partitions without its `release`. */
   public void remove(RemoveParams params) {
     route("remove", false).send(caller, params, Empty.class);
+  }
+
+  /**
+   * Replaces the caller's report: its number of entities, the members that it cannot reach, and the
+   * keys whose actors do not stop. The two lists become findings; 8 entries of each are kept.
+   */
+  public void report(ReportParams params) {
+    route("report", true).send(caller, params, Empty.class);
+  }
+
+  /**
+   * Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the key's
+   * partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces the
+   * state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes it. A key with an
+   * empty state and no alarm is deleted, and has the version zero. A state has at most 256 KiB.
+   * `sets_state` may be omitted unless the new state is empty.
+   */
+  public SaveStateResult saveState(SaveStateParams params) {
+    return route("save_state", false).send(caller, params, SaveStateResult.class);
+  }
+
+  /**
+   * Returns up to `limit` due alarms of these partitions, and skips a grant with a stale token.
+   * Each returned alarm is due again after a backoff, until a save ends or replaces it. No other
+   * alarm of these partitions is due within `next_ms`, which is -1 if they have none. The call
+   * never waits.
+   */
+  public TakeAlarmsResult takeAlarms(TakeAlarmsParams params) {
+    return route("take_alarms", false).send(caller, params, TakeAlarmsResult.class);
   }
 
   /** Fails with `fenced` unless `token` is that of the partition's current owner. */
@@ -135,14 +197,24 @@ public final class Groups {
    *   not read it.
    * @param incarnation The czxid of the member's znode. It tells a restarted member from its
    *   predecessor.
+   * @param leaving The member has called `mark_leaving`.
    * @param owned The partitions that the member is to work on.
    * @param revoked The partitions that the member still owns, but must stop working on and then
    *   `release`.
+   * @param stuckKeys These three are from the member's last `report`. Only `describe` returns them.
    * @param weight The member's relative share of the partitions. Zero for a ZooKeeper client.
    */
-  public record MemberStatus(byte[] data, long dataBytes, @Json(unsigned = true) long incarnation,
-      String member, List<Grant> owned, List<Grant> revoked, MemberStatusState state,
-      long weight) {}
+  public record MemberStatus(byte[] data, long dataBytes, long entities,
+      @Json(unsigned = true) long incarnation, boolean leaving, String member, List<Grant> owned,
+      List<Grant> revoked, MemberStatusState state, List<String> stuckKeys,
+      List<String> unreachable, long weight) {
+    /** Leaves the components of later releases empty. */
+    public MemberStatus(byte[] data, long dataBytes, long incarnation, String member,
+        List<Grant> owned, List<Grant> revoked, MemberStatusState state, long weight) {
+      this(data, dataBytes, 0L, incarnation, false, member, owned, revoked, state, List.of(),
+          List.of(), weight);
+    }
+  }
 
   public static final class Grant {
     private Long partition;
@@ -172,10 +244,24 @@ public final class Groups {
   public static final class DeleteParams {
     private String group;
     private Long waitMs;
+    private Boolean withStates;
     /** Required. */
     public DeleteParams group(String value) { group = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public DeleteParams waitMs(long value) { waitMs = value; return this; }
+    public DeleteParams withStates(boolean value) { withStates = value; return this; }
+  }
+
+  public static final class DeleteStateParams {
+    private String group;
+    private byte[] key;
+    private Long waitMs;
+    /** Required. */
+    public DeleteStateParams group(String value) { group = value; return this; }
+    /** Required. */
+    public DeleteStateParams key(byte[] value) { key = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public DeleteStateParams waitMs(long value) { waitMs = value; return this; }
   }
 
   public static final class DescribeParams {
@@ -189,32 +275,49 @@ public final class Groups {
    *   their names.
    * @param revoked The partitions that wait for their owner's `release`.
    * @param size The members of that view.
+   * @param states The keys that have a state or an alarm.
    * @param view The number of the current view; zero if there is none yet.
    */
-  public record DescribeResult(long excluded, String group, List<MemberStatus> members,
-      long partitions, long revoked, long settleMs, long size, long unowned, long view) {}
+  public record DescribeResult(boolean durable, long excluded, String group,
+      List<MemberStatus> members, long partitions, long revoked, long settleMs, long size,
+      long states, long unowned, long view) {
+    /** Leaves the components of later releases empty. */
+    public DescribeResult(long excluded, String group, List<MemberStatus> members, long partitions,
+        long revoked, long settleMs, long size, long unowned, long view) {
+      this(false, excluded, group, members, partitions, revoked, settleMs, size, 0L, unowned, view);
+    }
+  }
 
   public static final class JoinParams {
     private byte[] data;
+    private Boolean durable;
     private Long fixedPartitions;
     private String group;
     private String member;
+    private String takeoverKey;
     private Long waitMs;
     private Long weight;
     public JoinParams data(byte[] value) { data = value; return this; }
+    public JoinParams durable(boolean value) { durable = value; return this; }
     public JoinParams fixedPartitions(long value) { fixedPartitions = value; return this; }
     /** Required. */
     public JoinParams group(String value) { group = value; return this; }
     /** Required. */
     public JoinParams member(String value) { member = value; return this; }
+    public JoinParams takeoverKey(String value) { takeoverKey = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public JoinParams waitMs(long value) { waitMs = value; return this; }
     /** Default: 1. */
     public JoinParams weight(long value) { weight = value; return this; }
   }
 
-  public record JoinResult(String guardPrefix, @Json(unsigned = true) long incarnation,
-      boolean joined) {}
+  public record JoinResult(boolean durable, String guardPrefix,
+      @Json(unsigned = true) long incarnation, boolean joined) {
+    /** Leaves the components of later releases empty. */
+    public JoinResult(String guardPrefix, long incarnation, boolean joined) {
+      this(false, guardPrefix, incarnation, joined);
+    }
+  }
 
   public static final class LeaveParams {
     private String group;
@@ -239,10 +342,60 @@ public final class Groups {
    *   their names.
    * @param revoked The partitions that wait for their owner's `release`.
    * @param size The members of that view.
+   * @param states The keys that have a state or an alarm.
    * @param view The number of the current view; zero if there is none yet.
    */
-  public record Summary(long excluded, String group, long partitions, long revoked, long settleMs,
-      long size, long unowned, long view) {}
+  public record Summary(boolean durable, long excluded, String group, long partitions, long revoked,
+      long settleMs, long size, long states, long unowned, long view) {
+    /** Leaves the components of later releases empty. */
+    public Summary(long excluded, String group, long partitions, long revoked, long settleMs,
+        long size, long unowned, long view) {
+      this(false, excluded, group, partitions, revoked, settleMs, size, 0L, unowned, view);
+    }
+  }
+
+  public static final class ListStatesParams {
+    private String after;
+    private String group;
+    public ListStatesParams after(String value) { after = value; return this; }
+    /** Required. */
+    public ListStatesParams group(String value) { group = value; return this; }
+  }
+
+  public record ListStatesResult(String next, List<StateSummary> states) {}
+
+  /**
+   * @param firings How often the alarm has fired without being ended.
+   * @param wakeInMs The time until the alarm fires or repeats; -1 without an alarm. Default: -1.
+   */
+  public record StateSummary(long bytes, long firings, byte[] key,
+      @Json(unsigned = true) long version, long wakeInMs) {}
+
+  public static final class LoadStateParams {
+    private String group;
+    private byte[] key;
+    @Json(unsigned = true) private Long token;
+    /** Required. */
+    public LoadStateParams group(String value) { group = value; return this; }
+    /** Required. */
+    public LoadStateParams key(byte[] value) { key = value; return this; }
+    public LoadStateParams token(long value) { token = value; return this; }
+  }
+
+  public record LoadStateResult(@Json(unsigned = true) long alarm, byte[] state,
+      @Json(unsigned = true) long version) {}
+
+  public static final class MarkLeavingParams {
+    private String group;
+    @Json(unsigned = true) private Long incarnation;
+    private String member;
+    /** Required. */
+    public MarkLeavingParams group(String value) { group = value; return this; }
+    /** Required. */
+    public MarkLeavingParams incarnation(long value) { incarnation = value; return this; }
+    /** Required. */
+    public MarkLeavingParams member(String value) { member = value; return this; }
+  }
 
   public static final class ReleaseParams {
     private List<Grant> grants;
@@ -269,6 +422,73 @@ public final class Groups {
     /** How long the call may wait, in milliseconds. Default: 0. */
     public RemoveParams waitMs(long value) { waitMs = value; return this; }
   }
+
+  public static final class ReportParams {
+    private Long entities;
+    private String group;
+    @Json(unsigned = true) private Long incarnation;
+    private String member;
+    private List<String> stuckKeys;
+    private List<String> unreachable;
+    public ReportParams entities(long value) { entities = value; return this; }
+    /** Required. */
+    public ReportParams group(String value) { group = value; return this; }
+    /** Required. */
+    public ReportParams incarnation(long value) { incarnation = value; return this; }
+    /** Required. */
+    public ReportParams member(String value) { member = value; return this; }
+    public ReportParams stuckKeys(List<String> value) { stuckKeys = value; return this; }
+    public ReportParams unreachable(List<String> value) { unreachable = value; return this; }
+  }
+
+  public static final class SaveStateParams {
+    private Boolean endsAlarm;
+    private String group;
+    private byte[] key;
+    private Boolean setsState;
+    private byte[] state;
+    @Json(unsigned = true) private Long token;
+    @Json(unsigned = true) private Long version;
+    private Long waitMs;
+    private Long wakeAfterMs;
+    public SaveStateParams endsAlarm(boolean value) { endsAlarm = value; return this; }
+    /** Required. */
+    public SaveStateParams group(String value) { group = value; return this; }
+    /** Required. */
+    public SaveStateParams key(byte[] value) { key = value; return this; }
+    public SaveStateParams setsState(boolean value) { setsState = value; return this; }
+    public SaveStateParams state(byte[] value) { state = value; return this; }
+    /** Required. */
+    public SaveStateParams token(long value) { token = value; return this; }
+    public SaveStateParams version(long value) { version = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public SaveStateParams waitMs(long value) { waitMs = value; return this; }
+    /** Default: -1. */
+    public SaveStateParams wakeAfterMs(long value) { wakeAfterMs = value; return this; }
+  }
+
+  public record SaveStateResult(@Json(unsigned = true) long alarm,
+      @Json(unsigned = true) long version) {}
+
+  public static final class TakeAlarmsParams {
+    private List<Grant> grants;
+    private String group;
+    private Long limit;
+    private Long waitMs;
+    public TakeAlarmsParams grants(List<Grant> value) { grants = value; return this; }
+    /** Required. */
+    public TakeAlarmsParams group(String value) { group = value; return this; }
+    /** Default: 100. */
+    public TakeAlarmsParams limit(long value) { limit = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public TakeAlarmsParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  /** @param nextMs Default: -1. */
+  public record TakeAlarmsResult(List<Alarm> alarms, long nextMs) {}
+
+  /** @param alarm Identifies the alarm: the version of the save that has set it. */
+  public record Alarm(@Json(unsigned = true) long alarm, byte[] key) {}
 
   public static final class VerifyParams {
     private String group;

@@ -1,0 +1,112 @@
+#include "member_reports.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+
+#include <troupe/base/text.hpp>
+
+namespace groups {
+namespace {
+
+using report_record = sdk::record<api::StoredReport>;
+
+constexpr unsigned max_report_entries = 8;
+/// A host that has just failed stays a member until its session expires.
+constexpr std::chrono::seconds unreachable_grace{5};
+
+/// A key may have any bytes, but a finding is text. `?` replaces each other byte.
+std::string printable_prefix(std::string_view bytes) {
+  std::string text;
+  for (auto rest = bytes.substr(0, sdk::znode::max_name_bytes); !rest.empty();) {
+    const auto [code_point, size] = troupe::decode_utf8(rest);
+    const bool is_control = code_point < 0x20 || (code_point >= 0x7f && code_point < 0xa0);
+    text += size == 0 || is_control ? std::string_view{"?"} : rest.substr(0, size);
+    rest.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return text;
+}
+
+void copy_entries(capnp::List<capnp::Text>::Reader from, capnp::List<capnp::Text>::Builder to) {
+  for (unsigned i = 0; i < to.size(); ++i)
+    to.set(i, printable_prefix(sdk::view_of(from[i])));
+}
+
+std::optional<report_record> find_report(sdk::txn& txn, const group_reader& group,
+                                         std::uint64_t incarnation) {
+  try {
+    return sdk::read_record<api::StoredReport>(txn, group.report_of(incarnation));
+  } catch (const troupe::decision_refused&) {
+    return std::nullopt;  // The member's next report replaces a corrupt one.
+  }
+}
+
+/// Returns the first trouble that `check(member, report)` finds.
+template <class Check>
+std::optional<sdk::object_trouble> first_trouble(sdk::txn& txn, const group_store& group,
+                                                 Check check) {
+  if (txn.child_count(group.reports()) == 0) return std::nullopt;
+  for (const auto& member : group.members()) {
+    const auto report = find_report(txn, group, member.incarnation);
+    if (!report) continue;
+    if (auto trouble = check(member.name, **report)) return trouble;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void store_report(sdk::txn& txn, const group_reader& group,
+                  api::Groups::ReportParams::Reader report) {
+  const auto unreachable = report.getUnreachable();
+  const auto stuck = report.getStuckKeys();
+  const auto data = sdk::write_params<api::StoredReport>([&](api::StoredReport::Builder record) {
+    record.setEntities(report.getEntities());
+    copy_entries(unreachable,
+                 record.initUnreachable(std::min(unreachable.size(), max_report_entries)));
+    copy_entries(stuck, record.initStuckKeys(std::min(stuck.size(), max_report_entries)));
+  });
+  const auto node = group.report_of(report.getIncarnation());
+  if (const auto found = txn.find(node); !found || found->data != data) txn.put(node, data.view());
+}
+
+void write_report(sdk::txn& txn, const group_reader& group, std::uint64_t incarnation,
+                  api::MemberStatus::Builder status) {
+  const auto report = find_report(txn, group, incarnation);
+  if (!report) return;
+  status.setEntities((*report)->getEntities());
+  status.setUnreachable((*report)->getUnreachable());
+  status.setStuckKeys((*report)->getStuckKeys());
+}
+
+std::optional<sdk::object_trouble> unreachable_member(sdk::txn& txn, const group_store& group) {
+  const auto check = [&](const std::string& reporter,
+                         api::StoredReport::Reader report) -> std::optional<sdk::object_trouble> {
+    for (const auto entry : report.getUnreachable()) {
+      const std::string name{sdk::view_of(entry)};
+      const auto member = std::ranges::find(group.members(), name, &group_member::name);
+      if (member == group.members().end() || member->state != api::State::ALIVE) continue;
+      return sdk::object_trouble{.note = reporter + " cannot reach " + name,
+                                 .grace = unreachable_grace,
+                                 .sentence = "The member " + name + " of the group " +
+                                             group.name() + " cannot be reached by " + reporter +
+                                             "."};
+    }
+    return std::nullopt;
+  };
+  return first_trouble(txn, group, check);
+}
+
+std::optional<sdk::object_trouble> stuck_key(sdk::txn& txn, const group_store& group) {
+  const auto check = [&](const std::string& reporter,
+                         api::StoredReport::Reader report) -> std::optional<sdk::object_trouble> {
+    if (report.getStuckKeys().size() == 0) return std::nullopt;
+    const std::string key{sdk::view_of(report.getStuckKeys()[0])};
+    return sdk::object_trouble{.note = key + " on " + reporter,
+                               .sentence = "The key " + key + " of the group " + group.name() +
+                                           " does not stop on the member " + reporter + "."};
+  };
+  return first_trouble(txn, group, check);
+}
+
+}  // namespace groups
