@@ -171,6 +171,26 @@ TEST_CASE("entities: the next request replaces an ended actor", "[embed]") {
   world.call_until(groups::list{}, [&](const auto&) { return world.ask(ann, "eve") == "ann"; });
 }
 
+TEST_CASE("entities: a plain message gets its answer, and no error", "[embed]") {
+  entity_world world;
+  const auto ann = world.keep(groups::spawn_entities(
+      world.app.system, world.servers,
+      {.group = "carts", .address = "ann", .connect = world.options.connect},
+      [&system = world.app.system](const groups::entity&) {
+        return system.spawn([] {
+          return caf::behavior{[](bool) {}, [](const std::string& text) { return text; }};
+        });
+      }));
+  const auto received = std::make_shared<channel<std::string>>();
+  world.keep(world.app.system.spawn([=](caf::event_based_actor* self) {
+    self->set_error_handler([=](const caf::error& error) { received->push(to_string(error)); });
+    self->send(ann, std::string{"eve"}, true);
+    self->send(ann, std::string{"eve"}, std::string{"echo"});
+    return caf::behavior{[=](const std::string& text) { received->push(text); }};
+  }));
+  CHECK(received->pop() == "echo");
+}
+
 TEST_CASE("entities: a removed member stops its actors and joins again", "[embed]") {
   entity_world world;
   const auto ann = world.add_member("ann");

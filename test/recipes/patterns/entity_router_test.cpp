@@ -1,265 +1,160 @@
-/// Three routers, with a model of the group, the network and the actors.
-#include <catch2/catch.hpp>
-
-#include <deque>
-#include <functional>
-#include <list>
-#include <map>
-#include <optional>
-#include <random>
-#include <set>
-#include <string>
-#include <utility>
-#include <vector>
-
+/// Seeded runs of three hosts in the model of entity_model.hpp.
 #include <troupe/testing/recipe_fixture.hpp>
 
-#include "plugins/group/client/core/router.hpp"
+#include "test/recipes/patterns/entity_model.hpp"
 
-namespace troupe::groups::routing {
+namespace troupe::groups::routing::model {
 namespace {
 
-constexpr router::limits model_limits{4, 12, duration{800}, duration{3000}, duration{600}};
+constexpr std::uint64_t key_count = 10;
 
-struct model_actor {
-  std::string key;
-  std::uint32_t partition = 0;
-  std::uint64_t token = 0;
-  bool must_end = false;
-  std::deque<request_id> mailbox = {};
-};
+enum class mode : std::uint8_t { released, strict, durable };
 
-struct model_call {
-  std::string key;
-  bool is_delivered = false, is_over = false, is_answered = false;
-  bool is_safe_to_repeat = false;
-  std::uint64_t token = 0;  ///< Of its last forward.
-};
-
-struct model_member;
-
-struct model_group {
-  std::mt19937_64 random;
-  group_state truth{0, {}, std::vector<ownership>(model_limits.partitions)};
-  std::uint64_t zxid = 0;
-  std::map<member_id, model_member*> members = {};  ///< Also by their former incarnations.
-  std::deque<model_call> calls = {};
-  std::set<failure> failures = {};
-  bool has_faults = true;
-
-  bool fault(std::uint64_t one_in) { return has_faults && random() % one_in == 0; }
-};
-
-struct model_member final : effects {
-  struct pending {
-    model_call* call = nullptr;
-    model_member* origin = nullptr;  ///< Set for a forwarded request.
-    request_id origin_id = 0;
-  };
-
-  explicit model_member(model_group& shared) : group(shared) {}
-
-  void submit(const pending& request, std::uint64_t token) {
-    requests[++last_id] = request;
-    core->on_request(last_id, request.call->key, token);
-  }
-
-  /// Ends a request here, and passes its outcome on.
-  void finish(request_id id, std::optional<failure> error) {
-    REQUIRE(requests.contains(id));
-    const auto request = requests.extract(id).mapped();
-    if (request.origin != nullptr) {
-      if (group.fault(40)) return;
-      request.origin->network.emplace_back(
-          [request, error] { request.origin->take_answer(request.origin_id, error); });
-      return;
-    }
-    auto& call = *request.call;
-    REQUIRE_FALSE(std::exchange(call.is_over, true));
-    REQUIRE(error != failure::returned);
-    call.is_answered = !error;
-    call.is_safe_to_repeat = error && *error < failure::entity_failed;
-  }
-
-  void take_answer(request_id id, std::optional<failure> error) {
-    if (!requests.contains(id)) return;
-    if (error == failure::returned) return core->on_returned(id);
-    core->on_answer(id);
-    finish(id, error);
-  }
-
-  spawn_outcome spawn_actor(const std::string& key, std::uint32_t partition,
-                            std::uint64_t token) override {
-    if (group.fault(50)) return {};
-    // Only one token is valid at a time, so two actors of a key must differ in theirs.
-    for (const auto& [id, member] : group.members)
-      for (const auto& actor : member->actors)
-        if (actor.key == key) REQUIRE((member != this && actor.token != token));
-    return {&actors.emplace_back(model_actor{key, partition, token})};
-  }
-  void stop_actor(actor_ref actor, bool kills) override {
-    if (kills || !group.fault(5)) static_cast<model_actor*>(actor)->must_end = true;
-  }
-  void deliver(request_id id, actor_ref target) override {
-    auto& actor = *static_cast<model_actor*>(target);
-    auto& call = *requests.at(id).call;
-    REQUIRE_FALSE(std::exchange(call.is_delivered, true));
-    REQUIRE((actor.key == call.key && !actor.must_end));
-    if (!group.fault(40)) actor.mailbox.push_back(id);
-  }
-  void forward(request_id id, member_id owner, std::uint64_t token) override {
-    const auto request = requests.at(id);
-    REQUIRE(request.origin == nullptr);
-    REQUIRE(std::exchange(request.call->token, token) < token);
-    if (group.fault(40)) {
-      network.emplace_back([this, owner] { core->on_disconnected(owner); });
-      if (group.fault(2)) return;
-    }
-    auto* const target = group.members.at(owner);
-    target->network.emplace_back([=, this] { target->submit({request.call, this, id}, token); });
-  }
-  void reject(request_id id, failure reason, const std::string&) override {
-    group.failures.insert(reason);
-    finish(id, reason);
-  }
-  void connect(member_id peer, const std::string&) override {
-    network.emplace_back([this, peer] {
-      if (group.fault(5)) return core->on_connect_failed(peer, {});
-      core->on_connected(peer);
-    });
-  }
-  void release_partition(std::uint32_t partition, std::uint64_t token) override {
-    for (const auto& actor : actors)
-      REQUIRE(actor.partition != partition);
-    network.emplace_back([&grant = group.truth.partitions[partition], token] {
-      if (grant.token == token) grant = {};
-    });
-  }
-
-  void run_actor() {
-    if (actors.empty()) return;
-    actors.splice(actors.end(), actors, actors.begin());
-    auto& actor = actors.back();
-    if (group.fault(60) || (actor.must_end && actor.mailbox.empty())) {
-      std::list<model_actor> ended;
-      ended.splice(ended.end(), actors, --actors.end());
-      core->on_actor_end(&actor, {});
-    } else if (!actor.mailbox.empty()) {
-      take_answer(actor.mailbox.front(), {});
-      actor.mailbox.pop_front();
-    }
-  }
-
-  /// Takes the answer to the last call to the group, which may be stale, and makes the next call.
-  void follow_group() {
-    if (seen) core->on_group(*std::exchange(seen, {}));
-    if (is_leaving && core->is_drained()) {
-      group.truth.addresses.erase(self);
-      core.emplace(model_limits, *this);
-      is_leaving = false;
-    } else if (group.truth.addresses.contains(self)) {
-      seen.emplace(group.truth).self = self;
-    } else {
-      core->on_membership_lost();
-      if (is_leaving || group.random() % 4 != 0) return;
-      self = ++group.zxid;
-      group.truth.addresses[self] = "address";
-      group.members[self] = this;
-    }
-  }
-
-  void step(duration now) {
-    if (group.fault(500)) group.truth.addresses.erase(self);
-    if (group.fault(700)) paused_until = now + duration{group.random() % 4000};
-    if (now < paused_until) return;
-    core->set_time(now);
-    if (group.fault(700)) {
-      is_leaving = true;
-      core->stop();
-    }
-    if (group.fault(6)) add_call(group.random() % 10);
-    if (group.random() % 2 == 0) run_actor();
-    if (group.random() % 2 == 0 && !network.empty()) {
-      network.front()();
-      network.pop_front();
-    }
-    if (group.random() % 8 == 0) core->on_tick();
-    if (group.random() % 6 == 0) follow_group();
-  }
-
-  void add_call(std::uint64_t key) {
-    submit({&group.calls.emplace_back(model_call{"key" + std::to_string(key)})}, 0);
-  }
-
-  model_group& group;
-  std::optional<router> core{std::in_place, model_limits, *this};
-  member_id self = 0;
-  request_id last_id = 0;
-  std::map<request_id, pending> requests;
-  std::list<model_actor> actors;
-  std::deque<std::function<void()>> network;
-  std::optional<group_state> seen;
-  duration paused_until{0};
-  bool is_leaving = false;
-};
-
-void assign_partitions(model_group& group) {
-  const auto& alive = group.truth.addresses;
-  const bool is_restored = group.fault(600);
-  auto assignee = alive.begin();
-  for (auto& grant : group.truth.partitions) {
-    if (!alive.contains(grant.owner)) grant = {};
-    if (alive.empty()) continue;
-    if (grant.owner == 0 || is_restored) grant.token = ++group.zxid;
-    if (grant.owner == 0) grant.owner = assignee->first;
-    grant.is_revoked = grant.owner != assignee->first;
-    if (++assignee == alive.end()) assignee = alive.begin();
-  }
+limits limits_for(mode kind, std::size_t max_buffered, duration stop_timeout) {
+  return {.partitions = 4,
+          .max_buffered = max_buffered,
+          .idle_timeout = duration{800},
+          .request_timeout = stop_timeout + duration{2'000},
+          .stop_timeout = stop_timeout,
+          .is_strict = kind != mode::released,
+          .is_durable = kind == mode::durable,
+          .max_unanswered = 4};
 }
 
-std::set<failure> run_seed(std::uint64_t seed) {
-  INFO("seed " << seed);
-  model_group group{std::mt19937_64{seed}};
-  std::deque<model_member> members;
-  for (int i = 0; i < 3; ++i)
-    members.emplace_back(group);
-  duration now{0};
-  const auto run_for = [&](duration period) {
-    for (const auto end = now + period; now < end; now += duration{10}) {
-      for (auto& member : members) {
-        assign_partitions(group);
-        member.step(now);
+class cluster {
+public:
+  cluster(const limits& options, std::uint64_t seed) : all{options, std::mt19937_64{seed}} {
+    all.awaits = seed % 2 == 0;
+    for (std::size_t i = 0; i < 3; ++i)
+      hosts.push_back(&processes_.emplace_back(all, i));
+  }
+
+  void run_for(duration period, bool with_calls) {
+    for (const auto end = all.now + period; all.now < end; all.now += duration{10}) {
+      for (auto& host : hosts) {
+        if (host->is_dead && all.chance(50)) {
+          all.truth.addresses.erase(host->self);
+          host = &processes_.emplace_back(all, processes_.size());
+        }
+        assign_partitions();
+        if (host->is_dead) continue;
+        host->step();
+        if (host->is_dead || all.now < host->paused_until) continue;
+        if (with_calls && all.chance(all.has_faults ? 8 : 20)) host->submit(random_keys(), nullptr);
+        if (all.fault(900)) host->begin_stop();
       }
     }
-  };
-  run_for(duration{20'000});
-  group.has_faults = false;
-  run_for(duration{12'000});
-
-  // Without faults, each member reaches each key, and then all entities become idle.
-  const auto faulty_calls = group.calls.size();
-  for (auto& member : members)
-    for (std::uint64_t key = 0; key < 10; ++key)
-      member.add_call(key);
-  run_for(duration{5'000});
-  for (std::size_t i = 0; i < group.calls.size(); ++i) {
-    const auto& call = group.calls[i];
-    REQUIRE(call.is_over);
-    REQUIRE_FALSE((call.is_safe_to_repeat && call.is_delivered));
-    REQUIRE((call.is_answered ? call.is_delivered : i < faulty_calls));
   }
-  for (const auto& member : members)
-    REQUIRE(member.core->is_drained());
-  return group.failures;
+
+  /// Without faults, all requests end, all alarms fire, and all entities become idle.
+  void check_rest() {
+    for (const auto* host : hosts) {
+      REQUIRE(host->core.is_drained());
+      REQUIRE((host->requests.empty() && host->saves.empty()));
+      REQUIRE((host->core.unreachable().empty() && host->core.stuck_keys().empty()));
+    }
+    for (const auto& [key, stored] : all.records) {
+      const auto& saved = all.acknowledged[key];
+      REQUIRE(stored.alarm == 0);
+      REQUIRE((saved.empty() || stored.value >= *saved.rbegin()));
+    }
+    for (const auto& made : all.calls)
+      expect(!made.is_delivered || !made.error || *made.error >= failure::entity_failed,
+             "a delivered request is declared safe to repeat");
+  }
+
+  world all;
+  std::vector<process*> hosts;
+
+private:
+  /// Actors that await their calls would deadlock in a cycle, so their keys ascend.
+  std::vector<std::string> random_keys() {
+    std::vector<std::string> keys;
+    for (auto key = all.random() % key_count; key < key_count && keys.size() < 3;) {
+      keys.push_back("key" + std::to_string(key));
+      if (all.chance(2)) break;
+      key = all.awaits ? key + 1 + all.random() % 4 : all.random() % key_count;
+    }
+    return keys;
+  }
+
+  void assign_partitions() {
+    std::vector<member_id> assignees;
+    for (const auto& [member, address] : all.truth.addresses)
+      if (!all.leaving.contains(member)) assignees.push_back(member);
+    const bool is_restored = all.fault(2000);
+    std::size_t next = 0;
+    for (auto& grant : all.truth.partitions) {
+      const auto assignee = assignees.empty() ? 0 : assignees[next++ % assignees.size()];
+      if (!all.truth.addresses.contains(grant.owner)) grant = {};
+      if (grant.owner == 0 || is_restored) grant.token = ++all.zxid;
+      if (grant.owner == 0) grant.owner = assignee;
+      grant.is_revoked = grant.owner != assignee;
+    }
+  }
+
+  std::deque<process> processes_;
+};
+
+std::set<failure> run_faults(mode kind, std::uint64_t seed) {
+  INFO("mode " << static_cast<int>(kind) << ", seed " << seed);
+  cluster run{limits_for(kind, 30, duration{600}), seed};
+  run.all.has_faults = true;
+  run.run_for(duration{20'000}, true);
+  run.all.has_faults = run.all.sets_alarms = false;
+  run.run_for(duration{20'000}, false);
+  run.check_rest();
+
+  const auto faulty_calls = run.all.calls.size();
+  for (auto* const host : run.hosts) {
+    for (std::uint64_t key = 0; key < key_count; ++key)
+      host->submit({"key" + std::to_string(key)}, nullptr);
+    run.run_for(duration{3'000}, false);
+  }
+  run.check_rest();
+  for (auto i = faulty_calls; i < run.all.calls.size(); ++i)
+    REQUIRE((run.all.calls[i].is_delivered && !run.all.calls[i].error));
+  return run.all.failures;
+}
+
+void run_rolling_restart(mode kind, std::uint64_t seed) {
+  INFO("mode " << static_cast<int>(kind) << ", seed " << seed);
+  cluster run{limits_for(kind, 1'000, duration{10'000}), seed};
+  while (run.all.truth.addresses.size() < run.hosts.size())
+    run.run_for(duration{500}, true);
+  run.run_for(duration{2'000}, true);
+  for (auto& host : run.hosts) {
+    const auto* const stopped = host;
+    host->begin_stop();
+    while (host == stopped)
+      run.run_for(duration{1'000}, true);
+    run.run_for(duration{2'000}, true);
+  }
+  run.all.sets_alarms = false;
+  run.run_for(duration{8'000}, false);
+  for (const auto& made : run.all.calls) {
+    expect(made.is_over && (made.enters_stopping_member ? made.error == failure::member_stopped
+                                                        : made.is_delivered && !made.error),
+           "a planned handover fails a request");
+  }
+  run.check_rest();
+  REQUIRE(run.all.handled_alarms.empty() == (kind != mode::durable));
 }
 
 }  // namespace
 
 TEST_CASE("entities: routers keep their guarantees through random faults") {
+  const auto kind = GENERATE(mode::released, mode::strict, mode::durable);
   std::set<failure> failures;
-  for (std::uint64_t seed = 1; seed <= 20 + testing::seed_count(); ++seed)
-    failures.merge(run_seed(seed));
+  for (std::uint64_t seed = 1; seed <= 10 + testing::seed_count(5); ++seed)
+    failures.merge(run_faults(kind, seed));
   CHECK(failures.size() == static_cast<std::size_t>(failure::returned) + 1);
 }
 
-}  // namespace troupe::groups::routing
+TEST_CASE("entities: a rolling restart fails only requests that enter at a stopping member") {
+  const auto kind = GENERATE(mode::released, mode::strict, mode::durable);
+  for (std::uint64_t seed = 1; seed <= 10 + testing::seed_count(5); ++seed)
+    run_rolling_restart(kind, seed);
+}
+
+}  // namespace troupe::groups::routing::model

@@ -15,6 +15,16 @@ namespace troupe::test::frozen_entities {
 /// The partition's token, the group, and the request, which begins with the key.
 using forwarded_request = std::tuple<std::uint64_t, std::string, caf::message>;
 
+/// Since release 0.7.0, a member that answers probes also gets the request's deadline on its own
+/// clock, and the kind of its caller.
+using forwarded_with_terms =
+    std::tuple<std::uint64_t, std::string, std::int64_t, std::uint8_t, caf::message>;
+/// Since release 0.7.0: the sender's incarnation and the group. The answer is the receiver's clock
+/// in milliseconds, as a `std::int64_t`.
+using probe = std::tuple<std::uint64_t, std::string>;
+/// Since release 0.7.0: the same, and whether it is the second farewell. The answer is a `bool`.
+using farewell = std::tuple<std::uint64_t, std::string, bool>;
+
 /// The answer of the member `ann` for a key that it does not own.
 inline caf::error moved(const std::string& key) {
   return caf::make_error(caf::sec::runtime_error, std::string{"entity_moved"},

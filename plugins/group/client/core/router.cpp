@@ -7,145 +7,171 @@
 namespace troupe::groups::routing {
 namespace {
 
-constexpr duration reconnect_pause{500};
+/// Further due alarms wait on the servers.
+constexpr std::size_t max_wakes = 1'000;
+/// The first turn of a draining partition is this fraction of `stop_timeout`.
+constexpr int turn_divisor = 100;
 
 }  // namespace
 
-std::uint64_t key_hash(std::string_view key) noexcept {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char byte : key)
-    hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
-  // The low bits of FNV-1a depend only on the low bits of each byte.
-  return hash ^ (hash >> 32U);
-}
-
 router::router(const limits& options, effects& out)
-    : limits_(options), out_(out), partitions_(options.partitions) {
+    : shared_{options, out}, partitions_(options.partitions) {
   TROUPE_CHECK(options.partitions > 0, "a router has no partitions");
-}
-
-std::uint32_t router::partition_for(std::string_view key) const noexcept {
-  return static_cast<std::uint32_t>(key_hash(key) % limits_.partitions);
+  TROUPE_CHECK(options.is_strict || !options.is_durable, "durable entities need bounds");
 }
 
 // ---------------------------------------------------------------- requests
 
-void router::on_request(request_id id, std::string key, std::uint64_t token) {
-  TROUPE_CHECK(requests_.empty() || requests_.rbegin()->first < id, "request ids must grow");
-  const auto number = partition_for(key);
-  requests_.emplace_hint(
-      requests_.end(), id,
-      request_state{std::move(key), number, token, token != 0, now_ + limits_.request_timeout});
-  dispatch_or_buffer(id);
+void router::on_request(request_id id, std::string key, actor_ref sender) {
+  request added{.key = std::move(key), .deadline = shared_.now + shared_.options.request_timeout};
+  if (const auto home = host_.partition_of(sender))
+    added.caller = partitions_[*home].phase == partition_phase::serving
+                       ? caller_kind::entity
+                       : caller_kind::draining_entity;
+  if (stopping_since_ && !added.is_call())
+    return shared_.out.reject(id, failure::member_stopped, {});
+  add(id, std::move(added));
 }
 
-void router::on_answer(request_id id) {
-  const auto& request = requests_.at(id);
-  TROUPE_CHECK(request.actor != nullptr || request.peer != 0, "a buffered request has an answer");
-  forget(id);
+void router::on_forwarded(request_id id, std::string key, std::uint64_t token,
+                          forward_terms terms) {
+  auto deadline = shared_.now + shared_.options.request_timeout;
+  if (terms.deadline != duration{0}) deadline = std::min(deadline, terms.deadline);
+  add(id, {.key = std::move(key),
+           .token = token,
+           .deadline = deadline,
+           .caller = terms.caller,
+           .is_from_peer = true});
+}
+
+void router::add(request_id id, request added) {
+  const auto number = added.partition = host_.partition_for(added.key);
+  requests_.add(id, std::move(added));
+  dispatch(id);
+  settle(number);
+}
+
+void router::on_answer(request_id id, bool is_success) {
+  if (requests_.at(id).where == place::peer) return requests_.erase(id);
+  host_.on_answer(id, is_success);
 }
 
 void router::on_returned(request_id id) {
-  auto& request = requests_.at(id);
-  TROUPE_CHECK(request.peer != 0, "a request that was not forwarded has returned");
-  request.peer = 0;
-  dispatch_or_buffer(id);
+  auto& returned = requests_.at(id);
+  TROUPE_CHECK(returned.where == place::peer, "a request that was not forwarded has returned");
+  requests_.move(returned, place::router);
+  dispatch(id);
 }
 
-void router::dispatch_or_buffer(request_id id) {
-  if (dispatch(id)) return;
-  if (buffered_ >= limits_.max_buffered) return reject(id, failure::buffer_full);
-  partitions_[requests_.at(id).partition].buffer.insert(id);
-  ++buffered_;
+void router::dispatch(request_id id) {
+  auto& next = requests_.at(id);
+  TROUPE_CHECK(next.where == place::router, "a request is sent twice");
+  if (next.deadline <= shared_.now) return expire(id);
+  if (try_dispatch(id, next)) return;
+  if (requests_.buffered() >= shared_.options.max_buffered)
+    return requests_.reject(id, failure::buffer_full);
+  requests_.move(next, place::partition);
+  partitions_[next.partition].buffer.insert(id);
 }
 
-bool router::dispatch(request_id id) {
-  auto& request = requests_.at(id);
-  TROUPE_CHECK(request.actor == nullptr && request.peer == 0, "a request is sent twice");
-  const auto& partition = partitions_[request.partition];
-  if (is_stopping_) {
-    reject(id, request.is_from_peer ? failure::returned : failure::member_stopped);
+bool router::try_dispatch(request_id id, request& next) {
+  auto& partition = partitions_[next.partition];
+  const auto& grant = partition.grant;
+  const bool knows_grant = grant.token >= next.token;
+  const bool is_served = partition.phase == partition_phase::serving ||
+                         (partition.phase == partition_phase::draining && next.is_call());
+  if (knows_grant && is_served) {
+    TROUPE_CHECK(grant.owner == self_ && grant.token == partition.used_token,
+                 "a partition is served without its grant");
+    if (partition.phase == partition_phase::draining) {
+      if (next.caller == caller_kind::draining_entity)
+        admit_held_calls(partition, next.key);
+      else if (partition.turn % 2 == 0)
+        return false;
+    }
+    host_.admit(id);
     return true;
   }
-  if (partition.grant.token < request.token) return false;  // The sender knows a newer grant.
-  if (partition.phase == partition_phase::serving) return deliver(id, request);
-  if (!request.is_from_peer) return forward(id, request);
-  const bool will_serve =
-      self_ != 0 && partition.grant.owner == self_ && partition.grant.token != partition.used_token;
-  if (!will_serve) reject(id, failure::returned);
-  return !will_serve;
-}
-
-bool router::deliver(request_id id, request_state& request) {
-  auto& partition = partitions_[request.partition];
-  TROUPE_CHECK(partition.grant.owner == self_ && partition.grant.token == partition.used_token,
-               "a partition is served without its grant");
-  auto found = partition.entities.find(request.key);
-  if (found == partition.entities.end()) {
-    const auto spawned = out_.spawn_actor(request.key, request.partition, partition.used_token);
-    if (spawned.actor == nullptr || actors_.contains(spawned.actor)) {
-      reject(id, failure::spawn_failed,
-             spawned.actor == nullptr ? spawned.error : "it returned the actor of another key");
-      return true;
-    }
-    found = partition.entities.emplace(request.key, entity_state{spawned.actor, now_}).first;
-    actors_.emplace(spawned.actor, &*found);
+  const bool is_mine = self_ != 0 && grant.owner == self_;
+  if (next.is_from_peer || next.alarm != 0) {
+    const bool will_serve = next.is_from_peer && !is_alone_ &&
+                            (!knows_grant || (is_mine && grant.token != partition.used_token));
+    if (!will_serve) requests_.reject(id, failure::returned);
+    return !will_serve;
   }
-  auto& entity = found->second;
-  if (entity.phase != entity_phase::running) return false;
-  ++entity.unanswered;
-  request.actor = entity.actor;
-  out_.deliver(id, entity.actor);
+  if (!is_alone_ || (self_ != 0 && grant.owner != 0 && !is_mine)) return forward(id, next);
+  requests_.reject(id, failure::member_stopped);
   return true;
 }
 
-bool router::forward(request_id id, request_state& request) {
-  const auto& grant = partitions_[request.partition].grant;
-  const auto found = links_.find(grant.owner);
-  if (found == links_.end() || grant.is_revoked || grant.token == request.token) return false;
-  TROUPE_CHECK(grant.owner != self_ && grant.token > request.token, "a request would circle");
-  auto& owner = found->second;
-  if (owner.phase == link_phase::closed) {
-    owner.phase = link_phase::connecting;
-    out_.connect(grant.owner, owner.address);
+/// An entity's call must not overtake one that it made before its own partition began to drain.
+void router::admit_held_calls(partition_state& partition, const std::string& key) {
+  for (auto next = partition.buffer.begin(); next != partition.buffer.end();) {
+    const auto id = *next++;
+    auto& held = requests_.at(id);
+    if (!held.is_call() || held.key != key || held.token > partition.used_token ||
+        held.deadline <= shared_.now)
+      continue;
+    partition.buffer.erase(id);
+    requests_.move(held, place::router);
+    host_.admit(id);
   }
-  if (owner.phase != link_phase::open) return false;
-  request.peer = grant.owner;
-  request.token = grant.token;
-  out_.forward(id, grant.owner, grant.token);
+}
+
+bool router::forward(request_id id, request& next) {
+  const auto& grant = partitions_[next.partition].grant;
+  if (grant.token <= next.token || (grant.is_revoked && !next.is_call()) ||
+      !links_.prepare(grant.owner))
+    return false;
+  TROUPE_CHECK(grant.owner != self_, "a request would circle");
+  requests_.move(next, place::peer);
+  next.peer = grant.owner;
+  next.token = grant.token;
+  shared_.out.forward(id, grant.owner, grant.token,
+                      links_.terms_for(grant.owner, next.caller, next.deadline));
   return true;
 }
 
 void router::flush(partition_state& partition) {
-  buffered_ -= partition.buffer.size();
-  for (const auto id : std::exchange(partition.buffer, {}))
-    dispatch_or_buffer(id);
-}
-
-void router::forget(request_id id) {
-  const auto entry = requests_.extract(id);
-  TROUPE_CHECK(!entry.empty(), "a request ends twice");
-  const auto& request = entry.mapped();
-  buffered_ -= partitions_[request.partition].buffer.erase(id);
-  if (request.actor == nullptr) return;
-  auto& entity = actors_.at(request.actor)->second;
-  TROUPE_CHECK(entity.unanswered > 0, "an entity has more answers than requests");
-  --entity.unanswered;
-  if (entity.phase == entity_phase::running) entity.since = now_;
-  if (entity.phase == entity_phase::draining && entity.unanswered == 0) send_exit(entity);
-}
-
-void router::reject(request_id id, failure reason, const std::string& detail) {
-  forget(id);
-  out_.reject(id, reason, detail);
-}
-
-template <class Predicate>
-void router::reject_if(Predicate matches, failure reason, const std::string& detail) {
-  for (auto next = requests_.begin(); next != requests_.end();) {
-    const auto current = next++;
-    if (matches(current->second)) reject(current->first, reason, detail);
+  for (const auto id : std::exchange(partition.buffer, {})) {
+    requests_.move(requests_.at(id), place::router);
+    dispatch(id);
   }
+}
+
+void router::expire(request_id id) {
+  const auto& expired = requests_.at(id);
+  if (expired.where == place::key || expired.where == place::entity) return host_.expire(id);
+  if (expired.where == place::peer) return requests_.reject(id, failure::unanswered);
+  const auto obstacle =
+      expired.is_from_peer ? "" : links_.obstacle(partitions_[expired.partition].grant.owner);
+  reject_buffered(id, obstacle.empty() ? failure::no_owner : failure::connect_failed, obstacle);
+}
+
+void router::reject_buffered(request_id id, failure reason, const std::string& detail) {
+  partitions_[requests_.at(id).partition].buffer.erase(id);
+  requests_.reject(id, reason, detail);
+}
+
+void router::on_tick() {
+  for (const auto id : requests_.take_expired())
+    if (requests_.contains(id)) expire(id);
+  for (const auto peer : links_.on_tick())
+    flush_owned_by(peer);
+  host_.on_tick();
+  check_stop();
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number)
+    check_deadlines(number);
+  take_due_alarms();
+  TROUPE_CHECK(requests_.buffered() <= shared_.options.max_buffered, "the buffer overflows");
+}
+
+bool router::needs_ticks() const {
+  const auto needs_checks = [this](const partition_state& partition) {
+    return partition.phase != partition_phase::vacant &&
+           (partition.phase != partition_phase::serving || shared_.options.is_durable);
+  };
+  return !is_drained() || links_.needs_ticks() || std::ranges::any_of(partitions_, needs_checks);
 }
 
 // ---------------------------------------------------------------- partitions
@@ -155,30 +181,55 @@ void router::on_group(const group_state& group) {
   TROUPE_CHECK(group.self != 0 && (self_ == 0 || self_ == group.self),
                "a membership begins before the last one has ended");
   self_ = group.self;
-  for (const auto& entry : links_)
-    if (!group.addresses.contains(entry.first)) on_disconnected(entry.first);
-  std::erase_if(links_, [&](const auto& entry) { return !group.addresses.contains(entry.first); });
-  for (const auto& [peer, address] : group.addresses)
-    if (peer != self_) links_.try_emplace(peer, link{address});
+  has_successor_ = group.has_successor;
+  if (stopping_since_ && !has_successor_) is_alone_ = true;
+  for (const auto& [peer, address] : links_.update(group.addresses, self_))
+    reject_forwarded(peer, address);
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
     auto& grant = partitions_[i].grant;
     grant = group.partitions[i].owner != 0 ? group.partitions[i] : ownership{0, grant.token};
   }
   reconcile_all();
+  take_due_alarms();
 }
 
 void router::on_membership_lost() {
   self_ = 0;
+  if (stopping_since_) is_alone_ = true;
+  alarms_.end_take();
   reconcile_all();
 }
 
 void router::stop() {
-  is_stopping_ = true;
+  stopping_since_ = stopping_since_.value_or(shared_.now);
+  if (self_ == 0 || !has_successor_) stop_alone();
+}
+
+void router::stop_alone() {
+  TROUPE_CHECK(stopping_since_.has_value(), "a member stops alone without `stop`");
+  is_alone_ = true;
   reconcile_all();
 }
 
+void router::check_stop() {
+  if (!stopping_since_) return;
+  const auto age = shared_.now - *stopping_since_;
+  const auto serves = [](const partition_state& partition) {
+    return partition.phase == partition_phase::serving;
+  };
+  if (age >= shared_.options.stop_timeout / 4 && std::ranges::any_of(partitions_, serves))
+    stop_alone();
+  if (age < shared_.options.stop_timeout) return;
+  stop_alone();
+  for (const auto id : requests_.select([](const request&) { return true; })) {
+    const auto where = requests_.at(id).where;
+    if (where == place::partition) reject_buffered(id, failure::member_stopped);
+    if (where == place::peer) requests_.reject(id, failure::member_lost, "this member has stopped");
+  }
+}
+
 void router::reconcile_all() {
-  for (std::uint32_t number = 0; number < limits_.partitions; ++number)
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number)
     reconcile(number);
 }
 
@@ -187,96 +238,122 @@ void router::reconcile(std::uint32_t number) {
   const auto& grant = partition.grant;
   const bool is_mine = self_ != 0 && grant.owner == self_;
   const bool holds_token = is_mine && grant.token == partition.used_token;
-  if (partition.phase == partition_phase::serving &&
-      (!holds_token || grant.is_revoked || is_stopping_)) {
-    partition.phase = partition_phase::stopping;
-    partition.next_sweep = now_;
-    for (auto& [key, entity] : partition.entities)
-      if (entity.phase == entity_phase::running) begin_stop(entity, holds_token);
-  }
-  if (partition.phase == partition_phase::stopping && partition.entities.empty())
+  if (!holds_token)
+    close(number);
+  else if (partition.phase == partition_phase::serving && (grant.is_revoked || is_alone_))
+    begin_drain(number);
+  // Without a successor, a partition stays for the calls of this member's other entities.
+  const bool stays = is_alone_ && partition.phase == partition_phase::draining && !host_.is_empty();
+  if (partition.phase != partition_phase::serving && host_.is_empty(number) && !stays)
     partition.phase = partition_phase::vacant;
-  if (partition.phase == partition_phase::vacant && is_mine && !is_stopping_) {
-    TROUPE_CHECK(partition.entities.empty(), "an entity outlives its partition's token");
+  if (partition.phase == partition_phase::vacant && is_mine && !is_alone_) {
     partition.used_token = grant.token;
     // A withdrawn revocation also ends in a release, because returned requests need a new token.
-    if (!holds_token && !grant.is_revoked)
+    if (!holds_token && !grant.is_revoked) {
       partition.phase = partition_phase::serving;
-    else if (std::exchange(partition.released_token, grant.token) != grant.token)
-      out_.release_partition(number, grant.token);
+      host_.open({number, grant.token});
+      alarms_.expect(shared_.now);
+    } else if (std::exchange(partition.released_token, grant.token) != grant.token) {
+      shared_.out.release_partition({number, grant.token});
+    }
   }
   flush(partition);
 }
 
+void router::settle(std::uint32_t number) {
+  const auto phase = partitions_[number].phase;
+  if (phase == partition_phase::serving || phase == partition_phase::vacant) return;
+  if (is_alone_ && host_.is_empty()) return reconcile_all();
+  if (host_.is_empty(number)) reconcile(number);
+}
+
+void router::begin_drain(std::uint32_t number) {
+  auto& partition = partitions_[number];
+  partition.phase = partition_phase::draining;
+  partition.since = stopping_since_.value_or(shared_.now);
+  partition.turn = 0;
+  partition.turn_end = shared_.now + shared_.options.stop_timeout / turn_divisor;
+  take_back(partition, host_.drain(number, partition.since));
+}
+
+void router::close(std::uint32_t number) {
+  auto& partition = partitions_[number];
+  if (partition.phase == partition_phase::vacant || partition.phase == partition_phase::closed)
+    return;
+  if (partition.phase == partition_phase::serving)
+    partition.since = stopping_since_.value_or(shared_.now);
+  partition.phase = partition_phase::closed;
+  take_back(partition, host_.close(number));
+}
+
+void router::take_back(partition_state& partition, const std::vector<request_id>& recalled) {
+  for (const auto id : recalled) {
+    requests_.move(requests_.at(id), place::partition);
+    partition.buffer.insert(id);
+  }
+}
+
+void router::check_deadlines(std::uint32_t number) {
+  auto& partition = partitions_[number];
+  if (partition.phase == partition_phase::vacant || partition.phase == partition_phase::serving)
+    return;
+  const auto& options = shared_.options;
+  const auto age = shared_.now - partition.since;
+  if (age >= (options.is_strict ? options.stop_timeout : options.stop_timeout / 2)) {
+    close(number);
+    if (options.is_strict) host_.abandon(number);
+  } else if (partition.turn_end <= shared_.now) {
+    const auto units = ++partition.turn % 2 == 0 ? 1 + partition.turn / 2 : 1;
+    partition.turn_end = shared_.now + options.stop_timeout / turn_divisor * units;
+  }
+  reconcile(number);
+}
+
 // ---------------------------------------------------------------- entities
 
-void router::begin_stop(entity_state& entity, bool may_drain) {
-  TROUPE_CHECK(entity.phase == entity_phase::running, "an entity is stopped twice");
-  entity.phase = entity_phase::draining;
-  entity.since = now_;
-  if (!may_drain || entity.unanswered == 0) send_exit(entity);
-}
-
-void router::send_exit(entity_state& entity) {
-  TROUPE_CHECK(entity.phase == entity_phase::draining, "an exit message is out of order");
-  entity.phase = entity_phase::exiting;
-  out_.stop_actor(entity.actor, false);
-}
-
 void router::on_actor_end(actor_ref actor, const std::string& reason) {
-  auto& [key, entity] = *actors_.at(actor);
-  entity.phase = entity_phase::killed;  // It must get no further exit message.
-  if (entity.unanswered > 0)
-    reject_if([actor](const request_state& request) { return request.actor == actor; },
-              failure::entity_failed, reason);
-  TROUPE_CHECK(entity.unanswered == 0, "a request outlives its entity");
-  const auto number = partition_for(key);
-  auto& partition = partitions_[number];
-  partition.entities.erase(partition.entities.find(key));
-  actors_.erase(actor);
-  if (partition.phase == partition_phase::serving || partition.entities.empty()) reconcile(number);
+  const auto number = host_.partition_of(actor);
+  if (!number) return;
+  host_.on_actor_end(actor, reason);
+  settle(*number);
 }
 
-void router::sweep(partition_state& partition) {
-  partition.next_sweep = now_ + limits_.idle_timeout / 4;
-  for (auto& [key, entity] : partition.entities) {
-    const auto age = now_ - entity.since;
-    if (entity.phase == entity_phase::running) {
-      if (entity.unanswered > 0 || age < limits_.idle_timeout) continue;
-      begin_stop(entity, false);
-    } else if (entity.phase == entity_phase::draining && age >= limits_.stop_timeout / 2) {
-      send_exit(entity);
-    } else if (entity.phase == entity_phase::exiting && age >= limits_.stop_timeout) {
-      entity.phase = entity_phase::killed;
-      out_.stop_actor(entity.actor, true);
-    }
-    partition.next_sweep = now_;  // Each tick checks the deadlines of a stopping entity.
-  }
+void router::on_loaded(operation_id operation, const std::string& key, stored_state loaded) {
+  host_.on_loaded(operation, key, std::move(loaded));
+  settle(host_.partition_for(key));
 }
 
-void router::on_tick() {
-  while (!requests_.empty() && requests_.begin()->second.deadline <= now_) {
-    const auto& [id, request] = *requests_.begin();
-    const bool was_sent = request.actor != nullptr || request.peer != 0;
-    const auto owner = links_.find(partitions_[request.partition].grant.owner);
-    if (!was_sent && owner != links_.end() && owner->second.phase == link_phase::connecting)
-      reject(id, failure::connect_failed, owner->second.address + ": the call has not returned");
-    else
-      reject(id, was_sent ? failure::unanswered : failure::no_owner);
-  }
-  for (auto& [peer, state] : links_) {
-    if (state.phase != link_phase::failed || now_ < state.retry_at) continue;
-    state.phase = link_phase::closed;
-    flush_owned_by(peer);
-  }
-  std::size_t buffered = 0, entities = 0;
-  for (auto& partition : partitions_) {
-    if (partition.next_sweep <= now_) sweep(partition);
-    buffered += partition.buffer.size();
-    entities += partition.entities.size();
-  }
-  TROUPE_CHECK(buffered == buffered_ && buffered <= limits_.max_buffered, "the buffer leaks");
-  TROUPE_CHECK(entities == actors_.size(), "an actor has no key");
+void router::on_written(operation_id operation, const std::string& key, const stored_state& written,
+                        std::optional<duration> wake_after) {
+  if (wake_after) alarms_.expect(shared_.now + *wake_after);
+  host_.on_written(operation, key, written);
+  settle(host_.partition_for(key));
+}
+
+void router::take_due_alarms() {
+  if (!shared_.options.is_durable || stopping_since_ || !alarms_.is_due(shared_.now) ||
+      requests_.wakes() >= max_wakes)
+    return;
+  std::vector<partition_grant> grants;
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number)
+    if (partitions_[number].phase == partition_phase::serving)
+      grants.push_back({number, partitions_[number].used_token});
+  if (grants.empty()) return;
+  alarms_.begin_take(shared_.now);
+  shared_.out.take_alarms(grants);
+}
+
+void router::on_alarm(request_id id, std::string key, std::uint64_t alarm) {
+  TROUPE_CHECK(shared_.options.is_durable && alarm != 0, "a wake has no alarm");
+  add(id, {.key = std::move(key),
+           .deadline = shared_.now + shared_.options.request_timeout,
+           .alarm = alarm});
+}
+
+void router::on_alarms_taken(std::optional<duration> pause) {
+  alarms_.end_take();
+  if (pause) alarms_.expect(shared_.now + *pause);
+  take_due_alarms();
 }
 
 // ---------------------------------------------------------------- links
@@ -286,34 +363,34 @@ void router::flush_owned_by(member_id peer) {
     if (partition.grant.owner == peer) flush(partition);
 }
 
-bool router::on_connected(member_id peer) {
-  const auto found = links_.find(peer);
-  if (found == links_.end()) return false;
-  found->second.phase = link_phase::open;
+void router::on_probe_answer(member_id peer, std::optional<duration> clock) {
+  links_.on_probe_answer(peer, clock);
   flush_owned_by(peer);
-  return true;
 }
 
 void router::on_connect_failed(member_id peer, const std::string& reason) {
-  const auto found = links_.find(peer);
-  if (found == links_.end()) return;
-  found->second.phase = link_phase::failed;
-  found->second.retry_at = now_ + reconnect_pause;
-  const auto waits_for_peer = [&](const request_state& request) {
-    const auto& grant = partitions_[request.partition].grant;
-    return request.actor == nullptr && request.peer == 0 && grant.owner == peer &&
-           !grant.is_revoked && request.token < grant.token;
-  };
-  reject_if(waits_for_peer, failure::connect_failed, found->second.address + ": " + reason);
+  if (!links_.on_failed(peer, reason) || shared_.options.is_strict) return;
+  for (const auto id : requests_.select([&](const request& open) {
+         const auto& grant = partitions_[open.partition].grant;
+         return open.where == place::partition && grant.owner == peer && !grant.is_revoked &&
+                open.token < grant.token;
+       }))
+    reject_buffered(id, failure::connect_failed, links_.address_of(peer) + ": " + reason);
 }
 
 void router::on_disconnected(member_id peer) {
-  const auto found = links_.find(peer);
-  if (found == links_.end()) return;
-  found->second.phase = link_phase::failed;
-  found->second.retry_at = now_ + reconnect_pause;
-  reject_if([peer](const request_state& request) { return request.peer == peer; },
-            failure::member_lost, found->second.address);
+  const std::string reason = "the connection has ended";
+  if (links_.is_open(peer))
+    links_.on_failed(peer, reason);
+  else
+    on_connect_failed(peer, reason);
+  reject_forwarded(peer, links_.address_of(peer));
+}
+
+void router::reject_forwarded(member_id peer, const std::string& address) {
+  for (const auto id : requests_.select(
+           [peer](const request& open) { return open.where == place::peer && open.peer == peer; }))
+    requests_.reject(id, failure::member_lost, address);
 }
 
 }  // namespace troupe::groups::routing

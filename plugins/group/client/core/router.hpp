@@ -1,41 +1,18 @@
-/// Decides where one member's requests go, and when its entities start and stop.
+/// Decides where one member's requests go, and when its partitions start and stop.
 ///
 /// Only the member that took a request from its caller forwards it. The receiver delivers it or
 /// returns it, and a returned request waits for a greater token. So no request can circle.
 #pragma once
 
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
 #include <map>
 #include <set>
-#include <string>
-#include <string_view>
-#include <unordered_map>
-#include <vector>
+
+#include "alarm_schedule.hpp"
+#include "entity_host.hpp"
+#include "link_table.hpp"
+#include "request_table.hpp"
 
 namespace troupe::groups::routing {
-
-using duration = std::chrono::milliseconds;
-using request_id = std::uint64_t;
-using member_id = std::uint64_t;  ///< A member's incarnation. Zero is no member.
-using actor_ref = void*;          ///< Opaque. Valid from `spawn` until `on_actor_end`.
-
-/// A stored format (docs/internals/formats.md): members that disagree give a key two owners.
-[[nodiscard]] std::uint64_t key_hash(std::string_view key) noexcept;
-
-/// The values of `entity_error`, and one that only members see.
-enum class failure : std::uint8_t {
-  buffer_full,
-  no_owner,
-  connect_failed,
-  spawn_failed,
-  member_stopped,
-  entity_failed,
-  member_lost,
-  unanswered,
-  returned,  ///< This member will never serve the token of the forwarded request.
-};
 
 struct ownership {
   member_id owner = 0;
@@ -48,138 +25,125 @@ struct group_state {
   member_id self = 0;
   std::map<member_id, std::string> addresses;
   std::vector<ownership> partitions;
+  bool has_successor = false;  ///< Another member hosts entities, and is not leaving.
 };
 
-struct spawn_outcome {
-  actor_ref actor = nullptr;
-  std::string error = {};  ///< Set if `actor` is null.
-};
-
-/// The router's outputs. They must not call the router.
-class effects {
-public:
-  virtual ~effects() = default;
-  virtual spawn_outcome spawn_actor(const std::string& key, std::uint32_t partition,
-                                    std::uint64_t token) = 0;
-  virtual void stop_actor(actor_ref actor, bool kills) = 0;
-  virtual void deliver(request_id id, actor_ref actor) = 0;
-  virtual void forward(request_id id, member_id owner, std::uint64_t token) = 0;
-  virtual void reject(request_id id, failure reason, const std::string& detail) = 0;
-  virtual void connect(member_id peer, const std::string& address) = 0;
-  virtual void release_partition(std::uint32_t partition, std::uint64_t token) = 0;
-};
-
-/// Each request ends exactly once: through `on_answer`, or with the effect `reject`.
+/// Each request ends exactly once: through `on_answer`, or with the effect `reject`. Each save ends
+/// with the effect `finish_save`. The ids of requests and wakes must grow.
 class router {
 public:
-  struct limits {
-    std::uint32_t partitions;
-    std::size_t max_buffered;
-    duration idle_timeout, request_timeout, stop_timeout;
-  };
-
   router(const limits& options, effects& out);
 
   /// Precedes each event.
-  void set_time(duration now) noexcept { now_ = now; }
+  void set_time(duration now) noexcept { shared_.now = now; }
   void on_tick();
 
-  /// Ids must grow. `token` is zero, unless another member has forwarded the request.
-  void on_request(request_id id, std::string key, std::uint64_t token);
-  void on_answer(request_id id);
+  /// `sender` may be null, or any actor.
+  void on_request(request_id id, std::string key, actor_ref sender);
+  void on_forwarded(request_id id, std::string key, std::uint64_t token, forward_terms terms);
+  void on_answer(request_id id, bool is_success);
+  /// An answer to a request that has ended already.
+  void on_late_answer(request_id id) { host_.on_late_answer(id); }
   void on_returned(request_id id);
+
+  /// False for an actor that has not stopped in time, once its partition has moved on.
+  [[nodiscard]] bool is_entity(actor_ref actor) const {
+    return host_.partition_of(actor).has_value();
+  }
   void on_actor_end(actor_ref actor, const std::string& reason);
+  /// These two need an entity.
+  void on_passivate(actor_ref actor) { host_.on_passivate(actor); }
+  void on_save(request_id id, actor_ref actor, bool changes_alarm) {
+    host_.on_save(id, actor, changes_alarm);
+  }
+  void on_loaded(operation_id operation, const std::string& key, stored_state loaded);
+  /// `wake_after` is that of the save, whatever its outcome.
+  void on_written(operation_id operation, const std::string& key, const stored_state& written,
+                  std::optional<duration> wake_after);
+  /// Makes `id` a wake request for an alarm that `take_alarms` has returned.
+  void on_alarm(request_id id, std::string key, std::uint64_t alarm);
+  /// Ends a `take_alarms`. No other alarm is due within `pause`.
+  void on_alarms_taken(std::optional<duration> pause);
 
   void on_group(const group_state& group);
+  /// No load, write or `take_alarms` that is in flight needs an answer afterwards.
   void on_membership_lost();
-  /// Stops all entities, and refuses further requests. Leave the group once `is_drained`.
+  /// Refuses new requests from outside, and waits for the revocation of this member's partitions.
   void stop();
+  /// Follows `stop` if no revocation will come. All partitions drain together, and none is
+  /// released.
+  void stop_alone();
 
-  /// These three ignore a member that has departed. The first then returns false.
-  bool on_connected(member_id peer);
+  /// These ignore a member that has departed. The first then returns false.
+  bool on_connected(member_id peer) { return links_.on_connected(peer); }
   void on_connect_failed(member_id peer, const std::string& reason);
   void on_disconnected(member_id peer);
+  void on_probe_answer(member_id peer, std::optional<duration> clock);
+  /// The peer serves no further request.
+  void on_farewell(member_id peer) { links_.on_farewell(peer); }
 
-  [[nodiscard]] bool is_drained() const noexcept { return actors_.empty() && requests_.empty(); }
+  [[nodiscard]] bool is_drained() const noexcept {
+    return host_.is_empty() && requests_.is_empty();
+  }
+  [[nodiscard]] bool needs_ticks() const;
+  [[nodiscard]] std::size_t entity_count() const noexcept { return host_.actor_count(); }
+  [[nodiscard]] std::vector<member_id> unreachable() const { return links_.unreachable(); }
+  [[nodiscard]] std::vector<std::string> stuck_keys() const { return host_.stuck_keys(); }
 
 private:
-  enum class entity_phase : std::uint8_t {
-    running,   ///< Only this phase takes requests.
-    draining,  ///< It gets an exit message when it has answered its requests.
-    exiting,
-    killed,
-  };
-  struct entity_state {
-    actor_ref actor = nullptr;
-    duration since{0};  ///< Of the last use while it runs, and afterwards of the decision to stop.
-    std::uint32_t unanswered = 0;
-    entity_phase phase = entity_phase::running;
-  };
-  using entity_map = std::unordered_map<std::string, entity_state>;
-
   enum class partition_phase : std::uint8_t {
     vacant,    ///< It has no entity here.
     serving,   ///< This member owns it under `used_token`.
-    stopping,  ///< No entity runs, but some have not ended.
+    draining,  ///< The same, but it serves only entities' calls, until its last entity has ended.
+    closed,    ///< It serves nothing, but some actors have not ended.
   };
   struct partition_state {
     ownership grant;  ///< Keeps its last token while there is no owner.
     partition_phase phase = partition_phase::vacant;
     std::uint64_t used_token = 0;  ///< A token is served at most once.
     std::uint64_t released_token = 0;
-    entity_map entities;
     std::set<request_id> buffer;
-    duration next_sweep{0};
+    duration since{0};  ///< When it has stopped serving.
+    /// Calls from partitions that stay could keep a draining one busy for ever, but it may also
+    /// wait for one of them. So it holds and takes them in turns: even turns hold, ever longer.
+    std::uint32_t turn = 0;
+    duration turn_end{0};
   };
 
-  enum class link_phase : std::uint8_t { closed, connecting, open, failed };
-  struct link {
-    std::string address;
-    link_phase phase = link_phase::closed;
-    duration retry_at{0};  ///< When a failed link counts as closed again.
-  };
-
-  /// At most one of `actor` and `peer` is set. With neither, the request is buffered.
-  struct request_state {
-    std::string key;
-    std::uint32_t partition = 0;
-    std::uint64_t token = 0;  ///< Under which it was last forwarded.
-    bool is_from_peer = false;
-    duration deadline{0};
-    actor_ref actor = nullptr;
-    member_id peer = 0;
-  };
-
-  [[nodiscard]] std::uint32_t partition_for(std::string_view key) const noexcept;
-  void dispatch_or_buffer(request_id id);
-  /// These three return false if the request must wait.
-  bool dispatch(request_id id);
-  bool deliver(request_id id, request_state& request);
-  bool forward(request_id id, request_state& request);
+  void add(request_id id, request added);
+  void dispatch(request_id id);
+  /// These two return false if the request must wait.
+  bool try_dispatch(request_id id, request& next);
+  bool forward(request_id id, request& next);
+  void admit_held_calls(partition_state& partition, const std::string& key);
   void flush(partition_state& partition);
   void flush_owned_by(member_id peer);
-  void forget(request_id id);
-  void reject(request_id id, failure reason, const std::string& detail = {});
-  template <class Predicate>
-  void reject_if(Predicate matches, failure reason, const std::string& detail);
+  void expire(request_id id);
+  void reject_buffered(request_id id, failure reason, const std::string& detail = {});
+  void reject_forwarded(member_id peer, const std::string& address);
 
   /// Moves the partition's phase towards its grant.
   void reconcile(std::uint32_t number);
   void reconcile_all();
-  void begin_stop(entity_state& entity, bool may_drain);
-  void send_exit(entity_state& entity);
-  void sweep(partition_state& partition);
+  /// Follows each event that can end a partition's last entity.
+  void settle(std::uint32_t number);
+  void begin_drain(std::uint32_t number);
+  void close(std::uint32_t number);
+  void take_back(partition_state& partition, const std::vector<request_id>& recalled);
+  void check_deadlines(std::uint32_t number);
+  void check_stop();
+  void take_due_alarms();
 
-  const limits limits_;
-  effects& out_;
-  duration now_{0};
-  member_id self_ = 0;  ///< Zero between two memberships.
-  bool is_stopping_ = false;
+  environment shared_;
+  request_table requests_{shared_};
+  link_table links_{shared_};
+  entity_host host_{shared_, requests_};
+  alarm_schedule alarms_;
   std::vector<partition_state> partitions_;
-  std::unordered_map<actor_ref, entity_map::value_type*> actors_;
-  std::map<member_id, link> links_;
-  std::map<request_id, request_state> requests_;  ///< Also in the order of their deadlines.
-  std::size_t buffered_ = 0;
+  member_id self_ = 0;  ///< Zero between two memberships.
+  bool has_successor_ = false;
+  std::optional<duration> stopping_since_;
+  bool is_alone_ = false;  ///< See `stop_alone`.
 };
 
 }  // namespace troupe::groups::routing

@@ -22,8 +22,8 @@
 
 namespace troupe::groups {
 
-/// Connects the members of one group. `groups::tcp` returns one. `listen` and `connect` may block or
-/// throw. Each call of these two has its own thread, so calls can overlap.
+/// Connects the members of one group. `groups::tcp` returns one. `listen` and `connect` may block
+/// or throw. Each call of these two has its own thread, so calls can overlap.
 class network {
 public:
   virtual ~network() = default;
@@ -53,7 +53,7 @@ struct entities_options {
   /// message, and is killed after the other half. With `network` or `durable`, it has all of this
   /// time to answer, and its partition then moves even if the actor has not ended.
   milliseconds stop_timeout{10'000};
-  std::string mount = {};  ///< Default: the client finds the recipe.
+  std::string mount = {};                         ///< Default: the client finds the recipe.
   std::shared_ptr<groups::network> network = {};  ///< Replaces `connect`, and publishes the actor.
   bool durable = false;  ///< Troupe keeps each entity's state and alarm. Needs feature level 7.
   /// With `network` or `durable`, an entity has at most this many unanswered requests. Others wait

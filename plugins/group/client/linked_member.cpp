@@ -1,0 +1,171 @@
+#include "linked_member.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "failures.hpp"
+
+namespace troupe::groups {
+
+/// The outcome of `connect`.
+struct connect_event {
+  routing::member_id peer = 0;
+  caf::actor value = {};
+  std::string error = {};
+};
+
+/// The end of an actor that `connect` has returned.
+struct disconnect_event {
+  routing::member_id peer = 0;
+  caf::actor_addr target = {};
+};
+
+}  // namespace troupe::groups
+
+TROUPE_SESSION_MESSAGE(troupe::groups::connect_event);
+TROUPE_SESSION_MESSAGE(troupe::groups::disconnect_event);
+
+namespace troupe::groups {
+namespace {
+
+/// A caller that has vanished delays a stop by this time.
+constexpr milliseconds farewell_patience{1'000};
+
+}  // namespace
+
+void linked_member::on_exit() {
+  // The handles may refer to this actor.
+  peers_.clear();
+  callers_.clear();
+  farewells_.clear();
+  group_member::on_exit();
+}
+
+void linked_member::connect(routing::member_id peer, const std::string& target) {
+  run_detached(connect_event{peer}, [target, carrier = setup().network, open = setup().connect] {
+    return open ? open(target) : carrier->connect(target);
+  });
+}
+
+void linked_member::on_connected(routing::member_id peer, const caf::actor& target) {
+  peers_[peer] = {target};
+  if (!core().on_connected(peer)) {
+    peers_.erase(peer);
+    return;
+  }
+  target->attach_functor([event = disconnect_event{peer, target.address()},
+                          parent = address()](const caf::error& /*reason*/) {
+    if (const auto handle = caf::actor_cast<caf::actor>(parent)) caf::anon_send(handle, event);
+  });
+}
+
+void linked_member::probe(routing::member_id peer) {
+  auto& link = peers_.at(peer);
+  link.probe = next_id();
+  relay(link.target, link.probe, caf::make_message(incarnation(), setup().group));
+}
+
+void linked_member::send_to_peer(routing::member_id peer, routing::request_id id,
+                                 std::uint64_t token, const caf::message& content,
+                                 std::optional<routing::forward_terms> terms) {
+  // The request comes last: if CAF cannot read one of its types, all later values are garbage.
+  relay(peers_.at(peer).target, id,
+        terms ? caf::make_message(token, setup().group,
+                                  static_cast<std::int64_t>(terms->deadline.count()),
+                                  static_cast<std::uint8_t>(terms->caller), content)
+              : caf::make_message(token, setup().group, content));
+}
+
+std::optional<linked_member::forwarded_request>
+linked_member::as_forwarded(const caf::message& content) {
+  const bool has_terms =
+      content
+          .match_elements<std::uint64_t, std::string, std::int64_t, std::uint8_t, caf::message>();
+  if (!has_terms && !content.match_elements<std::uint64_t, std::string, caf::message>())
+    return std::nullopt;
+  forwarded_request received{content.get_as<std::uint64_t>(0), content.get_as<std::string>(1),
+                             content.get_as<caf::message>(content.size() - 1)};
+  if (has_terms)
+    received.terms = {static_cast<routing::caller_kind>(content.get_as<std::uint8_t>(3)),
+                      routing::duration{content.get_as<std::int64_t>(2)}};
+  return received;
+}
+
+bool linked_member::on_link_message(const caf::message& content) {
+  if (content.match_elements<connect_event>()) {
+    const auto& event = content.get_as<connect_event>(0);
+    if (event.value)
+      on_connected(event.peer, event.value);
+    else
+      core().on_connect_failed(event.peer,
+                               event.error.empty() ? "it returned a null handle" : event.error);
+  } else if (content.match_elements<disconnect_event>()) {
+    const auto& event = content.get_as<disconnect_event>(0);
+    const auto found = peers_.find(event.peer);
+    if (found == peers_.end() || found->second.target.address() != event.target) return true;
+    peers_.erase(found);
+    core().on_disconnected(event.peer);
+  } else if (content.match_elements<std::uint64_t, std::string>()) {
+    if (auto caller = caf::actor_cast<caf::actor>(current_sender());
+        caller && content.get_as<std::string>(1) == setup().group)
+      callers_[content.get_as<std::uint64_t>(0)] = std::move(caller);
+    make_response_promise().deliver(static_cast<std::int64_t>(steady_now().count()));
+  } else if (content.match_elements<std::uint64_t, std::string, bool>()) {
+    if (content.get_as<std::string>(1) == setup().group)
+      core().on_farewell(content.get_as<std::uint64_t>(0));
+    make_response_promise().deliver(true);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+bool linked_member::on_link_answer(routing::request_id id, const caf::message& answer) {
+  if (auto sent = farewells_.extract(id)) {
+    if (!sent.mapped().is_second && answer.match_elements<bool>())
+      send_farewell({std::move(sent.mapped().caller), true});
+    if (farewells_.empty()) leave_group();
+    return true;
+  }
+  const auto found =
+      std::ranges::find_if(peers_, [id](const auto& peer) { return peer.second.probe == id; });
+  if (found == peers_.end()) return false;
+  const auto peer = found->first;
+  const auto error =
+      answer.match_elements<caf::error>() ? answer.get_as<caf::error>(0) : caf::error{};
+  if (is_receiver_failure(error)) {
+    peers_.erase(found);
+    core().on_disconnected(peer);
+  } else if (answer.match_elements<std::int64_t>()) {
+    core().on_probe_answer(peer, routing::duration{answer.get_as<std::int64_t>(0)});
+  } else {
+    core().on_probe_answer(peer, std::nullopt);
+  }
+  return true;
+}
+
+void linked_member::on_members(const std::vector<member_status>& members) {
+  const auto has_departed = [&](const auto& entry) {
+    return std::ranges::none_of(members, [&](const member_status& status) {
+      return status.incarnation == entry.first &&
+             (status.state == state::alive || status.state == state::joining);
+    });
+  };
+  std::erase_if(peers_, has_departed);
+  std::erase_if(callers_, has_departed);
+}
+
+void linked_member::on_drained() {
+  if (incarnation() == 0 || callers_.empty()) return leave_group();
+  for (const auto& [peer, caller] : callers_)
+    send_farewell({caller});
+  after(farewell_patience, [this] { leave_group(); });
+}
+
+void linked_member::send_farewell(farewell next) {
+  const auto id = next_id();
+  relay(next.caller, id, caf::make_message(incarnation(), setup().group, next.is_second));
+  farewells_.emplace(id, std::move(next));
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,374 @@
+#include <future>
+
+#include <troupe/patterns/entities.hpp>
+#include <troupe/recipes/group.hpp>
+
+#include "test/recipes/patterns/frozen_entity_messages.hpp"
+#include "test/recipes/patterns/pattern_world.hpp"
+
+namespace troupe::test::durable_entities {
+namespace {
+
+using namespace std::chrono_literals;
+using texts = std::shared_ptr<channel<std::string>>;
+
+/// What the test sees of its entities, and holds them up with.
+struct observations {
+  channel<started_job<groups::entity>> started;
+  channel<std::string> events;
+  std::promise<void> gate;
+  const std::shared_future<void> opened = gate.get_future().share();
+};
+
+/// Keeps a text. A request is a verb and an argument.
+caf::behavior notebook(caf::event_based_actor* self, const groups::entity& id,
+                       const std::shared_ptr<observations>& seen) {
+  const auto text = std::make_shared<std::string>(id.state);
+  const auto held = std::make_shared<std::vector<caf::response_promise>>();
+  const auto refused_wakes = std::make_shared<int>(0);
+  const auto commit = [=](groups::save changes, caf::response_promise promise) {
+    self->request(id.runtime, 60s, std::move(changes))
+        .then([promise, saved = *text]() mutable { promise.deliver(saved); },
+              [promise](const caf::error& error) mutable { promise.deliver(error); });
+  };
+  const auto ask = [=](const std::string& key, caf::response_promise promise) {
+    self->request(id.runtime, 60s, key, std::string{"add"}, id.key)
+        .then([promise](const std::string& answer) mutable { promise.deliver(answer); },
+              [promise](const caf::error& error) mutable { promise.deliver(error); });
+  };
+  return {[=](const std::string& verb, const std::string& argument) {
+            auto promise = self->make_response_promise();
+            if (verb == "add" || verb == "leave") commit({.state = *text += argument}, promise);
+            if (verb == "leave") self->send(id.runtime, groups::passivate{});
+            if (verb == "read") promise.deliver(*text);
+            if (verb == "erase") commit({.state = *text = ""}, promise);
+            if (verb == "alarm") commit({.wake_after = milliseconds{std::stoi(argument)}}, promise);
+            if (verb == "cancel") commit({.cancel_wake = true}, promise);
+            if (verb == "hold") held->push_back(promise);
+            if (verb == "hold" || verb == "block") seen->events.push(verb);
+            if (verb == "block") seen->opened.wait();
+            return promise;
+          },
+          // The test sends this directly to the actor.
+          [=](const std::string& key) {
+            for (const auto& promise : std::exchange(*held, {}))
+              ask(key, promise);
+          },
+          [=](groups::wake) -> caf::result<void> {
+            seen->events.push("wake " + id.key);
+            if (*text == "fails once" && ++*refused_wakes == 1)
+              return caf::make_error(caf::sec::runtime_error, std::string{"not now"});
+            return caf::unit;
+          }};
+}
+
+/// Connects the members of one actor system.
+struct address_book {
+  std::mutex mutex;
+  std::map<std::string, caf::actor> members;
+  std::atomic<bool> refuses_listen = false;
+};
+
+class local_network final : public groups::network {
+public:
+  local_network(std::shared_ptr<address_book> shared, std::string address)
+      : shared_(std::move(shared)), address_(std::move(address)) {}
+
+  caf::expected<std::string> listen(const caf::actor& member) override {
+    if (shared_->refuses_listen) throw std::runtime_error{"the port is in use"};
+    const std::lock_guard guard{shared_->mutex};
+    shared_->members[address_] = member;
+    return address_;
+  }
+  void close() noexcept override {
+    const std::lock_guard guard{shared_->mutex};
+    shared_->members.erase(address_);
+  }
+  caf::expected<caf::actor> connect(const std::string& address) override {
+    const std::lock_guard guard{shared_->mutex};
+    if (!shared_->members.contains(address)) throw std::runtime_error{"no route"};
+    return shared_->members.at(address);
+  }
+
+private:
+  const std::shared_ptr<address_book> shared_;
+  const std::string address_;
+};
+
+std::string key_of(std::uint32_t partition, char letter = 'k') {
+  std::string key{letter};
+  while (groups::partition_of(key, 2) != partition)
+    key += letter;
+  return key;
+}
+
+struct notebook_world : pattern_world {
+  notebook_world() : pattern_world("group", "/troupe/groups") {}
+  ~notebook_world() { seen->gate.set_value(); }
+
+  caf::actor add_member(const std::string& address) {
+    options.network = std::make_shared<local_network>(network, address);
+    return keep(groups::spawn_entities(
+        app.system, servers, options,
+        [&system = app.system, seen = seen](const groups::entity& id) {
+          // An actor that blocks needs a thread of its own.
+          auto actor = id.key.starts_with('b') ? system.spawn<caf::detached>(notebook, id, seen)
+                                               : system.spawn(notebook, id, seen);
+          seen->started.push({id, actor});
+          return actor;
+        }));
+  }
+
+  /// Each answer, or error as "CODE: MESSAGE", goes to the returned channel.
+  template <class... Values>
+  texts begin_all(const caf::actor& member, int count, Values... values) {
+    auto answers = std::make_shared<channel<std::string>>();
+    app.system.spawn([=](caf::event_based_actor* self) {
+      for (int i = 0; i < count; ++i)
+        self->request(member, caf::infinite, values...)
+            .then([=](const std::string& answer) { answers->push(answer); },
+                  [=](const caf::error& error) { answers->push(to_string(to_call_error(error))); });
+    });
+    return answers;
+  }
+  texts begin(const caf::actor& member, const std::string& key, const std::string& verb,
+              const std::string& argument = {}, int count = 1) {
+    return begin_all(member, count, key, verb, argument);
+  }
+  std::string ask(const caf::actor& member, const std::string& key, const std::string& verb,
+                  const std::string& argument = {}) {
+    return begin(member, key, verb, argument)->pop();
+  }
+
+  template <class Condition>
+  void await_member(const std::string& name, Condition condition) {
+    call_until(groups::describe{"notes"}, [&](const groups::describe_result& group) {
+      return std::ranges::any_of(group.members, [&](const groups::member_status& status) {
+        return status.member == name && condition(status);
+      });
+    });
+  }
+
+  groups::entities_options options{.group = "notes", .partitions = 2, .durable = true};
+  std::shared_ptr<address_book> network = std::make_shared<address_book>();
+  std::shared_ptr<observations> seen = std::make_shared<observations>();
+};
+
+std::string without(const std::string& part, std::string text) {
+  const auto position = text.find(part);
+  return position == std::string::npos ? text : text.erase(position, part.size());
+}
+
+void stop(const caf::actor& member) {
+  caf::anon_send_exit(member, caf::exit_reason::user_shutdown);
+}
+
+}  // namespace
+
+TEST_CASE("entities: a state and an alarm move with their partition", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  CHECK(world.ask(ann, "eve", "add", "a") == "a");
+  const auto [key, partition, token, path] = world.seen->started.pop().job;
+  CHECK(path.ends_with("/partitions/" + std::to_string(partition)));
+  CHECK(world.ask(ann, key, "alarm", "300") == "a");
+  stop(ann);
+  CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
+  CHECK_FALSE(world.network->members.contains("ann"));
+
+  const auto bob = world.add_member("bob");
+  CHECK(world.seen->events.pop() == "wake eve");
+  world.call_until(groups::load_state{"notes", key},
+                   [](const auto& got) { return got.alarm == 0; });
+  CHECK(world.ask(bob, key, "add", "b") == "ab");
+  world.await_member("bob", [](const auto& status) { return status.entities == 1; });
+
+  world.ask(bob, key, "alarm", "3600000");
+  CHECK(world.call(groups::load_state{"notes", key}).alarm != 0);
+  world.ask(bob, key, "cancel");
+  CHECK(world.ask(bob, key, "erase").empty());
+  CHECK(world.call(groups::list_states{"notes"}).states.empty());
+}
+
+TEST_CASE("entities: a wake repeats until the entity answers it", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  world.ask(ann, "eve", "add", "fails once");
+  world.ask(ann, "eve", "alarm", "0");
+  CHECK(world.seen->events.pop() == "wake eve");
+  CHECK(world.seen->events.pop() == "wake eve");
+  world.call_until(groups::load_state{"notes", "eve"},
+                   [](const auto& got) { return got.alarm == 0; });
+}
+
+TEST_CASE("entities: a failed save stops its entity, and a failed load only its key", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  CHECK(world.ask(ann, "eve", "add", "a") == "a");
+  world.call(groups::delete_state{"notes", "eve"});
+  CHECK_THAT(world.ask(ann, "eve", "add", "b"), Catch::StartsWith("bad_version"));
+  CHECK(exit_reason_of(world.seen->started.pop().worker) == caf::exit_reason::user_shutdown);
+  const std::string huge_key(20'000'000, 'k');  // No call to the servers can carry it.
+  CHECK_THAT(without(huge_key, world.ask(ann, huge_key, "read")),
+             Catch::StartsWith("spawn_failed") && Catch::Contains("could not be loaded"));
+  CHECK(world.ask(ann, "eve", "add", "c") == "c");
+  CHECK_THAT(world.begin_all(ann, 1, groups::save{.state = "x"})->pop(),
+             Catch::Contains("the entity's own actor"));
+}
+
+TEST_CASE("entities: passivate fails no request", "[embed]") {
+  notebook_world world;
+  const auto answers = world.begin(world.add_member("ann"), "eve", "leave", "x", 100);
+  for (std::size_t size = 1; size <= 100; ++size)
+    REQUIRE(answers->pop() == std::string(size, 'x'));
+  CHECK(exit_reason_of(world.seen->started.pop().worker) == caf::exit_reason::user_shutdown);
+  CHECK_FALSE(world.seen->started.pop().job.state.empty());
+}
+
+TEST_CASE("entities: a draining partition serves the calls of its entities", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  const auto caller = key_of(0), callee = key_of(0, 'm');
+  const auto answer = world.begin(ann, caller, "hold");
+  CHECK(world.seen->events.pop() == "hold");
+  const auto first = world.seen->started.pop();
+  const auto bob = world.add_member("bob");
+  world.await_member("bob", [](const auto& status) { return !status.owned.empty(); });
+
+  stop(ann);
+  world.await_member("ann", [](const auto& status) { return status.leaving; });
+  CHECK_THAT(world.ask(ann, callee, "read"), Catch::StartsWith("member_stopped"));
+  caf::anon_send(first.worker, callee);
+  CHECK(answer->pop() == caller);
+  CHECK(world.seen->started.pop().job.token == first.job.token);
+  CHECK(world.ask(bob, callee, "read") == caller);
+  CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
+}
+
+TEST_CASE("entities: a stuck actor holds up neither its partition nor its member", "[embed]") {
+  notebook_world world;
+  world.options.stop_timeout = 300ms;
+  const auto ann = world.add_member("ann");
+  const auto key = key_of(1, 'b');
+  CHECK(world.ask(ann, key, "add", "a") == "a");
+  const auto blocked = world.begin(ann, key, "block");
+  CHECK(world.seen->events.pop() == "block");
+  CHECK(world.ask(world.add_member("bob"), key, "read") == "a");
+  CHECK_THAT(blocked->pop(), Catch::Matches("entity_failed.*stop_timeout.*"));
+  stop(ann);
+  CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
+}
+
+TEST_CASE("entities: without bounds, a report names the stuck key", "[embed]") {
+  notebook_world world;
+  const auto key = key_of(1, 'b');
+  const auto ann = world.keep(groups::spawn_entities(
+      world.app.system, world.servers,
+      {.group = "notes",
+       .partitions = 2,
+       .address = "ann",
+       .connect = [](const std::string&) { return caf::actor{}; },
+       .stop_timeout = 100ms},
+      [&system = world.app.system, seen = world.seen](const groups::entity& id) {
+        return system.spawn<caf::detached>(notebook, id, seen);
+      }));
+  CHECK_THAT(world.ask(ann, key_of(0), "add"), Catch::Contains("set the option `durable`"));
+  world.begin(ann, key, "block");
+  CHECK(world.seen->events.pop() == "block");
+  world.options.durable = false;
+  world.add_member("bob");
+  world.await_member("ann", [&](const auto& status) {
+    return status.stuck_keys == std::vector{key} && status.revoked.size() == 1;
+  });
+}
+
+TEST_CASE("entities: one key's mailbox and waiting requests are bounded", "[embed]") {
+  notebook_world world;
+  world.options.max_unanswered = 2;
+  world.options.max_buffered = 30;
+  const auto ann = world.add_member("ann");
+  CHECK(world.ask(ann, "eve", "read").empty());
+  const auto answers = world.begin(ann, "eve", "hold", {}, 6);
+  CHECK_THAT(answers->pop(), Catch::Matches("buffer_full.*a tenth.*"));
+  CHECK(world.seen->events.pop() == "hold");
+  CHECK(world.seen->events.pop() == "hold");
+  CHECK(world.ask(ann, "joe", "add", "a") == "a");
+  CHECK((answers->is_empty() && world.seen->events.is_empty()));
+}
+
+TEST_CASE("entities: a member that cannot listen does not join", "[embed]") {
+  notebook_world world;
+  world.network->refuses_listen = true;
+  world.options.request_timeout = 200ms;
+  const auto ann = world.add_member("ann");
+  const auto groups_then = world.call_until(groups::list{}, [&](const auto&) {
+    return world.ask(ann, "eve", "read").find("the port is in use") != std::string::npos;
+  });
+  CHECK(groups_then.groups.empty());
+  world.network->refuses_listen = false;
+  world.call_until(groups::list{},
+                   [&](const auto&) { return world.ask(ann, "eve", "read").empty(); });
+}
+
+TEST_CASE("entities: a client hosts none, and reports an owner that it cannot reach", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  CHECK(world.ask(ann, "eve", "add", "a") == "a");
+  const auto set_reachable = [&](bool is_reachable) {
+    const std::lock_guard guard{world.network->mutex};
+    world.network->members.clear();
+    if (is_reachable) world.network->members["ann"] = ann;
+  };
+  set_reachable(false);
+  const auto client = world.keep(groups::spawn_entity_client(
+      world.app.system, world.servers,
+      {.group = "notes", .partitions = 2, .address = "cy", .network = world.options.network}));
+  const auto answer = world.begin(client, "eve", "add", "b");
+  world.await_member("cy", [](const auto& status) {
+    return status.owned.empty() && status.unreachable == std::vector<std::string>{"ann"};
+  });
+  set_reachable(true);
+  CHECK(answer->pop() == "ab");
+  world.await_member("cy", [](const auto& status) { return status.unreachable.empty(); });
+}
+
+TEST_CASE("entities: members exchange the frozen probes, deadlines and farewells", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  CHECK(world.ask(ann, "eve", "add", "a") == "a");
+  const auto token = world.seen->started.pop().job.token;
+  const auto peer = world.call(groups::join{.group = "notes", .member = "cy", .weight = 0});
+  const auto send_frozen = [&](caf::scoped_actor& self, const auto& message) {
+    return std::apply(
+        [&](const auto&... values) { return self->request(ann, caf::infinite, values...); },
+        message);
+  };
+  caf::scoped_actor self{world.app.system};
+  std::int64_t clock = 0;
+  send_frozen(self, frozen_entities::probe{peer.incarnation, "notes"})
+      .receive([&](std::int64_t reading) { clock = reading; },
+               [](const caf::error& error) { FAIL(to_string(error)); });
+  const auto forward = [&](std::int64_t deadline, const caf::message& content) {
+    const frozen_entities::forwarded_with_terms message{token, "notes", deadline, 0, content};
+    return std::apply([&](const auto&... values) { return world.begin_all(ann, 1, values...); },
+                      message)
+        ->pop();
+  };
+  const auto add = caf::make_message(std::string{"eve"}, std::string{"add"}, std::string{"b"});
+  CHECK_THAT(forward(clock, add), Catch::StartsWith("no_owner"));
+  CHECK(forward(clock + 600'000, add) == "ab");
+  // This is what arrives of a request with a type that one of the two processes has not registered.
+  CHECK_THAT(forward(clock + 600'000, {}), Catch::Contains("register each of its types"));
+
+  stop(ann);
+  const auto farewells = std::make_shared<channel<frozen_entities::farewell>>();
+  for (const bool is_second : {false, true}) {
+    self->receive([&](std::uint64_t incarnation, const std::string& group, bool flag) {
+      farewells->push({incarnation, group, flag});
+      return true;
+    });
+    CHECK(std::get<bool>(farewells->pop()) == is_second);
+  }
+}
+
+}  // namespace troupe::test::durable_entities

@@ -1,0 +1,94 @@
+/// What the processes of entity_model.hpp share: the group recipe, the stored states, and the
+/// history.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <list>
+#include <map>
+#include <optional>
+#include <random>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "plugins/group/client/core/router.hpp"
+#include "plugins/group/core/key_hash.hpp"
+
+namespace troupe::groups::routing::model {
+
+using event_queue = std::deque<std::function<void()>>;
+
+/// Catch2's own assertions cost too much for each step.
+inline void expect(bool holds, const char* violation) {
+  if (!holds) FAIL(violation);
+}
+
+inline void run_one(event_queue& events) {
+  if (events.empty()) return;
+  const auto event = std::move(events.front());
+  events.pop_front();
+  event();
+}
+
+struct call {
+  std::vector<std::string> keys;  ///< The entity of the first key calls that of the next one.
+  duration deadline{0};
+  bool enters_stopping_member = false;
+  std::function<void()> on_end = {};
+  bool is_delivered = false, is_over = false;
+  std::optional<failure> error = {};
+  std::uint64_t token = 0;  ///< Of its last forward.
+};
+
+struct actor {
+  std::string key;
+  partition_grant grant;
+  std::uint64_t value = 0;
+  event_queue mailbox = {}, responses = {};
+  std::size_t unanswered = 0, alarm_saves = 0;
+  duration stuck_until{0};
+  bool is_awaiting = false, must_stop = false, is_killed = false;
+};
+
+struct record {
+  std::uint64_t value = 0, version = 0, alarm = 0;
+  duration due{0};
+  const actor* writer = nullptr;
+};
+
+struct process;
+
+struct world {
+  limits options;
+  std::mt19937_64 random;
+  bool has_faults = false;
+  bool awaits = false;  ///< An actor handles nothing else during its call.
+  bool sets_alarms = true;
+  duration now{0};
+  group_state truth{0, {}, std::vector<ownership>(options.partitions)};
+  std::set<member_id> leaving = {};
+  std::uint64_t zxid = 0;
+  std::map<std::string, record> records = {};
+  std::map<member_id, process*> members = {};  ///< Also by their former incarnations.
+  std::list<actor> actors = {};
+  std::deque<call> calls = {};
+  std::map<std::string, std::set<std::uint64_t>> acknowledged = {};
+  std::set<std::uint64_t> handled_alarms = {};
+  std::set<failure> failures = {};
+
+  bool chance(std::uint64_t one_in) { return random() % one_in == 0; }
+  bool fault(std::uint64_t one_in) { return has_faults && chance(one_in); }
+  duration up_to(duration limit) {
+    return duration{random() % static_cast<std::uint64_t>(limit.count())};
+  }
+  bool owns(const std::string& key, std::uint64_t token) const {
+    const auto& grant = truth.partitions[key_hash(key) % options.partitions];
+    return grant.owner != 0 && grant.token == token;
+  }
+};
+
+}  // namespace troupe::groups::routing::model
