@@ -30,7 +30,7 @@ class Hints(PythonCase):
                    "HeldLock": [troupe.HeldLock, aio.HeldLock]}
         return {"module": [troupe, aio], "aio": [aio], "Client": both, "aio.Client": [other],
                 "Job": jobs, "Run": [job.run("key") for job in jobs],
-                "Worker": [job.worker()(connect) for job in jobs],
+                "Worker": [job.worker()(print) for job in jobs],
                 "Queue": [each.queue("queue") for each in both], "Topic": [client.topic("topic")],
                 "Lock": [client.lock("lock"), other.lock("lock")], "aio.Lock": [other.lock("lock")],
                 **{name: [kind.__new__(kind) for kind in kinds] for name, kinds in classes.items()}}

@@ -94,6 +94,48 @@ class Scripts(PythonCase):
             print(run.json())
             """), ("[] work\n2\n3\n", ""))
 
+    def test_the_exit_does_not_wait_for_a_function_that_has_outlived_its_timeout(self) -> None:
+        self.client.recipe("tasks").define_job(job={
+            "name": "hang", "cancel_grace_ms": 3_600_000,
+            "tasks": [{"name": "main", "timeout_ms": 100}]})
+        output, errors = self.execute("""
+            began = threading.Event()
+
+            @client.job("hang").worker()
+            def work(task):
+                began.set()
+                threading.Event().wait()
+
+            run = client.job("hang").start()
+            while not began.is_set():
+                try:
+                    run.wait(timeout=0.1)
+                except troupe.RunTimeout:
+                    pass
+            print("end")
+            """)
+        self.assertEqual(output, "end\n")
+        self.assertRegex(errors, r"no longer waits for task hang\.\S+\.main")
+
+    def test_common_mistakes_name_the_right_form(self) -> None:
+        output, errors = self.execute(WORKER, """
+            import time
+            later = lambda _: "done"
+
+            async def coroutine(task):
+                pass
+
+            for mistake in (lambda: job.worker()(coroutine), lambda: job.start(delay=time.time()),
+                            lambda: troupe.RetryLater(-1), lambda: job.start(1).json()):
+                try:
+                    print("accepted:", mistake())
+                except (TypeError, ValueError, troupe.Error) as error:
+                    print(error)
+            """)
+        self.assertRegex(output, r"^.*use troupe.aio.*\n.* seconds .*`at=.*\n.*not -1.*\n"
+                                 r".*a str .*`result\(\).decode\(\)`.*\n$")
+        self.assertEqual(errors, "")
+
     def test_an_imported_worker_never_starts(self) -> None:
         self.write("module.py", WORKER)
         self.assertEqual(self.execute("""

@@ -16,7 +16,9 @@ class RetryLater(Exception):
                         else float(seconds))
         if not math.isfinite(self.seconds):
             raise ValueError(f"RetryLater needs a finite number of seconds, not {seconds}")
-        self.seconds = max(self.seconds, 0)  # A computed time may just have passed.
+        if self.seconds < 0:
+            raise ValueError(f"RetryLater needs zero or more seconds, not {self.seconds:g}; for a "
+                             "time that may have passed, use max(0, seconds)")
         self.message = message
 
     def __str__(self) -> str:

@@ -73,9 +73,9 @@ class Worker:
                  secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
                  resources: Mapping[str, int] | None = None,
                  load: float | Callable[[], float] = 0, processes: bool = False) -> None:
-        if processes and (inspect.iscoroutinefunction(function) or not callable(function)):
-            raise TypeError(f"the children of this worker cannot call {function!r}; pass a plain "
-                            "function, or use troupe.aio for an `async` one")
+        if inspect.iscoroutinefunction(function) or processes and not callable(function):
+            raise TypeError(f"this worker cannot call {function!r}; pass a plain function, or use "
+                            "troupe.aio for an `async` one")
         self._function = function
         self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs,
                                    secrets_dir, name_prefix, resources, load, processes)

@@ -13,6 +13,7 @@ Key = str | int | uuid.UUID
 Duration = float | datetime.timedelta
 
 MAX_ACTIVE = 3000  # The server's limit.
+MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
 DEFAULT_BACKLOG = 100_000
 LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
 
@@ -84,6 +85,9 @@ def start_fields(parameters: object, priority: int | None, allow_empty: bool, te
     if delay is not None and at is not None:
         raise _invalid("a run can have a delay or a start time, but not both")
     if delay is not None and (delay_ms := duration_ms(delay, "delay")):
+        if delay_ms > MAX_DELAY_MS:
+            raise _invalid(f"a delay of {delay_ms // 1000} seconds is over ten years; for a point "
+                           "in time, pass `at=` with a datetime")
         fields["delay_ms"] = delay_ms
     if at is not None:
         fields["start_at_ms"] = _time_ms(at)

@@ -108,8 +108,8 @@ class Run:
         try:
             return json.loads(result) if result else None
         except ValueError as error:
-            raise NoResult(f"{subject} is not JSON ({error}); `result` returns its "
-                           "bytes") from error
+            raise NoResult(f"{subject} is not JSON ({error}); a str is sent as it is, so read one "
+                           "with `result().decode()`") from error
 
     async def results(self, task: str | None = None, *,
                       timeout: float | None = None) -> list[bytes]:

@@ -45,6 +45,7 @@ class Standby:
         if self._may_start:
             self._may_start = False
             worker = self._make_worker()
+            worker._abandon_hung_functions()
             worker.prepare()
             self._background = _Background(worker, self._port.event())
             self._port.spawn(self._serve(self._background), "troupe-worker")

@@ -22,7 +22,7 @@ from .task_outcome import MAX_RESULT_BYTES, Outcomes
 from .task_turns import TaskTurns
 from .worker_registration import SESSION_CHECK_S, Registration
 from .worker_reports import Reports
-from .worker_slots import NO_SLOT_NOTE, Progress, Slots, Stage
+from .worker_slots import HUNG_AFTER_S, NO_SLOT_NOTE, Progress, Slots, Stage
 from .worker_timer import SharedTimer
 
 PROGRESS_INTERVAL_S = 1.0
@@ -97,6 +97,12 @@ class Attempt:
     def is_cancelled(self) -> bool:
         """Reads `task.cancelled` without counting as the function's own look at it."""
         return self._cancelled.is_set() or self._is_grace_over
+
+    @property
+    def has_outlived_timeout(self) -> bool:
+        """Whether the function still runs, although it has had time to obey the task's timeout."""
+        return (self.progress.stage is Stage.RUNNING
+                and time.monotonic() >= self._timeout_at + HUNG_AFTER_S)
 
     def overrun(self) -> str:
         """Says why the function has had enough time to obey its cancellation, or returns ""."""

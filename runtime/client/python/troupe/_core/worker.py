@@ -1,6 +1,7 @@
 """A scheduler worker that runs a Python function."""
 
 import contextlib
+import itertools
 import os
 import socket
 import threading
@@ -13,6 +14,7 @@ from .._errors import Error, NodeExists, Stopped
 from .._fork import PerProcess
 from .._hints import hinted
 from .._lifecycle import INTERRUPTIONS, Intent
+from .._log import log
 from .._values import Json
 from .components import Component
 from .idling import idling
@@ -50,7 +52,8 @@ class _Attempts:
     """
 
     def __init__(self, registration: Registration, slots: Slots, runner: Runner,
-                 execute: Execute) -> None:
+                 execute: Execute, abandons_hung: bool) -> None:
+        self._abandons_hung = abandons_hung
         self._registration = registration
         self._slots = slots
         self._services = Services(registration, execute, slots, TaskTurns(registration.port),
@@ -142,20 +145,27 @@ class _Attempts:
         with self._mutex():
             return dict(self._attempts)
 
+    def _is_abandoned(self, attempt: Attempt) -> bool:
+        return self._abandons_hung and attempt.has_outlived_timeout
+
+    def _awaited(self) -> list[Attempt]:
+        return [attempt for attempt in self._snapshot().values() if not self._is_abandoned(attempt)]
+
     def has_work(self) -> bool:
-        return any(attempt.has_work for attempt in self._snapshot().values())
+        return any(attempt.has_work for attempt in self._awaited())
 
     def is_drained(self) -> bool:
         if (session := self._registration.session) is None or session.lost:
             return not self.has_work()
-        return self._is_inbox_final and all(
-            attempt.ended.is_set() for attempt in self._snapshot().values())
+        if sum(map(self._is_abandoned, self._snapshot().values())) >= self._slots.count:
+            return not self.has_work()  # The unstarted attempts would never get a slot.
+        return self._is_inbox_final and all(attempt.ended.is_set() for attempt in self._awaited())
 
     async def await_stops(self) -> None:
         """Lets withdrawn attempts confirm their stop. A function may ignore its cancellation."""
         if (session := self._registration.session) is not None and not session.lost:
             limit = time.monotonic() + STOP_WAIT_S
-            for attempt in self._withdrawn:
+            for attempt in itertools.filterfalse(self._is_abandoned, self._withdrawn):
                 await self._registration.port.wait(attempt.ended, max(limit - time.monotonic(), 0))
 
     async def close(self) -> None:
@@ -164,6 +174,9 @@ class _Attempts:
             await self._registration.close()
         finally:
             for attempt in self._snapshot().values():
+                if self._is_abandoned(attempt):
+                    log.warning("the worker no longer waits for task %s, whose function has "
+                                "outlived its timeout", attempt.progress.task)
                 attempt.abort(is_revoked=True)
                 self._slots.note_withdrawal(attempt.progress)
 
@@ -210,6 +223,7 @@ class Worker:
         self._slots = Slots(sessions.port, slots)
         self._uses_processes = processes
         self._prepared: Processes | None = None  # The next `run` takes them.
+        self._abandons_hung = False
         self._stopping = False  # No Event: a signal handler must not take a mutex.
 
     def __call__(self, task: Task) -> Any:
@@ -219,6 +233,10 @@ class Worker:
         """Forks for the next `run`, if the worker uses processes. They see the program as it is."""
         if self._uses_processes and (self._prepared is None or self._prepared.origin.is_inherited):
             self._prepared = Processes(self._sessions.port, self._run_child, self.stop)
+
+    def _abandon_hung_functions(self) -> None:
+        """Lets `run` return while a function has outlived its timeout. A process is killed then."""
+        self._abandons_hung = not self._uses_processes
 
     async def run(self) -> None:
         """Executes tasks until `stop`.
@@ -240,7 +258,7 @@ class Worker:
                                     self._secrets_dir, self._name_prefix, self._load)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
-            attempts = _Attempts(registration, self._slots, runner, execute)
+            attempts = _Attempts(registration, self._slots, runner, execute, self._abandons_hung)
             try:
                 await registration.load.start()
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
