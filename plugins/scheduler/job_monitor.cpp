@@ -213,7 +213,7 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
   }
   add_job_finding(facts,
                   {"scheduler_runs_failed", "failing jobs",
-                   "run `troupe tasks runs --state failed`, and rerun or repair them"},
+                   "run `troupe tasks runs JOB --state failed`, and rerun or repair them"},
                   "has failed", jobs_with(&job_health::failing));
   add_job_finding(facts,
                   {"scheduler_runs_missed", "jobs that have recently missed a fire time",
@@ -239,7 +239,8 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
   add_job_finding(
       facts,
       {"scheduler_runs_held", "jobs with fire times that may have run before a restore",
-       "check whether they ran. Then run `troupe tasks backfill` or `troupe tasks dismiss`"},
+       "check whether they ran. Then run `troupe tasks backfill` or `troupe tasks dismiss`. "
+       "`troupe tasks run JOB --key KEY --now` starts one held run"},
       "has fire times that may have run before a restore", holding);
 }
 
@@ -248,7 +249,11 @@ void job_monitor::add_backlog_findings(
   job_notes full, restored;
   for (const auto& [job, entry] : jobs_) {
     const auto& backlog = entry.health.backlog;
-    if (backlog.restored > 0) restored[job] = "runs: " + std::to_string(backlog.restored);
+    if (backlog.restored > 0) {
+      restored[job] = "runs at the restore: " + std::to_string(backlog.restored) +
+                      (backlog.has_restored_runs ? "; not all have left the backlog"
+                                                 : "; all have left the backlog");
+    }
     if (!entry.health.is_backlog_full) continue;
     auto& note = full[job] = "runs: " + std::to_string(backlog.size());
     if (backlog.in_line > 0) note += "; oldest since " + local_time_text({}, backlog.oldest);
@@ -262,10 +267,11 @@ void job_monitor::add_backlog_findings(
                   "has a nearly full backlog", full);
   add_job_finding(facts,
                   {"scheduler_backlog_restored", "jobs whose restored backlog may have run already",
-                   "pause the job, and cancel the runs that must not repeat; `troupe tasks runs "
-                   "JOB --backlog` lists them. This finding lasts for an hour, and until they have "
-                   "started"},
-                  "has a restored backlog, which may have run already", restored);
+                   "if such runs still wait, pause the job, and cancel those that must not repeat "
+                   "(`troupe tasks runs JOB --backlog`). Check the runs that have started since "
+                   "the restore for repeated effects. This finding lasts for an hour, and while "
+                   "such runs wait"},
+                  "had a backlog at a restore, whose runs may execute twice", restored);
 }
 
 void job_monitor::add_stall_findings(

@@ -261,6 +261,7 @@ struct JobFacts {
   # The runs that have succeeded in the last 50 to 60 seconds. A new leader counts from zero.
   recentlyFailed @16 :UInt32 $Recipe.addedIn(7);  # Likewise, the runs that have failed.
   byProgram @17 :Bool $Recipe.addedIn(7);  # `define_job` with `by_program` may replace the job.
+  repairableRuns @18 :UInt32 $Recipe.addedIn(7);  # The runs that `rerun_failed` would repair.
 }
 
 struct WorkerFacts {
@@ -630,6 +631,7 @@ struct BacklogRecord {
   restored @10 :UInt32;         # The runs that were in line at the last restore.
   restoredAt @11 :Int64;        # Elapsed time.
   bytes @12 :UInt64;            # The approximate size of all runs.
+  repairedLast @13 :Bool;       # A repair of `rerun_failed` has taken the last place.
 }
 
 struct BacklogRun {

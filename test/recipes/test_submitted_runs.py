@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """The commands for submitted work: the backlog, start times, tenants, keys and bulk repairs."""
 
+import datetime
 import hashlib
 import os
 import pty
 import subprocess
+import time
 
 from support import servers
 from support.case import main
@@ -51,6 +53,9 @@ class SubmitCase(CommandCase):
     def listed(self, words: str, field: str = "key") -> list[str]:
         return [run[field] for run in self.json("tasks", "runs", *words.split())["runs"]]
 
+    def job_row(self, name: str) -> dict[str, str]:
+        return next(job for job in self.json("tasks", "jobs")["jobs"] if job["job"] == name)
+
     def on_terminal(self, words: str) -> str:
         ours, theirs = pty.openpty()
         with open(ours, "rb") as screen:
@@ -83,9 +88,35 @@ class Backlog(SubmitCase):
         file.write_text(DELIVER.replace("100000", "50"))
         self.assertIn("  - backlog: 100000\n  + backlog: 50\n",
                       self.tasks("apply deliver.yaml").stdout)
-        for value, error in (("1000001", "deliver.yaml:2: error: "), ("-1", "is not between")):
+        for value in ("1000001", "-1"):
             file.write_text(DELIVER.replace("100000", value))
-            self.assertIn(error, self.troupe("check", "deliver.yaml", code=2).stderr)
+            self.assertRegex(self.troupe("check", "deliver.yaml", code=2).stderr,
+                             r"deliver.yaml:2:.* is not between 0 and 1000000\n")
+
+    def test_a_job_with_a_backlog_is_deleted_only_by_force(self) -> None:
+        (self.home / "jobs").mkdir()
+        for job in ("deleted", "pruned", "kept"):
+            (self.home / "jobs" / f"{job}.yaml").write_text(DELIVER.replace("deliver", job))
+        self.tasks("apply jobs")
+        for job, words in (("pruned", "apply jobs --prune"), ("deleted", "delete deleted")):
+            (self.home / "jobs" / f"{job}.yaml").unlink()
+            for key in "ab":
+                self.tasks(f"run {job} --key {key} --in 1h")
+            self.assertRegex(self.tasks(words, code=3).stderr, f"{job} would drop 2 runs .*--force")
+            self.assertEqual(self.listed(f"{job} --backlog"), ["a", "b"])
+            self.tasks(f"{words} --force")
+            self.tasks(f"run {job}", code=3)
+        self.tasks("delete kept")
+
+    def test_the_last_run_is_the_one_that_started_last(self) -> None:
+        self.define("late", {"name": "a"}, max_active=1, backlog=1)
+        for key in "ab":
+            self.tasks(f"run late --key {key}")
+        due = datetime.datetime.fromisoformat(self.listed("late --backlog", "due")[0])
+        servers.wait_until(lambda: time.time() > due.timestamp() + 1, "a later second")
+        self.tasks("cancel late a")
+        servers.wait_until(lambda: self.listed("late") == ["a", "b"], "the start of b")
+        self.assertEqual(self.job_row("late")["last_run"], self.listed("late", "begun")[1])
 
     def test_a_run_with_a_start_time_says_when_it_starts(self) -> None:
         self.define("book", {"name": "a", "command": "echo $TROUPE_TENANT"})
@@ -162,6 +193,62 @@ class Keys(SubmitCase):
             for word in (key, "k-" + key):
                 self.assertEqual(self.json("tasks", "explain", "odd", word)["run"]["key"], key)
         self.expect_completion("tasks explain odd k-o", "k-order:17")
+
+    def test_scripts_get_the_key_and_the_tenant_last(self) -> None:
+        self.define("ship", {"name": "a"})
+        self.tasks("run ship --key plain")
+        self.assertRegex(self.tasks("runs ship").stdout, r"^job .* promise\n")
+        self.assertNotIn("key=", self.tasks("explain ship plain").stdout)
+        self.tasks("run ship --key order:17 --tenant acme")
+        self.assertRegex(self.tasks("runs ship").stdout,
+                         r"^job .* promise +tenant +key\n.* acme +order:17\n")
+        self.assertRegex(self.tasks("explain ship k-order:17").stdout,
+                         r'^run h-.* tenant="acme" key="order:17"\n')
+
+    def test_a_list_says_that_it_ends_at_the_limit(self) -> None:
+        self.define("page", {"name": "a"})
+        for _ in range(2):
+            self.tasks("run page")
+        self.assertIn("ends at --limit 1", self.tasks("runs page -n 1").stderr)
+        self.assertEqual(self.tasks("runs page -n 2").stderr, "")
+
+    def test_a_used_key_gives_the_state_of_its_run(self) -> None:
+        self.define("used", {"name": "a"})
+        for key, words, ending in (("a", "cancel used a", "was cancelled.*delete used k-a`"),
+                                   ("b", "succeed used b a", "has succeeded")):
+            self.tasks(f"run used --key {key}")
+            self.tasks(words)
+            self.assertRegex(self.tasks(f"run used --key {key}").stderr, "that run " + ending)
+
+    def test_the_result_of_the_only_final_task_needs_no_name(self) -> None:
+        first = {"name": "z", "command": "echo first"}
+        self.define("last", first, {"name": "b", "depends_on": ["z"], "command": "echo final"})
+        self.start_worker("last")
+        self.tasks("run last --key old --wait")
+        self.define("last", first, {"name": "c", "command": "true"})
+        self.tasks("run last --key new")
+        self.tasks("run last --key booked --in 1h")
+        self.assertEqual(self.tasks("result last old").stdout, "final\n")
+        self.assertIn("2 final tasks", self.tasks("result last new", code=2).stderr)
+        self.assertIn("has not started", self.tasks("result last booked", code=3).stderr)
+        self.tasks("result last missing", code=3)
+
+    def test_failed_runs_stay_visible_after_a_success(self) -> None:
+        self.define("fix", {"name": "a", "max_attempts": 1, "command": "test $TROUPE_KEY = m"})
+        self.start_worker("fix")
+        for key in "ab":
+            self.tasks(f"run fix --key {key} --wait", code=1)
+        self.tasks("run fix --key m --wait")
+        for words in ("jobs", "explain fix"):
+            self.assertIn("2 failed runs that `troupe tasks rerun fix --failed`",
+                          self.tasks(words).stderr)
+        self.assertRegex(self.on_terminal("jobs"), r"(?s)failed_runs\r\n.*\bfix [^\n]* 2\r\n")
+        self.assertEqual(self.job_row("fix")["failed_runs"], "2")
+        self.assertEqual(self.json("tasks", "explain", "fix")["job"]["failed_runs"], 2)
+        self.tasks("delete fix a")
+        self.define("fix", {"name": "a", "command": "true"})
+        self.assertIn("repairing 1 failed run,", self.tasks("rerun fix --failed --latest").stderr)
+        self.assertEqual(self.job_row("fix")["failed_runs"], "0")
 
     def test_the_newest_runs_and_the_repair_of_all_failed_ones(self) -> None:
         self.define("pay", {"name": "a", "max_attempts": 1, "command": "test $TROUPE_KEY = m"},

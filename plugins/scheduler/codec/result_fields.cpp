@@ -146,6 +146,7 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setRecentlySucceeded(job.recent.succeeded);
   to.setRecentlyFailed(job.recent.failed);
   to.setByProgram(job.by_program);
+  to.setRepairableRuns(job.repairable_runs);
   put_each(job.runs, to.initRuns(list_size(job.runs)));
 }
 

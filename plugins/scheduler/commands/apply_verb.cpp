@@ -190,6 +190,17 @@ std::string hidden_follower_errors(const apply_plan& plan,
   return errors;
 }
 
+std::string pruned_backlog_errors(const apply_plan& plan,
+                                  const std::vector<tasks::job_facts>& listed) {
+  std::string errors;
+  for (const auto& job : listed) {
+    const auto change = std::ranges::find(plan.changes, job.job, &job_change::job);
+    if (change != plan.changes.end() && change->action == job_change::kind::remove)
+      errors += backlog_loss_error(job);
+  }
+  return errors;
+}
+
 const char* action_word(job_change::kind action) {
   if (action == job_change::kind::create) return "create";
   if (action == job_change::kind::unschedule) return "unschedule";
@@ -367,6 +378,8 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
     if (job.by_program && std::ranges::count(plan.changes, job.job, &job_change::job) > 0)
       at.err << takeover_warning(job.job);
   if (!lines.empty()) spare_running_commands(plan, files.sets.back(), stored, wish, door);
+  if (const auto errors = pruned_backlog_errors(plan, listed); !errors.empty() && !wish.force)
+    return refuse_apply(errors, exit_refused, at);
 
   const auto json = json_line(plan_json(plan, wish.dry_run));
   const auto summary = plan_summary(plan, wish.dry_run);

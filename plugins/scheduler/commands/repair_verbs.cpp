@@ -17,10 +17,6 @@
 namespace troupe::cli {
 namespace {
 
-std::string count_of(std::size_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
-
 /// Only dates need the zone, so a range of times needs no permission to read the job.
 scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
   if (!is_date_word(wish.from) && !is_date_word(wish.until)) return {};
@@ -110,17 +106,23 @@ int rerun_failed_runs(const task_wish& wish, task_door& door, workplace& at) {
                        job + " --state failed` lists");
   at.show.number("runs", reply->runs);
   if (reply->runs == 0) {
-    tell_terminal(at, "the job " + job + " has no failed run that can be repaired");
+    at.err << "troupe: the job " << job << " has no failed run that can be repaired\n";
     return exit_ok;
   }
-  tell_terminal(at, "repairing " + count_of(reply->runs, "failed run") +
-                        ", as fast as the job's max_active allows; " +
-                        (wish.latest ? "a run whose graph has changed stays failed"
-                                     : "each run keeps the definition that it started with"));
+  at.err << "troupe: repairing " << count_of(reply->runs, "failed run")
+         << ", as fast as the job's max_active allows; "
+         << (wish.latest ? "a run whose graph has changed stays failed\n"
+                         : "each run keeps the definition that it started with\n");
   return exit_ok;
 }
 
 }  // namespace
+
+void report_repairable_runs(const tasks::job_facts& job, workplace& at) {
+  if (job.repairable_runs == 0) return;
+  at.err << "troupe: the job " << job.job << " has " << count_of(job.repairable_runs, "failed run")
+         << " that `troupe tasks rerun " << job.job << " --failed` can repair\n";
+}
 
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto zone = zone_of_range(wish, at);
@@ -166,8 +168,11 @@ int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
   }
   const auto& run = wish.on.run;
   for (const auto& job : jobs) {
-    door.call(tasks::control{
+    const auto reply = door.call(tasks::control{
         .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = wish.mount});
+    if (reply.tasks > 0)
+      at.err << "troupe: job " << job << ": cancelled " << count_of(reply.tasks, "held run")
+             << '\n';
     tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
   }
   if (jobs.empty()) tell_terminal(at, "no job has held fire times");

@@ -92,23 +92,29 @@ json_value run_row_for_scripts(const tasks::run_facts& run) {
           {"waiting", run.waiting}};
 }
 
-/// Leaves out the columns `key` and `tenant` if they would add nothing.
+/// Appends the columns `tenant` and `key`, unless they would add nothing.
+std::vector<std::string> with_key_columns(std::vector<std::string> columns,
+                                          const std::vector<tasks::run_facts>& runs) {
+  const auto has_tenant = [](const tasks::run_facts& run) { return !run.tenant.empty(); };
+  const auto has_hashed_key = [](const tasks::run_facts& run) {
+    return !run.key.empty() && !run.run.starts_with("k-");
+  };
+  if (std::ranges::any_of(runs, has_tenant)) columns.emplace_back("tenant");
+  if (std::ranges::any_of(runs, has_hashed_key)) columns.emplace_back("key");
+  return columns;
+}
+
 std::string runs_table_for_people(const std::vector<tasks::run_facts>& runs) {
   auto rows = json_value::array();
-  bool has_hashed_key = false, has_tenant = false;
   for (const auto& run : runs) {
     const auto state = run.waiting.empty() ? run_state_word(run) : "waiting";
     auto& row = rows.emplace_back(run_row_for_scripts(run));
     row["state"] = state + (run.overdue ? ", overdue" : "");
     row["fire time"] = report_time(epoch_ms(run.due));
     row["duration"] = report_duration(epoch_ms(run.started), epoch_ms(run.ended));
-    has_hashed_key = has_hashed_key || (!run.key.empty() && !run.run.starts_with("k-"));
-    has_tenant = has_tenant || !run.tenant.empty();
   }
-  std::vector<std::string> columns{"job", "run", "state", "fire time", "duration", "tasks"};
-  if (has_tenant) columns.emplace_back("tenant");
-  if (has_hashed_key) columns.emplace_back("key");
-  return table_text(rows, columns);
+  return table_text(
+      rows, with_key_columns({"job", "run", "state", "fire time", "duration", "tasks"}, runs));
 }
 
 /// Returns the `limit` newest runs, with the newest one last.
@@ -126,9 +132,9 @@ json_value rows_for_scripts(const std::vector<tasks::run_facts>& runs) {
 }
 
 void report_end_of_list(const task_wish& wish, workplace& at) {
-  tell_terminal(at, "the list ends at --limit " + std::to_string(wish.limit) +
-                        "; raise it, or narrow the list with " +
-                        (wish.on.job.empty() ? "JOB or --from" : "--from"));
+  at.err << "troupe: the list ends at --limit " << wish.limit
+         << "; raise it, or narrow the list with "
+         << (wish.on.job.empty() ? "JOB or --from\n" : "--from\n");
 }
 
 void report_backlog_left_out(const task_wish& wish, task_door& door, workplace& at) {
@@ -167,7 +173,9 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
   if (wish.backlog)
     text = table_text(rows, {"run", "due", "priority", "tenant", "key"});
   else if (::isatty(STDOUT_FILENO) == 0)
-    text = table_text(rows, {"job", "run", "state", "due", "begun", "ended", "tasks", "promise"});
+    text = table_text(
+        rows, with_key_columns({"job", "run", "state", "due", "begun", "ended", "tasks", "promise"},
+                               all->runs));
   else if (wish.newest_first)
     text = runs_table_for_people(all->runs);
   else if (all->next.empty())

@@ -61,7 +61,20 @@ tasks::start_run_result send_start(const tasks::start_run& request, task_door& d
                      "upgrade them, or leave it out");
 }
 
-void report_existing_run(const tasks::start_run& request, const task_wish& wish, workplace& at) {
+/// Says how a run has ended. Returns an empty text if it is active, or cannot be read.
+std::string ending_of_run(const tasks::describe_run& request, task_door& door) try {
+  const auto summary = door.call(request).summary;
+  if (!summary || summary->state == tasks::state::active) return "";
+  if (summary->state == tasks::state::succeeded) return "; that run has succeeded";
+  return std::string{"; that run "} +
+         (summary->state == tasks::state::failed ? "has failed" : "was cancelled") +
+         ", and `troupe tasks delete " + request.job + " " + request.run + "` frees its key";
+} catch (const std::runtime_error&) {
+  return "";  // The start itself has succeeded.
+}
+
+void report_existing_run(const tasks::start_run& request, const std::string& ending,
+                         const task_wish& wish, workplace& at) {
   std::string ignored;
   for (const auto& [option, is_given] : {std::pair{"--priority", request.priority.has_value()},
                                          {"--in", request.delay.count() > 0},
@@ -72,12 +85,11 @@ void report_existing_run(const tasks::start_run& request, const task_wish& wish,
   if (!ignored.empty())
     at.err << " and " << ignored << (ignored.find(',') == std::string::npos ? " has" : " have")
            << " no effect";
-  at.err << (wish.now ? "; if it was waiting, it executes now\n" : "\n");
+  at.err << (wish.now && ending.empty() ? "; if it was waiting, it executes now" : ending) << '\n';
 }
 
 void report_start(const tasks::start_run& request, const tasks::start_run_result& reply,
                   const task_wish& wish, workplace& at) {
-  if (!reply.started) report_existing_run(request, wish, at);
   if (reply.started && reply.reused_key)
     at.err << "troupe: an earlier run had the key " << harmless(request.key)
            << ", and all tasks run again; set `unique_keys: true` in the job to prevent this\n";
@@ -100,6 +112,9 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
 int start_job_run(const task_wish& wish, task_door& door, workplace& at) {
   const auto request = start_request(wish, at);
   const auto reply = send_start(request, door);
+  if (!reply.started)
+    report_existing_run(request, ending_of_run({request.job, reply.run, request.mount}, door), wish,
+                        at);
   report_start(request, reply, wish, at);
   if (wish.wait || wish.max_wait_s >= 0) {
     auto begun = wish;

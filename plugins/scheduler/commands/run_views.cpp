@@ -243,8 +243,9 @@ private:
 };
 
 int no_result(const task_wish& wish, const std::string& reason, workplace& at) {
-  at.err << "troupe: the task " << harmless(wish.on.task) << " of the run " << wish.on.run
-         << " has no result: " << harmless(reason) << '\n';
+  at.err << "troupe: "
+         << (wish.on.task.empty() ? "" : "the task " + harmless(wish.on.task) + " of ")
+         << "the run " << wish.on.run << " has no result: " << harmless(reason) << '\n';
   return exit_refused;
 }
 
@@ -277,6 +278,34 @@ int missing_task(const task_wish& wish, task_door& door, workplace& at) {
                    at);
 }
 
+/// Returns the only task on which no other depends, or an empty text if the run has no tasks.
+std::string only_final_task(const task_wish& wish, task_door& door) {
+  const auto run = describe_run(wish, door);
+  if (!run.summary || run.summary->archived || run.summary->in_backlog) return "";
+  const auto described = door.call(tasks::describe_job{
+      .job = wish.on.job, .revision = run.summary->revision, .mount = wish.mount});
+  const auto graph = described.definition.value_or(tasks::job{}).tasks;
+  std::set<std::string> names;
+  for (const auto& task : graph)
+    names.insert(task.name);
+  for (const auto& task : graph)
+    for (const auto& upstream : task.depends_on)
+      names.erase(upstream);
+  if (names.size() > 1)
+    throw usage_error("the run has " + count_of(names.size(), "final task") +
+                      "; name a TASK, such as " + *names.begin() + " or " + *names.rbegin());
+  return names.empty() ? "" : *names.begin();
+}
+
+/// Adds the tenant, and a key that the run's name does not show, to the end of the run's line.
+void add_key_and_tenant(explanation& lines, const tasks::run_facts& run) {
+  if (lines.empty() || lines.front().word(0) != "run") return;
+  auto& tokens = lines.front().tokens;
+  if (!run.tenant.empty()) tokens.push_back({.key = "tenant", .value = run.tenant, .quoted = true});
+  if (!run.key.empty() && !run.run.starts_with("k-"))
+    tokens.push_back({.key = "key", .value = run.key, .quoted = true});
+}
+
 /// A fanned-out task has no attempts; its tasks are listed themselves.
 void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door& door,
                        workplace& at) {
@@ -292,12 +321,19 @@ void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door
   }
 }
 
-void report_failed_run(const task_wish& wish, task_door& door, workplace& at) try {
-  const auto& name = wish.on.job;
+/// Returns an empty summary if the command is about a run, or if the job cannot be read.
+tasks::job_facts explained_job(const task_wish& wish, task_door& door, workplace& at) try {
+  if (!wish.on.run.empty()) return {};
   const auto described =
-      door.call_if_supported(tasks::describe_job{.job = name, .mount = wish.mount});
-  if (!described) return;
-  const auto job = described->summary.value_or(tasks::job_facts{});
+      door.call_if_supported(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
+  return described ? described->summary.value_or(tasks::job_facts{}) : tasks::job_facts{};
+} catch (const std::runtime_error& error) {
+  at.err << "troupe: cannot tell whether the job is failing: " << harmless(error.what()) << '\n';
+  return {};
+}
+
+void report_failed_run(const tasks::job_facts& job, workplace& at) {
+  const auto& name = job.job;
   if (!job.failing) return;
   const auto failed = std::ranges::find(job.runs, tasks::state::failed, &tasks::run_facts::state);
   at.err << "troupe: the job is failing";
@@ -306,8 +342,6 @@ void report_failed_run(const task_wish& wish, task_door& door, workplace& at) tr
   else
     at.err << ": its run " << harmless(failed->run) << " has failed; see `troupe tasks explain "
            << name << ' ' << harmless(failed->run) << "`\n";
-} catch (const std::runtime_error& error) {
-  at.err << "troupe: cannot tell whether the job is failing: " << harmless(error.what()) << '\n';
 }
 
 }  // namespace
@@ -327,11 +361,16 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   if (summary.priority) object["run"]["priority"] = *summary.priority;
   if (summary.in_backlog) object["run"]["in_backlog"] = true;
   if (!run.waiting.empty()) object["waiting"] = run.waiting;
+  const auto job = explained_job(wish, door, at);
+  if (job.repairable_runs > 0 && object.contains("job"))
+    object["job"]["failed_runs"] = job.repairable_runs;
+  add_key_and_tenant(lines, summary);
   const auto missing = add_missing_workers(object, wish, at);
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   at.show.record(json_line(object),
                  is_terminal ? explanation_report(wish.on.job, object) : readable_text(lines));
-  if (wish.on.run.empty()) report_failed_run(wish, door, at);
+  report_failed_run(job, at);
+  report_repairable_runs(job, at);
   if (is_terminal) return exit_ok;
   report_waiting(wish.on.run, summary.waiting, at);
   for (const auto& reason : missing)
@@ -340,6 +379,11 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
 }
 
 int show_result(const task_wish& wish, task_door& door, workplace& at) {
+  if (wish.on.task.empty()) {
+    auto named = wish;
+    named.on.task = only_final_task(wish, door);
+    return named.on.task.empty() ? missing_task(wish, door, at) : show_result(named, door, at);
+  }
   const auto task = read_task(wish, wish.on.task, at);
   if (!task) return missing_task(wish, door, at);
   if (task->expanded && task->items == 0)

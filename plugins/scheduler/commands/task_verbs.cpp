@@ -24,6 +24,8 @@
 namespace troupe::cli {
 namespace {
 
+constexpr const char* force_deletion_help = "Delete a job even if runs wait in its backlog";
+
 int wrong(workplace& at, const std::string& words) {
   at.err << "troupe: " << words << '\n';
   return exit_usage;
@@ -118,10 +120,6 @@ int resume(const task_wish& wish, task_door& door, workplace& at) {
 }
 int cancel(const task_wish& wish, task_door& door, workplace& at) {
   return act(wish.on.task.empty() ? tasks::action::cancel_run : tasks::action::cancel_task, wish,
-             door, at);
-}
-int remove(const task_wish& wish, task_door& door, workplace& at) {
-  return act(wish.on.run.empty() ? tasks::action::delete_job : tasks::action::delete_run, wish,
              door, at);
 }
 int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
@@ -284,8 +282,9 @@ void add_views(declarer& to) {
   to.about(to.add("explain", "Show a run's tasks and attempts, or why a job did not run",
                   explain_run, "etl latest"),
            1, 2, run_help);
-  to.about(to.add("result", "Print the result of a task", show_result, "etl first pack"), 3, 3,
-           run_help);
+  to.about(to.add("result", "Print the result of a task", show_result, "etl first pack"), 2, 3,
+           run_help)
+      .footer("TASK defaults to the run's only final task, on which no other task depends.");
   auto& logs =
       to.about(to.add("logs", "Print the stored output of a run or a task", show_log, "etl"), 1, 3,
                run_help);
@@ -335,6 +334,8 @@ void add_apply(declarer& to) {
                  "Only check and print the changes; print a crontab as job files");
   apply.add_flag("--prune", to.wish().prune,
                  "Delete the jobs that an earlier apply took from this set, and that it now lacks");
+  apply.add_flag("--force", to.wish().force, force_deletion_help)
+      ->needs(apply.get_option("--prune"));
   apply
       .add_option("--job-set", to.wish().job_set,
                   "The set's name (default: the Git remote or the host, and the path)")
@@ -442,8 +443,9 @@ void add_controls(declarer& to) {
   to.about(to.add("priority", "Change a task's priority", set_priority, "etl first pack 9"), 3, 3)
       .add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)")
       ->required();
-  to.about(to.add("delete", "Delete a job with all its runs, or one run", remove, "etl first"), 1,
-           2);
+  auto& remove = to.add("delete", "Delete a job with all its runs, or one run", delete_job_or_run,
+                        "etl first");
+  to.about(remove, 1, 2).add_flag("--force", to.wish().force, force_deletion_help);
   auto& pool = to.add("pool", "Limit the concurrent tasks of a pool", set_pool, "db --limit 4");
   pool.add_option("POOL", to.wish().pool, "The pool (default: all tasks)")->check(not_empty_word);
   pool.add_option("--limit", to.wish().limit, "The maximum number of assigned tasks")->required();

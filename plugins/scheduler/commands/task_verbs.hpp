@@ -54,6 +54,14 @@ using task_job = int (*)(const task_wish& wish, task_door& door, workplace& at);
 
 /// Prints a sentence on stderr if that is a terminal, to explain a bare value on stdout.
 void tell_terminal(workplace& at, const std::string& sentence);
+/// Returns "1 run" or "2 runs".
+inline std::string count_of(std::size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+/// Returns the line that refuses to delete a job with runs in its backlog, or an empty text.
+std::string backlog_loss_error(const tasks::job_facts& job);
+/// Says on stderr how to repair the job's failed runs, if it has any.
+void report_repairable_runs(const tasks::job_facts& job, workplace& at);
 /// Whether `--now` is given or implied: a task must not wait for a run that waits for it.
 bool starts_now(const task_wish& wish);
 /// Says on stderr why a run waits, unless `reason` is empty.
@@ -70,6 +78,7 @@ std::optional<std::vector<scheduler::worker_record>> active_workers(const std::s
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int start_job_run(const task_wish& wish, task_door& door, workplace& at);
+int delete_job_or_run(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);
 int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at);
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at);

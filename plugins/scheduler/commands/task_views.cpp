@@ -203,11 +203,12 @@ std::string worker_problem(const std::string& name, const read_result& node, boo
   return unknown.empty() ? "" : "ignored keys: " + joined_by_commas(unknown);
 }
 
-/// Returns the newest fire time that has a run, or zero.
+/// Returns the newest fire time that has a run, or zero. A run with a key counts from its start,
+/// because runs do not leave the backlog in the order in which they became due.
 std::int64_t newest_run_ms(const tasks::job_facts& job) {
   std::int64_t newest = 0;
   for (const auto& run : job.runs)
-    newest = std::max(newest, epoch_ms(run.due));
+    newest = std::max(newest, epoch_ms(run.key.empty() ? run.due : run.started));
   return newest;
 }
 
@@ -281,6 +282,15 @@ void print_workers(const table_line& columns, const std::vector<table_line>& lin
   at.show.record(json_line({{"workers", rows}}), table_text(shown, columns));
 }
 
+void report_repairable_jobs(const std::map<std::string, tasks::job_facts>& jobs, workplace& at) {
+  constexpr std::size_t max_named = 5;
+  std::size_t count = 0;
+  for (const auto& [name, job] : jobs)
+    if (job.repairable_runs > 0 && ++count <= max_named) report_repairable_runs(job, at);
+  if (count > max_named)
+    at.err << "troupe: " << count << " jobs in all have such runs; see `failed_runs` in --json\n";
+}
+
 /// Adds what only the scheduler knows to the lines that were read from znodes, and prints them.
 void print_jobs(table_line columns, const std::vector<table_line>& lines, const task_wish& wish,
                 task_door& door, workplace& at) {
@@ -292,7 +302,7 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     at.err << "troupe: cannot tell which jobs are failing: " << harmless(error.what()) << '\n';
   }
   auto rows = objects_of_table(columns, lines), shown = json_value::array();
-  bool has_backlog = false;
+  bool has_backlog = false, has_failed_runs = false;
   for (auto& row : rows) {
     const auto found = known.find(row["job"].get<std::string>());
     const auto job = found != known.end() ? found->second : tasks::job_facts{};
@@ -302,6 +312,8 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     row["job_set"] = job.job_set;
     row["backlog"] = std::to_string(job.backlog ? job.backlog->runs : 0);
     has_backlog = has_backlog || job.backlog;
+    row["failed_runs"] = std::to_string(job.repairable_runs);
+    has_failed_runs = has_failed_runs || job.repairable_runs > 0;
     // In JSON, `last` stays the time up to which the schedule has been followed.
     auto& line = shown.emplace_back(row);
     if (found != known.end()) line["last"] = last_run_ms == 0 ? "-" : utc_text(last_run_ms);
@@ -314,7 +326,9 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
   columns.emplace_back("problem");
   if (has_backlog)
     columns.insert(is_terminal ? std::ranges::find(columns, "queued") : columns.end(), "backlog");
+  if (has_failed_runs && is_terminal) columns.emplace_back("failed_runs");
   at.show.record(json_line({{"jobs", rows}}), table_text(shown, columns));
+  report_repairable_jobs(known, at);
 }
 
 }  // namespace

@@ -104,6 +104,12 @@ function heldNotice(context: Context, { job, schedule, held_fire_times: held }: 
     ". Backfill what did not run, and dismiss the rest. ", ui.button("Dismiss", dismiss));
 }
 
+function repairNotice({ ui }: Context, { job, repairable_runs: runs = 0 }: Job): Child {
+  return runs > 0 && ui.notice("warn",
+    `${ui.format.count(runs)} failed ${runs === 1 ? "run" : "runs"} can be repaired, here or with `,
+    ui.h("code", null, `troupe tasks rerun ${job} --failed`), ".");
+}
+
 function jobHeader(context: Context, job: string, tab: string): Child {
   const { ui } = context;
   return [
@@ -135,6 +141,7 @@ export function jobView(context: Context, job: string): Child {
     failedRunList(context, job),
     context.live(load, ({ summary, definition }) => [
       heldNotice(context, summary),
+      repairNotice(context, summary),
       volumeFigures(context, summary),
       tenantCard(context, summary),
       ui.card("Overview", jobProperties(context, { summary, definition }), [

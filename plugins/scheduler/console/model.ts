@@ -48,6 +48,7 @@ export interface Job {
   recently_succeeded?: number;
   recently_failed?: number;
   by_program?: boolean;
+  repairable_runs?: number;
 }
 
 export interface Environment {

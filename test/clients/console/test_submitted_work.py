@@ -89,6 +89,7 @@ class SubmittedWork(BrowserCase):
                 self.call("start_run", job=job, key=key)
                 self.finish("failed")
         self.open("job/deliver")
+        browser.see("2 failed runs can be repaired", "troupe tasks rerun deliver --failed")
         browser.click("Rerun all")
         browser.see("failed runs of deliver?", within="dialog")
         browser.screenshot("rerun-all")

@@ -79,6 +79,7 @@ class Teams(FindingsCase):
         self.expect("discovery_service_down", ": 2", ANONYMOUS)
         failed = self.findings(ann)["scheduler_runs_failed"]
         self.assertEqual((failed["mount"], failed["more_objects"]), ("/troupe/tasks", 1))
+        self.assertIn("`troupe tasks runs JOB --state failed`", str(failed))
         self.assertEqual(failed["objects"], [{
             "name": "ann-etl", "path": "/troupe/tasks/jobs/ann-etl",
             "text": "The job ann-etl has failed."}])

@@ -21,6 +21,7 @@
 #include "commands/foreign_formats.hpp"
 #include "commands/job_keys.hpp"
 #include "commands/yaml_documents.hpp"
+#include "core/cron/firing.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -275,7 +276,8 @@ private:
       return std::nullopt;
     }
     const auto got = checked(value, config::parse_integer(value.text));
-    const auto [least, most] = range_of(field.getType().which());
+    const auto [least, most] = name_of(field) == "backlog" ? range{0, scheduler::max_backlog}
+                                                           : range_of(field.getType().which());
     if (!got || (*got >= least && *got <= most)) return got;
     errors_.error(value.where, value.text + " is not between " + std::to_string(least) + " and " +
                                    std::to_string(most));

@@ -76,6 +76,7 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
     status.held_fire_times = static_cast<std::uint32_t>(trigger->held.size());
     status.held_fire_times += trigger->backlog.held;
     status.backlog = status_of_backlog(with, job);
+    status.repairable_runs = static_cast<std::uint32_t>(with.order_of(job).size(run_list::failed));
   }
   status.job_set = definition.job_set;
   status.recent = with.common().ends->of(job, with.elapsed());

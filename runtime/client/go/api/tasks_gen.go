@@ -579,6 +579,8 @@ type TasksJobFacts struct {
 	RecentlyFailed int64 `json:"recently_failed"`
 	// The runs that have succeeded in the last 50 to 60 seconds. A new leader counts from zero.
 	RecentlySucceeded int64 `json:"recently_succeeded"`
+	// The runs that `rerun_failed` would repair.
+	RepairableRuns int64 `json:"repairable_runs"`
 	// The revision of the current definition.
 	Revision int64 `json:"revision"`
 	// The job's runs, newest first.

@@ -672,6 +672,7 @@ class JobFacts:
     recently_failed: Likewise, the runs that have failed.
     recently_succeeded: The runs that have succeeded in the last 50 to 60 seconds. A new leader
         counts from zero.
+    repairable_runs: The runs that `rerun_failed` would repair.
     revision: The revision of the current definition.
     runs: The job's runs, newest first.
     """
@@ -688,6 +689,7 @@ class JobFacts:
     quarantined: bool
     recently_failed: int = 0
     recently_succeeded: int = 0
+    repairable_runs: int = 0
     revision: int
     runs: list[RunFacts]
     schedule: str

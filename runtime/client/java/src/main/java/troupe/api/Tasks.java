@@ -804,17 +804,19 @@ public final class Tasks {
    * @param recentlyFailed Likewise, the runs that have failed.
    * @param recentlySucceeded The runs that have succeeded in the last 50 to 60 seconds. A new
    *   leader counts from zero.
+   * @param repairableRuns The runs that `rerun_failed` would repair.
    * @param revision The revision of the current definition.
    * @param runs The job's runs, newest first.
    */
   public record JobFacts(long activeRuns, BacklogFacts backlog, boolean byProgram, boolean failing,
       long heldFireTimes, String job, String jobSet, long lastSuccessMs, long nextMs,
       boolean paused, boolean quarantined, long recentlyFailed, long recentlySucceeded,
-      long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
+      long repairableRuns, long revision, List<RunFacts> runs, String schedule, long tasks,
+      String timezone) {
     /** Leaves the components of later releases empty. */
     public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
         long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, null, false, false, 0L, job, "", 0L, nextMs, paused, quarantined, 0L, 0L,
+      this(activeRuns, null, false, false, 0L, job, "", 0L, nextMs, paused, quarantined, 0L, 0L, 0L,
           revision, runs, schedule, tasks, timezone);
     }
     /** Leaves the components of later releases empty. */
@@ -822,14 +824,14 @@ public final class Tasks {
         long nextMs, boolean paused, boolean quarantined, long revision, List<RunFacts> runs,
         String schedule, long tasks, String timezone) {
       this(activeRuns, null, false, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused,
-          quarantined, 0L, 0L, revision, runs, schedule, tasks, timezone);
+          quarantined, 0L, 0L, 0L, revision, runs, schedule, tasks, timezone);
     }
     /** Leaves the components of later releases empty. */
     public JobFacts(long activeRuns, boolean failing, long heldFireTimes, String job, String jobSet,
         long lastSuccessMs, long nextMs, boolean paused, boolean quarantined, long revision,
         List<RunFacts> runs, String schedule, long tasks, String timezone) {
       this(activeRuns, null, false, failing, heldFireTimes, job, jobSet, lastSuccessMs, nextMs,
-          paused, quarantined, 0L, 0L, revision, runs, schedule, tasks, timezone);
+          paused, quarantined, 0L, 0L, 0L, revision, runs, schedule, tasks, timezone);
     }
   }
 
