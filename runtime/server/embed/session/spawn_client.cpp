@@ -16,6 +16,7 @@
 #include <caf/send.hpp>
 
 #include <troupe/adapter/actors.hpp>
+#include <troupe/adapter/relay.hpp>
 #include <troupe/base/check.hpp>
 #include <troupe/embed/supervisor.hpp>
 
@@ -63,10 +64,10 @@ caf::error needs_session_error(const std::type_info& type) {
 
 /// Passes requests to its current session, and holds them while it has none. The subscriptions
 /// live here, so they keep their positions from one session to the next.
-class renewing_client final : public embed::supervisor {
+class renewing_client final : public adapter::relaying<embed::supervisor> {
 public:
   renewing_client(caf::actor_config& config, endpoint servers, std::optional<milliseconds> timeout)
-      : supervisor(config, {std::move(servers), "client", timeout, client_drain_time}),
+      : relaying(config, settings{std::move(servers), "client", timeout, client_drain_time}),
         max_hold_(timeout.value_or(client::settings{}.session_timeout)), monitors_(*this, {}),
         subscriptions_(*this, monitors_, subscription_services()) {
     adapter::set_fallback(*this, [this](const auto& message) { return on_request(message); });
@@ -110,7 +111,15 @@ private:
     return session_lost_error("the client or its deployment has stopped; spawn a new client");
   }
 
+  void on_unmatched(caf::message /*content*/) override {
+    TROUPE_CHECK(false, "a message has bypassed the client's fallback");
+  }
+
   caf::error on_request(const adapter::unmatched_message& message) {
+    if (message.type && *message.type == typeid(adapter::relayed_answer)) {
+      on_answer(*static_cast<const adapter::relayed_answer*>(message.value));
+      return {};
+    }
     if (message.type && *message.type == typeid(unsubscribe)) {
       subscriptions_.remove(static_cast<const unsubscribe*>(message.value)->id);
       make_response_promise().deliver(unsubscribe_result{});
@@ -176,7 +185,7 @@ private:
 
   void add(std::uint64_t id, open_request&& added) {
     auto& entry = requests_.emplace_hint(requests_.end(), id, std::move(added))->second;
-    if (is_open_) return relay(id, entry);
+    if (is_open_) return send_call(id, entry);
     if (entry.wait.count() < 0) return;
     after(max_hold_, [this, id] {
       if (is_open_) return;
@@ -190,24 +199,34 @@ private:
     });
   }
 
-  void relay(std::uint64_t id, open_request& entry) {
+  void send_call(std::uint64_t id, open_request& entry) {
     TROUPE_CHECK(is_open_, "only an open session gets requests");
-    if (auto* const tree = std::get_if<tree_call>(&entry.call))
-      relay_as<client::answer>(id, std::move(*tree));
-    else
-      relay_as<blob>(id, std::move(std::get<encoded_call>(entry.call)));
+    if (!session()) return;
+    std::visit(
+        [&]<class Call>(Call& encoded) {
+          relay(session(), id, caf::make_message(relayed<Call>{id, std::move(encoded)}));
+        },
+        entry.call);
   }
 
-  template <class Answer, class Call>
-  void relay_as(std::uint64_t id, Call encoded) {
-    call(relayed<Call>{id, std::move(encoded)},
-         [this, id](const call_result<relayed_answer<Answer>>& answer) {
-           if (answer)
-             complete<Answer>(id, answer->value);
-           else
-             complete<Answer>(id, answer.error());
-           finish_if_drained();
-         });
+  void on_answer(const adapter::relayed_answer& answer) {
+    // The requests of an earlier session have all ended.
+    if (!requests_.contains(answer.id)) return;
+    const auto& content = answer.content;
+    if (content.match_elements<relayed_answer<client::answer>>()) {
+      complete<client::answer>(answer.id, content.get_as<relayed_answer<client::answer>>(0).value);
+    } else if (content.match_elements<relayed_answer<blob>>()) {
+      complete<blob>(answer.id, content.get_as<relayed_answer<blob>>(0).value);
+    } else {
+      TROUPE_CHECK(content.match_elements<caf::error>(), "a session's answer has an unknown type");
+      const auto error = to_call_error(content.get_as<caf::error>(0));
+      if (error.code == "session_lost" || error.is(client::fault::session_expired)) {
+        warn(error);
+        return replace_session();
+      }
+      complete<blob>(answer.id, error);
+    }
+    finish_if_drained();
   }
 
   static call_result<caf::message> decode(const request_codec& codec, const blob& results) {
@@ -251,7 +270,7 @@ private:
   void on_session() override {
     is_open_ = true;
     for (auto& [id, entry] : requests_)
-      relay(id, entry);
+      send_call(id, entry);
   }
 
   void on_session_end() override {
