@@ -242,8 +242,8 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::STOP_BACKFILL:
     return stop_backfill(in.with, job_param(params));
   case Action::DISMISS_HELD:
-    return dismiss_held_runs(in.with, job_param(params),
-                             params.getRun().size() > 0 ? run_param(params) : std::string{});
+    return results.setTasks(dismiss_held_runs(in.with, job_param(params),
+                                              params.getRun().size() > 0 ? run_param(params) : ""));
   case Action::CANCEL_RUN:
     return cancel_all(in.with, job_param(params), run_param(params));
   case Action::DELETE_RUN:

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A job's backlog on a real server: bursts, start times, tenants, limits and restores."""
 
+import re
 import time
 from typing import Any
 
@@ -146,20 +147,28 @@ class Restore(BacklogCase):
             job.start(key).ok()
         job.start("ran", delay_ms=2_000).ok()
         job.start("missed", delay_ms=2_000).ok()
+        job.start("other", delay_ms=3_000).ok()
         self.troupe("backup", "save", "saved")
-        if job.backlog()["scheduled"] != 2:
+        if job.backlog()["scheduled"] != 3:
             self.skipTest("the backup has taken too long")
         wait_until(lambda: job.backlog()["scheduled"] == 0, "the start times", poll_s=0.1)
         self.server.stop()
-        self.troupe("backup", "restore", "saved", "--replace",
-                    "--data-dir", str(self.server.data_dir))
+        restore = self.troupe("backup", "restore", "saved", "--replace",
+                              "--data-dir", str(self.server.data_dir))
         self.server.start()
-        wait_until(lambda: self.api.serves() and "2 runs" in self.finding("scheduler_runs_held"),
+        wait_until(lambda: self.api.serves() and "3 runs" in self.finding("scheduler_runs_held"),
                    "the finding", poll_s=0.1)
-        self.assertIn("pay (runs: 1)", self.finding("scheduler_backlog_restored"))
-        self.troupe("tasks", "dismiss", "pay", "k-ran")
-        self.troupe("tasks", "backfill", "pay", "2020-01-01", "2100-01-01")
-        self.assertEqual(job.execute(3), ["a", "b", "missed"])
+        self.assertIn("pay (runs at the restore: 1; not all have left",
+                      self.finding("scheduler_backlog_restored"))
+        dismissal = self.troupe("tasks", "dismiss", "pay", "k-ran")
+        self.assertIn("cancelled 1 held run", dismissal.stderr)
+        for key, advice in (("missed", job.call("describe_run", run="k-missed")["waiting"]),
+                            ("other", self.finding("scheduler_runs_held"))):
+            [command] = re.findall(r"`troupe (tasks backfill pay [^`]+)`", advice)
+            self.troupe(*command.split())
+            self.assertNotIn("held", job.call("describe_run", run=f"k-{key}")["waiting"])
+        self.assertEqual(job.execute(4), ["a", "b", "missed", "other"])
+        self.assertIn("workers reconnect by themselves", restore.stdout + restore.stderr)
 
 
 class BelowLevel7(BacklogCase):

@@ -38,6 +38,7 @@ void put(const backlog_record& record, wire::BacklogRecord::Builder to) {
   to.setRestoreEpoch(record.restore_epoch);
   to.setRestored(record.restored);
   to.setRestoredAt(record.restored_at);
+  to.setRepairedLast(record.repaired_last);
 }
 
 backlog_record backlog_of(wire::BacklogRecord::Reader from) {
@@ -51,7 +52,8 @@ backlog_record backlog_of(wire::BacklogRecord::Reader from) {
           .decided = {from.getHeldFrom(), from.getHeldUntil(), from.getDismissesHeld()},
           .restore_epoch = from.getRestoreEpoch(),
           .restored = from.getRestored(),
-          .restored_at = from.getRestoredAt()};
+          .restored_at = from.getRestoredAt(),
+          .repaired_last = from.getRepairedLast()};
 }
 
 troupe::blob encode(const backlog_run& run) {

@@ -47,7 +47,8 @@ void survey_backlog(book& with, const std::string& job, job_health& health) {
   const auto& backlog = health.backlog = status_of_backlog(with, job);
   if (backlog.held > 0) {
     health.held += (health.held.empty() ? "" : ", and ") + std::to_string(backlog.held) +
-                   (backlog.held == 1 ? " run" : " runs") + " with a start time";
+                   (backlog.held == 1 ? " run" : " runs") + " with a start time, which " +
+                   release_command(with, job) + " releases";
   }
   const auto& rules = newest_definition(with, job).overlap;
   const auto& trigger = trigger_of(with, job);

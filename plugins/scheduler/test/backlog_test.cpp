@@ -251,22 +251,28 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   restored.last_zxid = troupe::zxid::of(7, 1).value;
   f.tree.restore(std::move(restored));
   f.decide([&](book& with) { handle_restore(with, {.epoch = 7, .time = f.tree.now()}, {}); });
-  CHECK(f.status().restored == 2);
+  CHECK((f.status().restored == 2 && f.status().has_restored_runs));
   f.ring();
   CHECK((f.status().held == 151 && f.status().scheduled == 1));
   CHECK(f.execute(9).size() == 3);
-  CHECK_THAT(f.summary("late").waiting, Contains("lost interval"));
-  f.decide([](book& with) { dismiss_held_runs(with, "j", "k-lost0"); });
+  CHECK_THAT(f.summary("late").waiting,
+             Contains("lost interval") && Contains("`troupe tasks run j --key late --now`"));
+  const auto second = (saved + one_hour) / 1000 * 1000;
+  const auto command = "`troupe tasks backfill j " + run_of(second) + " ";
+  CHECK_THAT(f.explain(), Contains(command));
+  CHECK_THROWS_WITH(f.decide([&](book& with) { backfill(with, "j", 1, saved, 1); }),
+                    Contains("no held run") && Contains(command));
+  CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "k-lost0"); }) == 1);
   CHECK(f.summary("lost0").state == run_state::cancelled);
   const bool releases = GENERATE(true, false);
   f.decide([&](book& with) {
-    if (!releases) return dismiss_held_runs(with, "j", "");
-    backfill(with, "j", saved, saved + one_hour + one_minute, 1);
+    if (releases) return backfill(with, "j", second, second, 1);
+    CHECK(dismiss_held_runs(with, "j", "") == 150);
   });
   f.ring();
   CHECK(f.status().held == (releases ? 1 : 0));
   CHECK(f.execute(200).size() == (releases ? 149 : 0));
-  CHECK(f.status().restored == 2);
+  CHECK((f.status().restored == 2 && !f.status().has_restored_runs));
   f.pass(one_hour);
   f.ring();
   CHECK(f.execute(9) == run_keys{"future"});

@@ -43,6 +43,8 @@ TEST_CASE("RetryLater uses no attempt, and counts towards the total timeout", "[
   }
   const auto task = f.record(f.defer(10'000));
   CHECK((task.state == task_state::dead && task.why == reason::schedule_to_close_timeout));
+  CHECK_THAT(task.attempts.back().error,
+             Catch::Contains("would exceed total_timeout") && Catch::Contains("closed"));
   CHECK(f.trigger().deferred == 0);
 }
 

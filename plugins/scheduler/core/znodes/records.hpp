@@ -101,6 +101,7 @@ struct backlog_record {
   std::uint32_t restore_epoch = 0;  ///< The epoch of the mount's fence at the last change.
   std::uint32_t restored = 0;       ///< The runs that were in line at the last restore.
   instant restored_at = 0;          ///< Elapsed time.
+  bool repaired_last = false;       ///< A repair of `rerun_failed` has taken the last place.
 
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
   bool operator==(const backlog_record&) const = default;

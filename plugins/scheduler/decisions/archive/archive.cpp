@@ -156,9 +156,12 @@ void remove_finished_task(book& with, const task_name& name) {
 
 void archive_run(book& with, const std::string& job, const std::string& run, instant key_until) {
   TROUPE_CHECK(with.run(job, run) != nullptr, "the caller has read the run");
-  // Searches for a run begin at the day of its fire time.
-  const auto ended =
-      std::max(elapsed_end(with, job, run) + with.clock_offset(), with.run(job, run)->due);
+  // Searches for a run begin at the day of its fire time. A run that was cancelled long before its
+  // start time must not stay in the history until then.
+  const auto& record = *with.run(job, run);
+  const auto due =
+      record.cause == run_cause::request ? std::min(record.due, record.begun) : record.due;
+  const auto ended = std::max(elapsed_end(with, job, run) + with.clock_offset(), due);
   auto text = outcome_of(with, job, run);
   if (key_until > with.elapsed())
     text.insert(text.find('\n'), std::string{key_until_field} + std::to_string(key_until));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -93,6 +94,17 @@ std::string held_range(const trigger_record& trigger) {
   const auto& held = trigger.held;
   if (held.empty()) return {};
   return run_of(held.front()) + (held.size() == 1 ? "" : " to " + run_of(held.back()));
+}
+
+std::string release_command(const std::string& job, instant from, instant until) {
+  return "`troupe tasks backfill " + job + " " + run_of(from - from % 1000) + " " +
+         run_of(until - until % 1000) + "`";
+}
+
+std::string release_command(book& with, const std::string& job) {
+  const auto first = first_held_run(with, job, 0);
+  if (!first) refuse_unreadable(with.paths().backlog(job) + "/index");
+  return release_command(job, first->time, std::max(first->time, with.mount_trigger().lost_until));
 }
 
 }  // namespace scheduler

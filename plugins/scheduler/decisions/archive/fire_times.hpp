@@ -26,4 +26,9 @@ instant lost_and_dropped_until(book& with, const std::string& job, instant due);
 /// Returns the first and the last held fire time as a text; empty if there is none.
 std::string held_range(const trigger_record& trigger);
 
+/// Returns the quoted `tasks backfill` command for a range of start times.
+std::string release_command(const std::string& job, instant from, instant until);
+/// The same for all held runs of the job's backlog, which must have one.
+std::string release_command(book& with, const std::string& job);
+
 }  // namespace scheduler

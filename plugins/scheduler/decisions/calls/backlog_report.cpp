@@ -1,6 +1,10 @@
 #include "decisions/calls/backlog_report.hpp"
 
+#include <algorithm>
+
+#include "core/assignment/placement.hpp"
 #include "core/cron/dates.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -12,8 +16,7 @@ namespace scheduler {
 namespace {
 
 constexpr const char* held_run_reason =
-    "held, because the start time lies in the lost interval of a restore; release with `troupe "
-    "tasks backfill`, or cancel with `troupe tasks dismiss`";
+    "held, because the start time lies in the lost interval of a restore; ";
 
 std::string backlog_count(std::size_t count, const char* noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
@@ -21,6 +24,22 @@ std::string backlog_count(std::size_t count, const char* noun) {
 
 bool is_at_max_active(const job_line& line) {
   return line.load.counted() >= line.rules.most_active;
+}
+
+/// Uses what the last batch has found out about the job's classes.
+std::string why_earlier_tasks_wait(book& with, const std::string& job) {
+  constexpr std::size_t max_classes = 8;
+  const auto parent = with.paths().folder("ready"), prefix = job + ".";
+  std::string reason;
+  for (const auto& name : with.tree().children_after(parent, prefix, max_classes)) {
+    if (!name.starts_with(prefix)) break;
+    const auto path = std::string{parent}.append("/").append(name);
+    const auto stored = look_into(with, path).what.obstacle;
+    if (const auto missing = missing_worker(path, stored); !missing.empty())
+      return "no worker can take the tasks of earlier runs: " + missing;
+    if (reason.empty()) reason = stored;
+  }
+  return "the tasks of earlier runs wait for a busy worker" + (reason.empty() ? "" : ": " + reason);
 }
 
 /// Returns why no run leaves the line at this moment.
@@ -39,7 +58,7 @@ std::string backlog_obstacle(book& with, const std::string& job) {
            std::to_string(max_runs_without_room) + " runs are active at a time";
   }
   if (count_ready(with, job, 1) > 0)
-    return "the tasks of earlier runs wait for a worker (see `troupe tasks waiting`)";
+    return why_earlier_tasks_wait(with, job) + " (see `troupe tasks waiting`)";
   return "the next runs are about to start";
 }
 
@@ -48,6 +67,21 @@ std::string why_in_line(book& with, const std::string& job) {
          backlog_count(trigger_of(with, job).backlog.in_line, "run") +
          (trigger_of(with, job).backlog.in_line == 1 ? " waits; " : " wait; ") +
          backlog_obstacle(with, job);
+}
+
+/// Returns the key as one word of a shell, or a placeholder if quotes are not enough.
+std::string key_in_command(const std::string& key) {
+  const auto is_special = [](unsigned char c) { return c < ' ' || c == '\'' || c == '`'; };
+  if (key.empty() || std::ranges::any_of(key, is_special)) return "KEY";
+  return is_name(key) ? key : "'" + key + "'";
+}
+
+std::string why_run_is_held(const run_facts& run) {
+  return std::string{"it is "} + held_run_reason + "`troupe tasks run " + run.job + " --key " +
+         key_in_command(run.key) + " --now` starts it, " +
+         release_command(run.job, run.due, run.due) +
+         " releases all runs with its start time, and `troupe tasks dismiss " + run.job + " " +
+         run.run + "` cancels it";
 }
 
 /// `in_line` caches the reason of the runs in line.
@@ -64,7 +98,7 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
   if (run.state == backlog_state::scheduled) {
     summary.waiting = "its start time is " + local_time_text({}, summary.due);
   } else if (run.state == backlog_state::held) {
-    summary.waiting = std::string{"it is "} + held_run_reason;
+    summary.waiting = why_run_is_held(summary);
   } else {
     if (in_line.empty()) in_line = why_in_line(with, job);
     summary.waiting = in_line;
@@ -130,8 +164,11 @@ std::string explain_backlog(book& with, const std::string& job) {
     text += "backlog: " + backlog_count(status.scheduled, "run") + " with a start time, the next " +
             local_time_text({}, next->at + with.clock_offset()) + "\n";
   }
-  if (status.held > 0)
-    text += "backlog: " + backlog_count(status.held, "run") + " " + held_run_reason + "\n";
+  if (status.held > 0) {
+    text += "backlog: " + backlog_count(status.held, "run") + " " + held_run_reason +
+            release_command(with, job) + " releases all, `troupe tasks run " + job +
+            " --key KEY --now` starts one, and `troupe tasks dismiss " + job + "` cancels all\n";
+  }
   if (const auto tenants = largest_tenants_text(status); !tenants.empty())
     text += "backlog: " + tenants + "\n";
   if (const auto deferred = trigger_of(with, job).deferred; deferred > 0)

@@ -7,6 +7,7 @@
 #include "codec/job_codec.hpp"
 #include "core/assignment/placement.hpp"
 #include "core/cron/dates.hpp"
+#include "core/runs/attempt.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -38,6 +39,9 @@ public:
              name_.task + "` resumes it";
     case task_state::lost:
       return subject_ + " has lost its worker, which may return until " + end_of_wait();
+    case task_state::cancelling:
+      return subject_ + (is_timing_out(task_) ? " has timed out" : " is cancelled") +
+             ", but has not stopped yet; its worker has until " + end_of_wait() + " (cancel_grace)";
     default:
       return {};
     }
@@ -96,7 +100,10 @@ private:
 std::string why_run_waits(book& with, const std::string& job, const run_outcome& outcome) {
   const auto& summary = *outcome.summary;
   if (!summary.waiting.empty()) return summary.waiting;
-  if (std::ranges::any_of(outcome.tasks, is_executing_task)) return {};
+  const auto makes_progress = [](const task_outcome& task) {
+    return is_executing_task(task) && task.state != task_state::cancelling;
+  };
+  if (std::ranges::any_of(outcome.tasks, makes_progress)) return {};
   if (with.bulk(job, summary.run) != nullptr) return "the run is being cancelled or repaired";
   for (const auto& task : outcome.tasks) {
     const task_name name{job, summary.run, task.name};

@@ -375,7 +375,8 @@ backlog_status status_of_backlog(book& with, const std::string& job) {
   for (const auto& [key, unused] : index.scan(backlog_keys::lane_heads, 1)) {
     const auto since = static_cast<instant>(number_in_key(key, 1));
     status.oldest = since + with.clock_offset();
-    if (since < record.restored_at) status.restored = record.restored;
+    status.has_restored_runs = since < record.restored_at;
+    if (status.has_restored_runs) status.restored = record.restored;
   }
   for (const auto& [key, unused] : index.scan(backlog_keys::by_size, max_shown_tenants)) {
     status.tenants.emplace_back(key.substr(std::min(key.size(), 1 + key_number_bytes)),

@@ -64,6 +64,7 @@ struct backlog_status {
   std::vector<std::pair<std::string, std::uint32_t>> tenants = {};  ///< The largest, with sizes.
   /// The runs that were in line at a restore; 0 once that is an hour ago, and all have left.
   std::uint32_t restored = 0;
+  bool has_restored_runs = false;  ///< Some of those runs are still in line.
 
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
 };

@@ -9,6 +9,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
+#include "decisions/runs/rerun_failed.hpp"
 #include "decisions/runs/start_times.hpp"
 #include "decisions/tasks/life.hpp"
 
@@ -24,15 +25,20 @@ bool may_leave_in_decision(book& with, const std::string& job) {
          with.begun_tasks + tasks_at_first(newest_definition(with, job)) <= most_tasks_begun;
 }
 
+/// Repairs may not, because they free no room.
 bool may_use_reserve(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
-  return trigger.active_count() - trigger.deferred < max_runs_without_room;
+  return trigger.backlog.in_line > 0 &&
+         trigger.active_count() - trigger.deferred < max_runs_without_room;
+}
+
+instant due_at_start(const book& with, const backlog_run& run) {
+  return std::min(date_of(with, run), with.now());
 }
 
 /// The run has been removed from the backlog.
-void create_from_backlog(book& with, const std::string& job, const backlog_run& run,
+void create_from_backlog(book& with, const std::string& job, const backlog_run& run, instant due,
                          const admission_request& request) {
-  const auto due = std::min(date_of(with, run), with.now());
   run_offer offer{request, run.run, due, run.parameters, run.user, run.priority, run.allow_empty};
   offer.key = run.key;
   offer.tenant = run.tenant;
@@ -41,14 +47,21 @@ void create_from_backlog(book& with, const std::string& job, const backlog_run& 
   TROUPE_CHECK(verdict == admission::start, "a run that has left the backlog starts");
 }
 
-void create_out_of_turn(book& with, const std::string& job, const backlog_run& run) {
+void create_out_of_turn(book& with, const std::string& job, const backlog_run& run, instant due) {
   if (with.job(job)->deleted) {
     refuse(troupe::error_code::no_node,
            "job \"" + job + "\" is being deleted, together with the runs in its backlog");
   }
   remove_from_backlog(with, job, run);
   evict_for_run(with, job, bytes_for_run(with, job) + run.parameters.size());
-  create_from_backlog(with, job, run, {run_source::backlog_run, true});
+  create_from_backlog(with, job, run, due, {run_source::backlog_run, true});
+}
+
+/// A future start time stays in `due`, so that no repair starts the run early.
+void create_as_cancelled(book& with, const std::string& job, const backlog_run& run) {
+  const bool is_booked = run.state == backlog_state::scheduled;
+  create_out_of_turn(with, job, run, is_booked ? date_of(with, run) : due_at_start(with, run));
+  cancel_run(with, job, run.run, reason::cancel_requested);
 }
 
 std::optional<backlog_run> find_after_due_runs(book& with, const std::string& job,
@@ -67,18 +80,32 @@ bool has_room_to_leave(book& with, const std::string& job) {
          with.tree().has_room(path, bytes_for_run(with, job));
 }
 
+bool has_backlog_line(book& with, const std::string& job) {
+  return trigger_of(with, job).backlog.in_line > 0 || has_repairs_in_line(with, job);
+}
+
 bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
                           reserve_use reserve) {
   if (with.job(job)->paused || all_are_paused(with)) return false;
-  while (trigger_of(with, job).backlog.in_line > 0) {
+  auto& backlog = trigger_of(with, job).backlog;
+  while (has_backlog_line(with, job)) {
     if (!may_leave_in_decision(with, job)) return false;
     const auto request = backlog_request(with, job, run_source::backlog_run, free_slots);
     if (would_hold(with, job, request)) break;
     evict_for_run(with, job, bytes_for_run(with, job));
-    if (!has_room_to_leave(with, job) &&
-        (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
+    const bool has_room = has_room_to_leave(with, job);
+    if (has_room && (backlog.in_line == 0 || !backlog.repaired_last) &&
+        has_repairs_in_line(with, job)) {
+      ++with.backlog_starts;
+      if (!repair_next_in_line(with, job)) return false;
+      backlog.repaired_last = true;
+      continue;
+    }
+    if (!has_room && (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
       return false;
-    create_from_backlog(with, job, take_next_in_line(with, job), request);
+    const auto run = take_next_in_line(with, job);
+    create_from_backlog(with, job, run, due_at_start(with, run), request);
+    backlog.repaired_last = false;
   }
   return true;
 }
@@ -91,15 +118,14 @@ bool start_from_backlog_now(book& with, const std::string& job, const std::strin
            "job \"" + job + "\" has " + std::to_string(most_runs_of_job) +
                " active runs, which is the limit; try again when some have ended");
   }
-  create_out_of_turn(with, job, *found);
+  create_out_of_turn(with, job, *found, due_at_start(with, *found));
   return true;
 }
 
 bool cancel_in_backlog(book& with, const std::string& job, const std::string& run) {
   const auto found = find_after_due_runs(with, job, run);
   if (!found) return false;
-  create_out_of_turn(with, job, *found);
-  cancel_run(with, job, run, reason::cancel_requested);
+  create_as_cancelled(with, job, *found);
   return true;
 }
 
@@ -112,8 +138,7 @@ void apply_held_decision(book& with, const std::string& job) {
     } else if (!decided.dismisses) {
       move_in_backlog(with, job, std::move(*run), backlog_state::in_line, with.elapsed());
     } else if (may_leave_in_decision(with, job)) {
-      create_out_of_turn(with, job, *run);
-      cancel_run(with, job, run->run, reason::cancel_requested);
+      create_as_cancelled(with, job, *run);
     } else {
       return;
     }
@@ -122,7 +147,9 @@ void apply_held_decision(book& with, const std::string& job) {
 
 instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   const auto& backlog = trigger_of(with, job).backlog;
-  if ((backlog.size() == 0 && backlog.decided.until == 0) || with.job(job)->deleted) return 0;
+  if (with.job(job)->deleted) return 0;
+  const bool has_line = has_backlog_line(with, job);
+  if (!has_line && backlog.size() == 0 && backlog.decided.until == 0) return 0;
   // The timers of the next 100 ms share a bucket. Work that this decision has no budget for goes
   // into the previous one, which is due.
   const auto at_once = with.elapsed() - 99;
@@ -130,7 +157,7 @@ instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   const auto next = next_start_time(with, job);
   if (next && next->at <= with.elapsed()) return at_once;
   const auto or_next = [&](instant at) { return next ? std::min(at, next->at) : at; };
-  if (is_settled || backlog.in_line == 0 || with.job(job)->paused ||
+  if (is_settled || !has_line || with.job(job)->paused ||
       would_hold(with, job, backlog_request(with, job, run_source::backlog_run, 0)))
     return next ? next->at : 0;
   if (all_are_paused(with) || (!has_room_to_leave(with, job) && !may_use_reserve(with, job)))

@@ -17,7 +17,11 @@ enum class reserve_use : std::uint8_t {
   allowed,
 };
 
-/// Starts the runs whose turn it is, as far as `admit` and the decision's budget allow.
+/// Whether runs in line, or repairs of `rerun_failed`, wait for a place.
+bool has_backlog_line(book& with, const std::string& job);
+
+/// Starts the runs whose turn it is, as far as `admit` and the decision's budget allow. Repairs get
+/// every second place.
 /// `free_slots` counts the slots that could take the first task of a run at once. Returns true if
 /// the line is settled: it is empty, or `admit` holds the next run.
 bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,

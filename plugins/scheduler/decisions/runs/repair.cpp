@@ -8,6 +8,7 @@
 
 #include <troupe/base/check.hpp>
 
+#include "core/cron/dates.hpp"
 #include "core/runs/repair_plan.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -170,6 +171,10 @@ public:
 
   /// Stores the plan, which freezes the run. The caller does the first batch.
   void start(const rerun_options& options) {
+    if (is_before_start_time()) {
+      if (!options.now) refuse_early_start();
+      run_.due = with_.now();
+    }
     if (new_revision_ != 0) run_.revision = new_revision_;
     run_.withdrawn = false;
     run_.repaired_by = options.user;
@@ -187,6 +192,21 @@ public:
 
 private:
   [[nodiscard]] const std::vector<task_definition>& tasks() const { return known_->job.tasks; }
+
+  /// Whether the run was cancelled in the backlog, and its start time has not come yet.
+  [[nodiscard]] bool is_before_start_time() const {
+    return run_.cause == run_cause::request && run_.repaired == 0 &&
+           run_.due > std::max(run_.begun, with_.now());
+  }
+
+  [[noreturn]] void refuse_early_start() const {
+    const auto words = job_ + " " + run_name_;
+    refuse(troupe::error_code::bad_arguments,
+           "run " + run_name_ + " was cancelled before its start time " +
+               local_time_text({}, run_.due) + ", which has not come; `troupe tasks rerun " +
+               words + " --now` starts it early, or use `troupe tasks delete " + words +
+               "` and start it again with a start time");
+  }
 
   /// Returns the position of the task, or of an item's group, in the definition.
   std::uint32_t index_of(const task_name& name) {

@@ -25,20 +25,48 @@ bool has_place_for_rerun(book& with, const std::string& job) {
   return line.load.counted() < line.rules.most_active;
 }
 
-/// Returns false if the run has to wait for a later decision.
-bool rerun_if_covered(book& with, const std::string& job, const std::string& run,
-                      const rerun_record& request) {
+bool is_covered(book& with, const std::string& job, const std::string& run,
+                const rerun_record& request) {
   const auto* record = readable_run(with, job, run);
-  if (record == nullptr || record->state != run_state::failed || with.bulk(job, run) != nullptr ||
-      elapsed_end(with, job, run) > request.requested)
-    return true;
-  const bool fits = with.begun_tasks == 0 || with.begun_tasks + record->tasks <= max_rerun_tasks;
+  return record != nullptr && record->state == run_state::failed &&
+         with.bulk(job, run) == nullptr && elapsed_end(with, job, run) <= request.requested;
+}
+
+/// Returns false if the run has to wait for a later decision.
+bool rerun_if_it_fits(book& with, const std::string& job, const std::string& run,
+                      const rerun_record& request) {
+  const auto tasks = with.run(job, run)->tasks;
+  const bool fits = with.begun_tasks == 0 || with.begun_tasks + tasks <= max_rerun_tasks;
   if (!fits || with.copied >= most_copied || !has_place_for_rerun(with, job) || is_full(with, job))
     return false;
-  with.begun_tasks += rerun_overhead + record->tasks;
+  with.begun_tasks += rerun_overhead + tasks;
   if (auto problem = try_rerun(with, job, run, {.latest = request.latest, .user = request.user}))
     with.seen.notices.push_back({"scheduler_run_not_repaired", job, run, "", std::move(*problem)});
   return true;
+}
+
+/// Moves the cursor by at most one page, and returns the number of repairs.
+std::size_t rerun_next_runs(book& with, const std::string& job, std::size_t max_repairs) {
+  const auto path = rerun_path(with, job);
+  const auto node = with.tree().node(path);
+  if (!node) return 0;
+  rerun_record request;
+  const bool is_valid = decode(node->data.view(), request);
+  const auto page = with.order_of(job).after(run_list::failed, request.after, rerun_page_runs);
+  std::size_t repairs = 0;
+  auto next = page.begin();
+  for (; is_valid && next != page.end() && repairs < max_repairs; ++next) {
+    if (const auto run = run_in_entry(*next); is_covered(with, job, run, request)) {
+      if (!rerun_if_it_fits(with, job, run, request)) break;
+      ++repairs;
+    }
+    request.after = *next;
+  }
+  if (!is_valid || (next == page.end() && page.size() < rerun_page_runs))
+    must(with.tree().remove(path, troupe::any_version), "remove", path);
+  else if (next != page.begin())
+    must(with.tree().set_data(path, encode(request), troupe::any_version), "write", path);
+  return repairs;
 }
 
 }  // namespace
@@ -69,25 +97,22 @@ bool is_rerunning_failed(book& with, const std::string& job) {
 }
 
 bool can_rerun_failed(book& with, const std::string& job) {
-  return is_rerunning_failed(with, job) && has_place_for_rerun(with, job);
+  return is_rerunning_failed(with, job) && !has_repairs_in_line(with, job) &&
+         has_place_for_rerun(with, job);
 }
 
 void continue_rerun_failed(book& with, const std::string& job) {
-  const auto path = rerun_path(with, job);
-  const auto node = with.tree().node(path);
-  if (!node) return;
-  rerun_record request;
-  const bool is_valid = decode(node->data.view(), request);
-  const auto page = with.order_of(job).after(run_list::failed, request.after, rerun_page_runs);
-  auto next = page.begin();
-  for (; is_valid && next != page.end(); ++next) {
-    if (!rerun_if_covered(with, job, run_in_entry(*next), request)) break;
-    request.after = *next;
-  }
-  if (!is_valid || (next == page.end() && page.size() < rerun_page_runs))
-    must(with.tree().remove(path, troupe::any_version), "remove", path);
-  else if (next != page.begin())
-    must(with.tree().set_data(path, encode(request), troupe::any_version), "write", path);
+  if (!has_repairs_in_line(with, job)) rerun_next_runs(with, job, rerun_page_runs);
+}
+
+bool has_repairs_in_line(book& with, const std::string& job) {
+  if (!is_rerunning_failed(with, job) || with.job(job)->deleted) return false;
+  const auto* known = readable_definition(with, job, with.job(job)->revision);
+  return known != nullptr && known->job.overlap.backlog > 0;
+}
+
+bool repair_next_in_line(book& with, const std::string& job) {
+  return rerun_next_runs(with, job, 1) > 0;
 }
 
 }  // namespace scheduler

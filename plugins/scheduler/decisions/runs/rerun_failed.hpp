@@ -2,7 +2,8 @@
 ///
 /// A cursor in the tree walks the job's failed runs in the order of their starts. It only moves
 /// forward, so a run that fails again is not repaired twice. The job's trigger continues the walk
-/// whenever the job is below `max_active`.
+/// whenever the job is below `max_active`. In a job with a `backlog`, the repairs take turns with
+/// the backlog's runs instead (backlog_runs.hpp).
 #pragma once
 
 #include <cstddef>
@@ -21,5 +22,10 @@ bool is_rerunning_failed(book& with, const std::string& job);
 bool can_rerun_failed(book& with, const std::string& job);
 /// Repairs as many runs as the job's limit and this decision allow.
 void continue_rerun_failed(book& with, const std::string& job);
+
+/// Whether repairs wait for the places of the job's backlog.
+bool has_repairs_in_line(book& with, const std::string& job);
+/// Gives one such place to the next run. Returns false if this decision has not come to a run.
+bool repair_next_in_line(book& with, const std::string& job);
 
 }  // namespace scheduler

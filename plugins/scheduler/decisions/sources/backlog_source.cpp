@@ -8,6 +8,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/backlog_runs.hpp"
+#include "decisions/runs/rerun_failed.hpp"
 #include "decisions/runs/start_times.hpp"
 #include "decisions/sources/triggers.hpp"
 
@@ -25,11 +26,14 @@ const known_job* working_definition(book& with, const std::string& job) {
 
 void advance_backlog(book& with, const std::string& job, std::size_t free_slots) {
   auto* trigger = with.aside().has_job(with.paths(), job) ? nullptr : with.trigger(job);
-  if (trigger == nullptr || trigger->backlog.size() == 0) return;
-  if (working_definition(with, job) == nullptr) return;
+  const auto* known = trigger == nullptr ? nullptr : working_definition(with, job);
+  if (known == nullptr) return;
+  if (trigger->backlog.size() == 0 &&
+      (known->job.overlap.backlog == 0 || !has_repairs_in_line(with, job)))
+    return;
   on_behalf_of(with.paths().job(job), [&] {
     admit_due_runs(with, job);
-    const bool is_settled = trigger->backlog.in_line == 0 ||
+    const bool is_settled = !has_backlog_line(with, job) ||
                             (!has_prior_request(with, job) &&
                              release_from_backlog(with, job, free_slots, reserve_use::forbidden));
     const auto at = backlog_alarm(with, job, is_settled);
@@ -59,17 +63,19 @@ void feed_class(book& with, const class_record& kind, std::size_t free_slots) {
       return advance_backlog(with, kind.job, free_slots);
 }
 
-void dismiss_held_runs(book& with, const std::string& job, const std::string& run) {
+std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run) {
   const auto& trigger = trigger_of(with, job);
-  if (run.empty() && trigger.backlog.held > 0) {
+  const auto runs = run.empty() ? trigger.backlog.held : 0;
+  if (runs > 0) {
     decide_held_runs(with, job, {1, std::numeric_limits<instant>::max(), true});
-    if (trigger.held.empty()) return;
+    if (trigger.held.empty()) return runs;
   } else if (const auto found = run.empty() ? std::nullopt : find_in_backlog(with, job, run);
              found && found->state == backlog_state::held) {
     cancel_in_backlog(with, job, run);
-    return;
+    return 1;
   }
   dismiss_held(with, job, run);
+  return runs;
 }
 
 }  // namespace scheduler

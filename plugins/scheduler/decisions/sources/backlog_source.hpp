@@ -1,6 +1,7 @@
 /// The backlog as a source of runs, between the rings of the job's timer.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "decisions/nodes/book.hpp"
@@ -15,7 +16,7 @@ void advance_backlogs(book& with);
 void feed_class(book& with, const class_record& kind, std::size_t free_slots);
 
 /// Drops the held fire time, or cancels the held run, that `run` names; all of both if it is empty.
-/// Refuses if there is none.
-void dismiss_held_runs(book& with, const std::string& job, const std::string& run);
+/// Refuses if there is none. Returns the number of cancelled runs.
+std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run);
 
 }  // namespace scheduler

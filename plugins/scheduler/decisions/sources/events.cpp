@@ -28,8 +28,10 @@ void handle_events(book& with) {
 }
 
 void commit_decision(book& with) {
-  handle_events(with);
-  advance_backlogs(with);
+  do {  // A repair can end its run at once.
+    handle_events(with);
+    advance_backlogs(with);
+  } while (!with.events.ended_runs.empty());
   with.commit();
 }
 

@@ -342,7 +342,7 @@ void fire(book& with, const std::string& job) {
     // The job has caught up before a run of the backlog takes the turn.
     if (trigger_of(with, job).catching_up && !has_admissible_request(with, job))
       note_request(with, job, {run_source::none});
-    if (trigger_of(with, job).backlog.in_line > 0 && !has_prior_request(with, job))
+    if (has_backlog_line(with, job) && !has_prior_request(with, job))
       release_from_backlog(with, job, 0, reserve_use::allowed);
   } else if (auto& trigger = trigger_of(with, job);
              is_on && trigger.next != 0 && trigger.next <= with.now()) {
@@ -386,9 +386,15 @@ void backfill(book& with, const std::string& job, instant from, instant until,
   const auto& definition = newest_definition(with, job);
   auto& trigger = trigger_of(with, job);
   if (trigger.backlog.held > 0 && !with.job(job)->deleted && from > 0 && until >= from) {
-    if (const auto first = first_held_run(with, job, from); first && first->time <= until) {
-      decide_held_runs(with, job, {from, until, false});
+    // Start times are shown without their milliseconds, so the range includes its last second.
+    const auto end = std::min(until, std::numeric_limits<instant>::max() - 999) / 1000 * 1000 + 999;
+    if (const auto first = first_held_run(with, job, from); first && first->time <= end) {
+      decide_held_runs(with, job, {from, end, false});
       if (definition.schedule.empty()) return;
+    } else if (definition.schedule.empty()) {
+      refuse(error_code::bad_arguments,
+             "job \"" + job + "\" has no held run with a start time in this range; " +
+                 release_command(with, job) + " releases all of its held runs");
     }
   }
   if (definition.schedule.empty() || from <= 0 || until < from || from > with.now() ||

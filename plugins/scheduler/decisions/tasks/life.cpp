@@ -282,8 +282,13 @@ void defer_task(book& with, const task_name& name, task_record& task, duration w
   ++task.forgiven;
   task.until = with.elapsed() + std::min(wait, max_duration);
   const auto total = with.definition(name, task).limits.schedule_to_close;
-  if (total > 0 && task.until >= task.first_ready + total)
+  if (total > 0 && task.until >= task.first_ready + total) {
+    auto& error = task.attempts.back().error;
+    error.insert(0, std::string{"no retry follows, because the wait would exceed total_timeout"} +
+                        (error.empty() ? "" : "; the handler reported: "));
+    error.resize(std::min(error.size(), most_words));
     return move(with, name, task, task_state::dead, reason::schedule_to_close_timeout);
+  }
   move(with, name, task, task_state::retry_wait, reason::will_retry);
   if (task.state != task_state::retry_wait) return;  // It was stale.
   task.deferred = true;

@@ -66,9 +66,10 @@ std::uint64_t scheduler_caller::poll(std::uint32_t server, troupe::session_id se
 
 std::uint64_t scheduler_caller::report(std::uint32_t server, troupe::session_id session,
                                        const std::string& worker, const std::string& name,
-                                       const std::string& text) {
+                                       const std::string& text, std::uint32_t start_next) {
   return send(server, 8, scheduler::encoded<api::ReportParams>([&](auto root) {
                 root.setWorker(worker);
+                root.setStartNext(start_next);
                 auto reports = root.initReports(1);
                 reports[0].setName(name);
                 reports[0].setText(scheduler::data_of(text));
@@ -100,6 +101,16 @@ std::optional<scheduler::hearing> scheduler_caller::heard(std::uint64_t call) co
   return troupe::sdk::read_params<api::ReportResults>(
       answer->results, [](api::ReportResults::Reader root) {
         return static_cast<scheduler::hearing>(root.getHearings()[0]);
+      });
+}
+
+std::map<std::string, bool> scheduler_caller::next_tasks(std::uint64_t call) const {
+  return troupe::sdk::read_params<api::ReportResults>(
+      results_of(call), [](api::ReportResults::Reader root) {
+        std::map<std::string, bool> tasks;
+        for (const auto next : root.getNext())
+          tasks[scheduler::string_of(next.getAssignment().getName())] = next.getStarted();
+        return tasks;
       });
 }
 

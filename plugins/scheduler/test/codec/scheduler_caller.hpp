@@ -40,7 +40,8 @@ public:
   std::uint64_t poll(std::uint32_t server, troupe::session_id session, const std::string& worker,
                      std::int64_t timeout_ms);
   std::uint64_t report(std::uint32_t server, troupe::session_id session, const std::string& worker,
-                       const std::string& name, const std::string& text);
+                       const std::string& name, const std::string& text,
+                       std::uint32_t start_next = 0);
   std::uint64_t control(std::uint32_t server, troupe::session_id session, std::uint64_t request,
                         std::uint16_t action, const scheduler::task_name& on);
   std::uint64_t once(std::uint32_t server, troupe::session_id session, const std::string& name,
@@ -59,6 +60,8 @@ public:
   [[nodiscard]] std::uint32_t controlled(std::uint64_t call) const;
   /// Returns the reply to a `report`, or nothing if the call was refused or lost.
   [[nodiscard]] std::optional<scheduler::hearing> heard(std::uint64_t call) const;
+  /// Returns the next tasks from an answered `report`: by name, whether each has started.
+  [[nodiscard]] std::map<std::string, bool> next_tasks(std::uint64_t call) const;
   /// Returns from an answered `once` whether the slot is the caller's, and the newest slot.
   [[nodiscard]] std::pair<bool, std::int64_t> granted(std::uint64_t call) const;
 

@@ -31,6 +31,7 @@ inline std::size_t ready_tasks(const stored_runs& runs, const job_model& model) 
   std::size_t count = 0;
   for (const auto& [name, run] : runs) {
     if (run.state != run_state::active || !model.runs.contains(name)) continue;
+    if (std::ranges::count(model.failed_to_repair, name) > 0) continue;
     for (const auto& [part, task] : run.parts)
       if (task.state == task_state::ready) ++count;
   }
@@ -63,11 +64,13 @@ inline std::deque<std::string> failed_runs(const stored_runs& runs) {
 }
 
 /// Repairs the model's next failed runs, as far as the scheduler has come.
-inline void follow_rerun_failed(const stored_runs& runs, job_model& model) {
+inline void follow_rerun_failed(const stored_runs& runs, job_model& model, bool counts_ready) {
   while (!model.failed_to_repair.empty()) {
     const auto name = model.failed_to_repair.front();
     if (runs.at(name).state == run_state::failed) return;
-    MODEL_EXPECT(model.is_rerun_due(), "a repair exceeds max_active: " + name);
+    MODEL_EXPECT(model.is_rerun_due() ||
+                     model.is_shared_repair_due(counts_ready ? ready_tasks(runs, model) : 0),
+                 "a repair begins without a place: " + name);
     model.failed_to_repair.pop_front();
     model.change(name, [](run_model& run) { return run.rerun(); });
   }

@@ -15,6 +15,9 @@ namespace scheduler_model {
 
 using scheduler::instant;
 
+/// Waiting for this time is worth one priority. It is short, so that runs often overtake others.
+inline constexpr scheduler::duration ageing_period = 2'000;
+
 struct waiting_run {
   enum class phase : std::uint8_t { scheduled, in_line, held };
 
@@ -55,7 +58,7 @@ public:
 
   void release_held(instant from, instant until, instant now) {
     for (auto run : std::vector{runs}) {
-      if (run.state != held || run.since < from || run.since > until) continue;
+      if (run.state != held || run.since < from || run.since / 1'000 > until / 1'000) continue;
       remove(run.name);
       run.since = now;
       add(std::move(run), now);
@@ -75,8 +78,9 @@ public:
   std::string take(instant now) {
     const auto urgent = *candidate(std::ranges::max(turns_).first);
     auto next = urgent;
-    const auto rank = [now](const waiting_run& run) {  // A minute is worth one priority.
-      return std::tuple{run.priority * 100 + (now - run.since) / 600, -run.since, run.priority};
+    const auto rank = [now](const waiting_run& run) {
+      const auto importance = run.priority * 100 + (now - run.since) * 100 / ageing_period;
+      return std::tuple{importance, -run.since, run.priority};
     };
     for (const auto& [priority, tenant] : turns_)
       if (!has_overtaken_ && rank(*candidate(priority)) > rank(next)) next = *candidate(priority);

@@ -26,7 +26,8 @@ struct admitted_run {
   bool waiting = false;
   bool counts = true;  ///< False for a backfill that does not take turns.
   bool is_backfill = false;
-  instant since = 0;  ///< When it began to wait, or to execute.
+  instant since = 0;       ///< When it began to wait, or to execute.
+  instant not_before = 0;  ///< The start time of a run that was cancelled in the backlog.
 };
 
 struct ended_run {
@@ -118,8 +119,11 @@ public:
   }
 
   void cancel(const std::string& name) {
+    const auto booked = std::ranges::find(backlog.runs, name, &waiting_run::name);
+    const auto start_time = booked == backlog.runs.end() ? 0 : booked->since;
     start_out_of_turn(name);
     change(name, [](run_model& run) { return run.cancel(); });
+    if (start_time != 0) runs.at(name).not_before = start_time;
   }
 
   void pass_start_times() { backlog.pass_start_times(clock, lost_until); }
@@ -127,13 +131,17 @@ public:
   /// Whether a run may leave the backlog. The job's other sources come first.
   [[nodiscard]] bool is_backlog_due(std::size_t ready) const {
     if (is_paused || backlog.count(backlog_model::in_line) == 0 || !has_place(ready)) return false;
-    if (quota_full) return counted_runs() < 4;
-    return line_.empty() && follows.empty() && events.empty() && !is_backfill_due() &&
-           failed_to_repair.empty();
+    return quota_full ? counted_runs() < 4 : !has_prior_request();
+  }
+
+  /// In a job with a backlog, `rerun --failed` shares the backlog's places.
+  [[nodiscard]] bool is_shared_repair_due(std::size_t ready) const {
+    return !failed_to_repair.empty() && rules_.backlog > 0 && !is_paused && has_place(ready) &&
+           !has_prior_request();
   }
 
   [[nodiscard]] bool is_rerun_due() const {
-    return !failed_to_repair.empty() && !is_at_max_active();
+    return !failed_to_repair.empty() && rules_.backlog == 0 && !is_at_max_active();
   }
 
   std::string start_from_backlog() {
@@ -154,11 +162,13 @@ public:
     auto graph = run.graph;
     if (!operation(graph)) return false;
     const bool is_repair = run.state != run_state::active && run.graph.tasks != graph.tasks;
+    if (is_repair && !now && clock < run.not_before) return false;
     run.graph = std::move(graph);
     if (is_repair) {
       const bool waits = must_wait() && !now;
       std::erase(failed_to_repair, name);
       run.from = origin::repair;
+      run.not_before = 0;
       run.counts = true;
       activate(name, waits);
     } else if (now && run.waiting) {
@@ -282,6 +292,10 @@ private:
   [[nodiscard]] bool uses_backlog() const {
     return rules_.backlog > 0 || backlog.count(backlog_model::in_line) > 0;
   }
+  [[nodiscard]] bool has_prior_request() const {
+    return !line_.empty() || !follows.empty() || !events.empty() || is_backfill_due() ||
+           is_rerun_due();
+  }
   [[nodiscard]] bool has_place(std::size_t ready) const {
     return !is_at_max_active() && !must_wait() && (rules_.backlog == 0 || ready < 4);
   }
@@ -292,7 +306,9 @@ private:
     const auto in_line = backlog.count(backlog_model::in_line);
     if (run.since > clock) {
       backlog.add(run, clock);
-    } else if (now || !uses_backlog()) {
+      return true;
+    }
+    if (now || !uses_backlog()) {
       if (is_at_max_active()) return false;
       create(run.name, origin::manual);
     } else if (counted_runs() + in_line >= rules_.most_active + rules_.backlog) {

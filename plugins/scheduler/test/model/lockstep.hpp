@@ -419,8 +419,9 @@ private:
         MODEL_EXPECT(run.state != backlog_model::scheduled || run.since > now - 100,
                      "a start time has passed without effect: " + job + "." + run.name);
       }
-      if (!model.is_line_due() && !model.is_backlog_due(ready_tasks(state.stored[job], model)) &&
-          (model.is_paused || !model.is_rerun_due()))
+      const auto ready = ready_tasks(state.stored[job], model);
+      if (!model.is_line_due() && !model.is_backlog_due(ready) &&
+          !model.is_shared_repair_due(ready) && (model.is_paused || !model.is_rerun_due()))
         continue;
       const auto timer = server.decide([&](book& with) { return with.trigger(job)->timer; });
       MODEL_EXPECT(!timer.empty() && !is_armed_after(timer, now),

@@ -38,7 +38,7 @@ public:
 
   /// A new leader has only the tree.
   void change_leader() {
-    server.common = settings{server.common.paths, server.common.zones, {}};
+    server.common = settings{server.common.paths, server.common.zones, {100, ageing_period}};
     server.common.announcements = {"tasks", "/triggers"};
     server.common.keep_runs = one_day;  // No key expires during a history.
   }
@@ -135,10 +135,13 @@ protected:
       const auto& job = entry.first;
       auto& model = entry.second;
       follow_retries(state.stored[job], model);
-      follow_rerun_failed(state.stored[job], model);
+      const auto failed = model.failed_to_repair.size();
+      follow_rerun_failed(state.stored[job], model, counts_ready);
+      // The READY tasks of those repairs may be newer than the runs that have left.
+      const bool is_ordered = counts_ready && model.failed_to_repair.size() == failed;
       if (model.backlog.runs.empty()) continue;
       const auto left = server.decide([&](book& with) {
-        return follow_backlog(with, job, state.stored[job], model, counts_ready);
+        return follow_backlog(with, job, state.stored[job], model, is_ordered);
       });
       for (const auto& run : left)
         note("  " + job + "." + run + " leaves the backlog");

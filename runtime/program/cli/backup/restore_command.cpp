@@ -40,6 +40,9 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
       "\nAny write between " + since + " and " + utc_text(record.time.ms) +
       " is lost. As a result:\n"
       "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
+      "    This includes each job's backlog, and workers reconnect by themselves. If runs must "
+      "not\n"
+      "    repeat, stop their workers before you start this server, and then pause their jobs.\n"
       "  - Runs that began since are unknown, so `overlap: forbid` cannot wait for them to stop.\n"
       "    If they must not overlap with new runs, stop their workers first.\n"
       "  - A lock's holder from that time works on until it reconnects or its session times out.\n"
