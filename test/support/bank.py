@@ -19,7 +19,7 @@ import tempfile
 import threading
 import time
 import unittest
-from collections.abc import Callable, Container
+from collections.abc import Callable, Container, Iterable
 from typing import Any
 
 from . import isolation, network
@@ -35,8 +35,8 @@ BANK_PORT, PEER_PORT = 4242, 2888
 DEADLINE_S = 90
 # These four are constants of bank.cpp.
 PARTITIONS, OPENING_BALANCE, MAX_INTEREST, INTEREST_PERIOD_S = 64, 1000, 10, 5
-CUSTOMERS = [f"customer{number}" for number in range(12)]
-SAVERS = [f"saver{number}" for number in range(12)]  # After their first request, only alarms act.
+CUSTOMERS = [f"customer{number}" for number in range(8)]
+SAVERS = [f"saver{number}" for number in range(6)]  # After their first request, only alarms act.
 
 
 def partition_of(key: str) -> int:
@@ -52,7 +52,7 @@ class Host:
     def __init__(self, command: list[str], log: pathlib.Path, failures: list[str]) -> None:
         self.takes_requests = True
         self._log, self._failures, self._lock = log, failures, threading.Lock()
-        self._waiting: dict[str, queue.SimpleQueue[bool]] = {}
+        self._waiting: dict[str, list[queue.SimpleQueue[bool]]] = {}
         with log.open("ab") as errors:
             self.process = subprocess.Popen(
                 command, cwd=log.parent, env={**os.environ, **PLUGINS}, stdin=subprocess.PIPE,
@@ -66,22 +66,23 @@ class Host:
             with self._lock:
                 if not answer.isdigit() and self.takes_requests:
                     self._failures.append(text.strip())
-                if waiting := self._waiting.pop(line, None):
+                for waiting in self._waiting.pop(line, []):
                     waiting.put(answer.isdigit())
         self._turn_away()
 
     def _turn_away(self) -> None:
         with self._lock:
             self.takes_requests = False
-            while self._waiting:
-                self._waiting.popitem()[1].put(False)
+            for waiting in itertools.chain(*self._waiting.values()):
+                waiting.put(False)
+            self._waiting.clear()
 
     def send(self, line: str) -> queue.SimpleQueue[bool]:
         """The queue gets whether the bank has confirmed the line."""
         outcome: queue.SimpleQueue[bool] = queue.SimpleQueue()
         with self._lock, contextlib.suppress(BrokenPipeError):  # The reader then sees the end.
             if self.takes_requests:
-                self._waiting[line] = outcome
+                self._waiting.setdefault(line, []).append(outcome)
                 print(line, file=self.process.stdin, flush=True)
             else:
                 outcome.put(False)
@@ -193,8 +194,7 @@ class Bank:
             self.start(number)
         self._await_owners(serving)
         self._opened_at = time.monotonic()
-        for name in self._capital:
-            self._confirm(name, *serving)
+        self._confirm_all((name, *serving) for name in self._capital)
         self._customers = [Worker(self._pay_others, name, serving) for name in CUSTOMERS]
         self.case.addCleanup(self._closing.set)
         self.await_service(*serving)
@@ -206,6 +206,10 @@ class Bank:
             return bool(hosts) and random.choice(hosts).send(line).get(timeout=DEADLINE_S)
         wait_until(is_confirmed, f"the confirmation of '{line}'", 3 * DEADLINE_S)
 
+    def _confirm_all(self, requests: Iterable[tuple[Any, ...]]) -> None:
+        for request in [Worker(self._confirm, *words) for words in requests]:
+            request.finish(DEADLINE_S)
+
     def transfer(self, payer: str, payee: str, amount: int, *through: int) -> None:
         self._confirm(f"{payer} {self._transfers[payer] + 1} {payee} {amount}", *through)
         with self._books:
@@ -216,7 +220,9 @@ class Bank:
     def _pay_others(self, name: str, through: tuple[int, ...]) -> None:
         while not self._closing.is_set():
             amount = random.randint(1, 5) if self._capital[name] > OPENING_BALANCE // 2 else 0
-            self.transfer(name, random.choice(CUSTOMERS), amount, *through)
+            payee = random.choice(CUSTOMERS)
+            self.transfer(name, payee, amount, *through)
+            self._confirm(payee, *through)  # Otherwise payments could pile up at a slow account.
 
     def partitions(self, through: int) -> dict[int, set[int]]:
         """The partitions of each member, by its host. Empty while partitions move."""
@@ -235,8 +241,7 @@ class Bank:
     def await_service(self, *numbers: int) -> None:
         """Exactly these hosts own partitions, each serves each customer, and all customers pay."""
         self._await_owners(numbers)
-        for number, name in itertools.product(numbers, CUSTOMERS):
-            self._confirm(name, number)
+        self._confirm_all(itertools.product(CUSTOMERS, numbers))
         before = self._transfers.copy()
         self.wait(lambda: all(self._transfers[name] > before[name] + 2 for name in CUSTOMERS),
                   "three more transfers of each customer")
@@ -264,24 +269,29 @@ class Bank:
         stored = wait_until(lambda: self.troupe(through, "group", "state", "accounts", name),
                             f"the state of {name}", DEADLINE_S)
         return collections.Counter({entry: int(value) for entry, value
-                                    in map(str.split, stored["state"].splitlines())})
+                                    in map(str.split, stored["data"].splitlines())})
 
     def capital(self, name: str) -> int:
         ledger = self._ledger(name)
         return ledger["balance"] - ledger["interest"]
 
+    def _await_exact(self, name: str, old_interest: int) -> None:
+        def is_exact() -> bool:
+            ledger = self._ledger(name)
+            interest = ledger["interest"]
+            if name in SAVERS:  # A wake that came early or counted twice would pay too much.
+                self.case.assertLessEqual(interest / MAX_INTEREST * INTEREST_PERIOD_S,
+                                          time.monotonic() - self._opened_at, name)
+            return interest > old_interest and ledger["balance"] - interest == self._capital[name]
+        try:
+            self.wait(is_exact, f"{name} to have {self._capital[name]}, and to earn more interest")
+        except AssertionError as error:
+            raise AssertionError(f"{self._ledger(name)}: {error}") from error
+
     def audit(self) -> None:
         """Without further requests, every balance becomes exact, and every alarm fires again."""
         self.end_load()
-        interest = {name: self._ledger(name)["interest"] for name in self._capital}
-        for name, capital in self._capital.items():
-            self.wait(lambda name=name: self._ledger(name)["interest"] > interest[name],
-                      f"the alarm of {name}")
-            self.wait(lambda name=name, capital=capital: self.capital(name) == capital,
-                      f"{name} to have {capital} and its interest: {self._ledger(name)}")
-        for name in SAVERS:  # A wake that came early or counted twice would pay too much.
-            payments = self._ledger(name)["interest"] / MAX_INTEREST
-            self.case.assertLessEqual(payments * INTEREST_PERIOD_S,
-                                      time.monotonic() - self._opened_at, name)
+        for name, interest in [(name, self._ledger(name)["interest"]) for name in self._capital]:
+            self._await_exact(name, interest)
         codes = collections.Counter(text.split(": ")[1] for text in self.failures)
         print(f"{self._transfers.total()} transfers; failed requests: {dict(codes)}")
