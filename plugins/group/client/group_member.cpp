@@ -160,7 +160,7 @@ bool group_member::on_listen_event(const caf::message& content) {
   return true;
 }
 
-void group_member::join_group() {
+void group_member::join_group(bool with_takeover) {
   name_ = setup_.address;
   std::ranges::replace(name_, '/', '_');
   const bool is_durable = setup_.durable && is_host_;
@@ -172,15 +172,18 @@ void group_member::join_group() {
                     .mount = setup_.mount,
                     .fixed_partitions = setup_.partitions,
                     .durable = is_durable,
-                    .takeover_key = takeover_key_},
-       [this, is_durable](const call_result<join_result>& outcome) {
+                    .takeover_key = with_takeover ? takeover_key_ : std::string{}},
+       [this, is_durable, with_takeover](const call_result<join_result>& outcome) {
+         // A leader of release 0.6 refuses a call that sets a field which it does not know.
+         if (!outcome && with_takeover && outcome.error().is(troupe::client::fault::unimplemented))
+           return join_group(false);
          if (!outcome) return rejoin_or_fail(outcome.error());
          if (is_stopping()) return;
          if (!outcome->joined) {
            join_obstacle_ = "another session has the address " + setup_.address +
                             "; wait until it expires, or give each process its own address";
            warn({troupe::client::fault::node_exists, "node_exists", join_obstacle_});
-           return join_group();
+           return join_group(with_takeover);
          }
          if (outcome->guard_prefix.empty())
            return rejoin_or_fail(bad_request("entities need Troupe 0.6; upgrade the servers"));

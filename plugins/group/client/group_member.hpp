@@ -88,7 +88,7 @@ private:
   void release_partition(routing::partition_grant released) override;
 
   void listen();
-  void join_group();
+  void join_group(bool with_takeover = true);
   void rejoin_or_fail(const call_error& error);
   void follow_group(const std::string& etag);
   void apply(const std::vector<member_status>& members);

@@ -41,7 +41,7 @@ provide_release() {
 command_upgrade_test() {
   local release=${*:-$previous_release} prefix
   provide_release "check upgrade" "$release"
-  build_program program_and_plugins cpp_driver
+  build_program program_and_plugins cpp_driver carts
   export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
   export TROUPE_PROGRAM="$root/build/release/bin/troupe"
   exec "${with_harness[@]}" "$root/test/release/compat/run_upgrades.py"

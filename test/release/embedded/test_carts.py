@@ -19,6 +19,7 @@ from kazoo.client import KazooClient
 
 from support.case import main
 from support.ports import free_port
+from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.servers import ROOT, troupe_program, wait_until
 
 EXAMPLES = ROOT / "test/frozen/release-0.6.0/carts"
@@ -181,6 +182,38 @@ class Small(CartsCase):
 
     def test_each_acknowledged_item_is_stored_once(self) -> None:
         self.check_carts()
+
+
+@upgrades_from("0.6.0")
+class BesideRelease6(CartsCase):
+
+    def start_server(self, number: int) -> subprocess.Popen[bytes]:
+        ports = {name: str(port) for name, port in self.ports[number].items()}
+        with open(self.folder / f"{number}.log", "ab") as log:
+            server = self.enterContext(subprocess.Popen(
+                [str(PREVIOUS_PROGRAM), "run", "carts.yaml", "--set", f"node.id={number}"],
+                cwd=self.folder, env={**os.environ, **ports}, stderr=log))
+        self.addCleanup(server.kill)
+        return server
+
+    def await_write(self, through: int) -> None:
+        command = [troupe_program(), "--server", f"127.0.0.1:{self.ports[through]['NATIVE']}",
+                   "set", "/", "ready"]
+        self.wait(lambda: subprocess.run(command, capture_output=True, check=False).returncode == 0,
+                  f"a write through the member {through}")
+
+    def test_a_member_joins_and_stops_under_a_leader_of_that_release(self) -> None:
+        servers = {number: self.start_server(number) for number in (1, 2, 3)}
+        for number in servers:
+            self.await_write(number)
+        servers[1].terminate()
+        servers[1].wait(DEADLINE_S)
+        self.await_write(2)
+        self.shops = {1: Shop(self, 1)}
+        self.await_service({1})
+        self.shops[1].stop_calling()
+        self.shops[1].process.stdin.close()
+        self.assertEqual(self.shops[1].process.wait(DEADLINE_S), 0)
 
 
 class Installed(CartsCase):
