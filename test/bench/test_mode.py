@@ -418,8 +418,10 @@ def test_embedded(folder):
         for call in embedded.CALLS:
             embedded.run_calls(folder, route, call, 8, 50)
     expect_refusal("usage", lambda: embedded.run_calls(folder, "embedded", "guess", 1, 1))
-    memory = embedded.entities(folder, None, [], requests=100)[-1]
+    memory = embedded.stateless_entities(folder, 100, 100_000)[-1]
     expect(memory["holds"], f"an entity takes {memory['value']} bytes beyond its actor")
+    expect(all(row["value"] > 0 for row in embedded.durable_entities(folder, 100, 200)),
+           "a figure of durable entities is missing")
 
 
 def test_micro(_folder):

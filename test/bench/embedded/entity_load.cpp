@@ -1,5 +1,7 @@
 // Compares entities with plain CAF actors. Two actor systems in this process talk over loopback.
 // Prints the rate of plain requests, that of requests to entities, and the extra bytes per entity.
+// The mode `durable` prints the rates of guarded writes and of saves, and the milliseconds of a
+// handover with few and with many stored entities.
 #include <malloc.h>
 
 #include <algorithm>
@@ -7,6 +9,9 @@
 #include <cstdint>
 #include <functional>
 #include <iostream>
+#include <map>
+#include <memory>
+#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -105,14 +110,22 @@ double extra_bytes(caf::actor_system& system, const caf::actor& member, std::uin
   return (heap_bytes() - with_plain - (with_plain - empty)) / static_cast<double>(count);
 }
 
+troupe::embed::deployment start_server(caf::actor_system& system, const std::string& folder) {
+  return {system,
+          troupe::embed::yaml::text(server_yaml),
+          {.overrides = {"node.data_dir=" + folder}, .plugin_path = {TROUPE_PLUGINS}}};
+}
+
+double median(std::vector<double> values) {
+  std::ranges::sort(values);
+  return values.at(values.size() / 2);
+}
+
 void measure(const std::string& folder, std::uint64_t in_flight, std::uint64_t requests,
              std::uint64_t entities) {
   node_config owner_config, caller_config;
   caf::actor_system owner{owner_config}, caller{caller_config};
-  const troupe::embed::deployment server{
-      owner,
-      troupe::embed::yaml::text(server_yaml),
-      {.overrides = {"node.data_dir=" + folder}, .plugin_path = {TROUPE_PLUGINS}}};
+  const auto server = start_server(owner, folder);
   if (const auto failure = server.wait_ready()) throw std::runtime_error{failure->message};
   const auto proxy_of = [&](const caf::actor& actor) {
     const auto port = owner.middleman().publish(actor, 0, "127.0.0.1");
@@ -140,10 +153,130 @@ void measure(const std::string& folder, std::uint64_t in_flight, std::uint64_t r
     plain_rates.push_back(run(caller, {always(plain_proxy), 100, requests}, in_flight));
     entity_rates.push_back(run(caller, {always(second.actor), 100, requests}, in_flight));
   }
-  std::ranges::sort(plain_rates);
-  std::ranges::sort(entity_rates);
-  std::cout << plain_rates[2] << ' ' << entity_rates[2] << ' '
+  std::cout << median(plain_rates) << ' ' << median(entity_rates) << ' '
             << extra_bytes(owner, first.actor, entities) << std::endl;
+}
+
+constexpr std::uint64_t savers = 64;
+
+/// Answers each request after `store` has answered the request that `change` makes from its number.
+template <class Answer, class Change>
+caf::actor spawn_writer(caf::actor_system& system, const caf::actor& store, Change change) {
+  return system.spawn([=](caf::event_based_actor* self) {
+    return caf::behavior{[=](std::uint64_t number) {
+      auto promise = self->make_response_promise();
+      const auto done = [=]() mutable { promise.deliver(number); };
+      const auto failed = [=](const caf::error& error) mutable { promise.deliver(error); };
+      auto sent = self->request(store, caf::infinite, change(number));
+      if constexpr (std::is_void_v<Answer>)
+        sent.then(done, failed);
+      else
+        sent.then([done = done](const Answer&) mutable { done(); }, failed);
+      return promise;
+    }};
+  });
+}
+
+/// The members of one group in one actor system.
+class local_group {
+public:
+  local_group(caf::actor_system& system, troupe::endpoint servers, std::string name)
+      : system_(system), servers_(std::move(servers)), name_(std::move(name)) {}
+
+  caf::actor add_member(std::function<caf::actor(const groups::entity&)> spawn_entity) {
+    const std::lock_guard guard{mutex_};
+    const auto address = std::to_string(members_.size());
+    const auto connect = [this](const std::string& target) {
+      const std::lock_guard inner{mutex_};
+      return members_.at(target);
+    };
+    return members_[address] = groups::spawn_entities(
+               system_, servers_,
+               {.group = name_, .address = address, .connect = connect, .durable = true},
+               std::move(spawn_entity));
+  }
+
+  /// Its entities save each number. With `sets_alarms`, every tenth one also gets an alarm.
+  caf::actor add_saving_member(bool sets_alarms) {
+    return add_member([this, sets_alarms](const groups::entity& id) {
+      return spawn_writer<void>(system_, id.runtime, [sets_alarms](std::uint64_t number) {
+        groups::save change{.state = std::to_string(number)};
+        if (sets_alarms && number % 10 == 0) change.wake_after = std::chrono::hours{1};
+        return change;
+      });
+    });
+  }
+
+private:
+  caf::actor_system& system_;
+  const troupe::endpoint servers_;
+  const std::string name_;
+  std::mutex mutex_;
+  std::map<std::string, caf::actor> members_;
+};
+
+/// Both kinds of entities get the same requests, and differ only in how they write.
+void print_write_rates(caf::actor_system& system, const troupe::endpoint& servers,
+                       std::uint64_t requests) {
+  namespace znodes = troupe::znodes;
+  const caf::scoped_actor self{system};
+  const auto session = troupe::spawn_session(self.ptr(), servers);
+  for (std::uint64_t i = 0; i < savers; ++i)
+    self->request(session, caf::infinite, znodes::create{"/customer-" + std::to_string(i)})
+        .receive([](const troupe::result_for<znodes::create>&) {},
+                 [](const caf::error&) { throw std::runtime_error{"cannot create a znode"}; });
+  local_group plain_group{system, servers, "plain"}, saving_group{system, servers, "saving"};
+  const scoped_exit plain{plain_group.add_member([&](const groups::entity& id) {
+    return spawn_writer<troupe::result_for<znodes::multi>>(system, session, [id](auto number) {
+      return znodes::multi{
+          {znodes::guard{id.path, id.token}, znodes::set{"/" + id.key, std::to_string(number)}}};
+    });
+  })};
+  const scoped_exit saving{saving_group.add_saving_member(false)};
+  std::vector<double> plain_rates, save_rates;
+  for (int round = 0; round < 5; ++round) {
+    plain_rates.push_back(run(system, {always(plain.actor), savers, requests}, savers));
+    save_rates.push_back(run(system, {always(saving.actor), savers, requests}, savers));
+  }
+  std::cout << median(plain_rates) << ' ' << median(save_rates) << ' ';
+}
+
+/// Returns the milliseconds from a member's stop until its successor has served 100 stored keys.
+double handover_time(caf::actor_system& system, const troupe::endpoint& servers,
+                     std::uint64_t states) {
+  local_group group{system, servers, "stored-" + std::to_string(states)};
+  {
+    const scoped_exit filler{group.add_saving_member(true)};
+    run(system, {always(filler.actor), states, states}, savers);
+  }
+  const auto add_member = [&] {
+    return std::make_unique<scoped_exit>(
+        group.add_member([&](const groups::entity&) { return system.spawn(echo); }));
+  };
+  const auto ask_all = [&](const scoped_exit& member) {
+    run(system, {always(member.actor), 100, 100}, 100);
+  };
+  std::vector<double> times;
+  for (auto owner = add_member(); times.size() < 15;) {
+    auto successor = add_member();
+    ask_all(*successor);
+    const auto start = std::chrono::steady_clock::now();
+    owner = std::move(successor);
+    ask_all(*owner);
+    const std::chrono::duration<double, std::milli> time = std::chrono::steady_clock::now() - start;
+    times.push_back(time.count());
+  }
+  return median(times);
+}
+
+void measure_durable(const std::string& folder, std::uint64_t requests, std::uint64_t states) {
+  node_config config;
+  caf::actor_system system{config};
+  const auto server = start_server(system, folder);
+  if (const auto failure = server.wait_ready()) throw std::runtime_error{failure->message};
+  print_write_rates(system, server, requests);
+  std::cout << handover_time(system, server, 100) << ' ';
+  std::cout << handover_time(system, server, states) << std::endl;
 }
 
 }  // namespace
@@ -151,8 +284,11 @@ void measure(const std::string& folder, std::uint64_t in_flight, std::uint64_t r
 int main(int argc, char** argv) {
   try {
     if (argc != 5)
-      throw std::invalid_argument{"usage: entity_bench FOLDER IN_FLIGHT REQUESTS ENTITIES"};
-    measure(argv[1], std::stoull(argv[2]), std::stoull(argv[3]), std::stoull(argv[4]));
+      throw std::invalid_argument{"usage: entity_bench FOLDER IN_FLIGHT|durable REQUESTS ENTITIES"};
+    if (std::string{argv[2]} == "durable")
+      measure_durable(argv[1], std::stoull(argv[3]), std::stoull(argv[4]));
+    else
+      measure(argv[1], std::stoull(argv[2]), std::stoull(argv[3]), std::stoull(argv[4]));
     return 0;
   } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';

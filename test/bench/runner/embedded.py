@@ -52,23 +52,43 @@ def embedded(folder: pathlib.Path, _timing: Timing, _kinds: list[str],
     return figures
 
 
-def entities(folder: pathlib.Path, _timing: Timing | None, _kinds: list[str],
-             requests: int = 10_000, count: int = 100_000) -> Figures:
-    """A remote entity must have half the rate of a plain remote actor, and cost 300 bytes more."""
+def run_entities(folder: pathlib.Path, mode: str, requests: int, count: int) -> list[float]:
     folder.mkdir(parents=True, exist_ok=True)
+    command = [binary("entity_bench"), str(folder), mode, str(requests), str(count)]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
+    if done.returncode != 0:
+        raise BenchError(f"{' '.join(command)} failed: {done.stderr[-500:]}")
+    return [float(word) for word in done.stdout.split()]
+
+
+def durable_entities(folder: pathlib.Path, requests: int, count: int) -> Figures:
+    """Saves must have half the rate of guarded writes. Many states may double a handover."""
+    writes, saves, few, many = run_entities(folder, "durable", requests, count)
+    return [figure("guarded writes, 64 entities", writes, "writes/s"),
+            figure("saves, 64 entities", saves, "saves/s"),
+            figure("guarded rate / save rate", writes / saves, "times", 2),
+            figure("handover, 100 stored entities", few, "ms"),
+            figure(f"handover, {count:,} stored entities", many, "ms"),
+            figure("handover with many / with few", many / few, "times", 2)]
+
+
+def stateless_entities(folder: pathlib.Path, requests: int, count: int) -> Figures:
+    """A remote entity must have half the rate of a plain remote actor, and cost 300 bytes more."""
     figures, sizes = [], []
     for in_flight in IN_FLIGHT:
-        command = [binary("entity_bench"), str(folder), str(in_flight), str(requests), str(count)]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
-        if done.returncode != 0:
-            raise BenchError(f"{' '.join(command)} failed: {done.stderr[-500:]}")
-        plain, entity, size = map(float, done.stdout.split())
+        plain, entity, size = run_entities(folder, str(in_flight), requests, count)
         sizes.append(size)
         figures += [figure(f"plain actor, {in_flight} in flight", plain, "requests/s"),
                     figure(f"entity, {in_flight} in flight", entity, "requests/s"),
                     figure(f"plain rate / entity rate, {in_flight} in flight", plain / entity,
                            "times", 2)]
     return [*figures, figure("an entity beyond its actor", max(sizes), "bytes", 300)]
+
+
+def entities(folder: pathlib.Path, _timing: Timing | None, _kinds: list[str],
+             requests: int = 10_000, count: int = 100_000) -> Figures:
+    return [*stateless_entities(folder, requests, count),
+            *durable_entities(folder, requests, count)]
 
 
 EMBEDDED = {"embedded": embedded, "entities": entities}
