@@ -116,9 +116,9 @@ private:
   }
 
   void on_forwarded(const forwarded_request& received) {
-    if (received.group != setup().group)
+    if (received.group && *received.group != setup().group)
       return refuse(promise_if_request(),
-                    bad_request("a request for the group " + received.group +
+                    bad_request("a request for the group " + *received.group +
                                 " has reached the group " + setup().group + " at " +
                                 setup().address + "; give each group its own address"));
     if (!has_key(received.content)) return refuse_malformed(received.content);

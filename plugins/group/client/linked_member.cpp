@@ -30,6 +30,8 @@ namespace {
 
 /// A caller that has vanished delays a stop by this time.
 constexpr milliseconds farewell_patience{1'000};
+/// Each value of a message slows CAF 0.17 down, so a deadline and a `caller_kind` share one.
+constexpr unsigned caller_bits = 2;
 
 }  // namespace
 
@@ -68,26 +70,27 @@ void linked_member::probe(routing::member_id peer) {
 void linked_member::send_to_peer(routing::member_id peer, routing::request_id id,
                                  std::uint64_t token, const caf::message& content,
                                  std::optional<routing::forward_terms> terms) {
+  const auto& target = peers_.at(peer).target;
+  if (!terms) return relay(target, id, caf::make_message(token, setup().group, content));
+  const auto packed = static_cast<std::uint64_t>(terms->deadline.count()) << caller_bits |
+                      static_cast<std::uint64_t>(terms->caller);
   // The request comes last: if CAF cannot read one of its types, all later values are garbage.
-  relay(peers_.at(peer).target, id,
-        terms ? caf::make_message(token, setup().group,
-                                  static_cast<std::int64_t>(terms->deadline.count()),
-                                  static_cast<std::uint8_t>(terms->caller), content)
-              : caf::make_message(token, setup().group, content));
+  relay(target, id, caf::make_message(token, packed, content));
 }
 
 std::optional<linked_member::forwarded_request>
 linked_member::as_forwarded(const caf::message& content) {
-  const bool has_terms =
-      content
-          .match_elements<std::uint64_t, std::string, std::int64_t, std::uint8_t, caf::message>();
+  const bool has_terms = content.match_elements<std::uint64_t, std::uint64_t, caf::message>();
   if (!has_terms && !content.match_elements<std::uint64_t, std::string, caf::message>())
     return std::nullopt;
-  forwarded_request received{content.get_as<std::uint64_t>(0), content.get_as<std::string>(1),
-                             content.get_as<caf::message>(content.size() - 1)};
-  if (has_terms)
-    received.terms = {static_cast<routing::caller_kind>(content.get_as<std::uint8_t>(3)),
-                      routing::duration{content.get_as<std::int64_t>(2)}};
+  forwarded_request received{content.get_as<std::uint64_t>(0), content.get_as<caf::message>(2)};
+  if (has_terms) {
+    const auto packed = content.get_as<std::uint64_t>(1);
+    received.terms = {static_cast<routing::caller_kind>(packed % (1U << caller_bits)),
+                      routing::duration{static_cast<std::int64_t>(packed >> caller_bits)}};
+  } else {
+    received.group = content.get_as<std::string>(1);
+  }
   return received;
 }
 
@@ -106,8 +109,12 @@ bool linked_member::on_link_message(const caf::message& content) {
     peers_.erase(found);
     core().on_disconnected(event.peer);
   } else if (content.match_elements<std::uint64_t, std::string>()) {
-    if (auto caller = caf::actor_cast<caf::actor>(current_sender());
-        caller && content.get_as<std::string>(1) == setup().group)
+    // Without a clock, the prober's requests name their group, and fail with an explanation.
+    if (content.get_as<std::string>(1) != setup().group) {
+      make_response_promise().deliver(false);
+      return true;
+    }
+    if (auto caller = caf::actor_cast<caf::actor>(current_sender()))
       callers_[content.get_as<std::uint64_t>(0)] = std::move(caller);
     make_response_promise().deliver(static_cast<std::int64_t>(steady_now().count()));
   } else if (content.match_elements<std::uint64_t, std::string, bool>()) {

@@ -20,8 +20,8 @@ public:
 protected:
   struct forwarded_request {
     std::uint64_t token = 0;
-    std::string group;
     caf::message content;
+    std::optional<std::string> group = {};  ///< Unset if a probe has checked it.
     routing::forward_terms terms = {};
   };
 

@@ -349,7 +349,7 @@ TEST_CASE("entities: members exchange the frozen probes, deadlines and farewells
       .receive([&](std::int64_t reading) { clock = reading; },
                [](const caf::error& error) { FAIL(to_string(error)); });
   const auto forward = [&](std::int64_t deadline, const caf::message& content) {
-    const frozen_entities::forwarded_with_terms message{token, "notes", deadline, 0, content};
+    const frozen_entities::forwarded_with_terms message{token, deadline * 4, content};
     return std::apply([&](const auto&... values) { return world.begin_all(ann, 1, values...); },
                       message)
         ->pop();
@@ -359,6 +359,10 @@ TEST_CASE("entities: members exchange the frozen probes, deadlines and farewells
   CHECK(forward(clock + 600'000, add) == "ab");
   // This is what arrives of a request with a type that one of the two processes has not registered.
   CHECK_THAT(forward(clock + 600'000, {}), Catch::Contains("register each of its types"));
+
+  send_frozen(self, frozen_entities::probe{peer.incarnation, "another group"})
+      .receive([](bool is_same_group) { CHECK_FALSE(is_same_group); },
+               [](const caf::error& error) { FAIL(to_string(error)); });
 
   stop(ann);
   const auto farewells = std::make_shared<channel<frozen_entities::farewell>>();

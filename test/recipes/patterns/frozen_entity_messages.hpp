@@ -15,10 +15,9 @@ namespace troupe::test::frozen_entities {
 /// The partition's token, the group, and the request, which begins with the key.
 using forwarded_request = std::tuple<std::uint64_t, std::string, caf::message>;
 
-/// Since release 0.7.0, a member that answers probes also gets the request's deadline on its own
-/// clock, and the kind of its caller.
-using forwarded_with_terms =
-    std::tuple<std::uint64_t, std::string, std::int64_t, std::uint8_t, caf::message>;
+/// Since release 0.7.0, a member that answers probes gets no group. Instead, it gets four times the
+/// request's deadline on its own clock, plus the kind of the caller.
+using forwarded_with_terms = std::tuple<std::uint64_t, std::uint64_t, caf::message>;
 /// Since release 0.7.0: the sender's incarnation and the group. The answer is the receiver's clock
 /// in milliseconds, as a `std::int64_t`.
 using probe = std::tuple<std::uint64_t, std::string>;
