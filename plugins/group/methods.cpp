@@ -68,7 +68,10 @@ void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_
   txn.require_level(troupe::feature_level::v0_6, "a group of entities");
   if (current != 0 && current != wanted)
     refuse("has " + std::to_string(current) + " partitions, not " + std::to_string(wanted) +
-           "; use that number, or stop its members and run `troupe group configure`");
+           "; `configure` or its first member, which may be a caller without entities, has set "
+           "that number. Use it, or stop all members and callers and run "
+           "`troupe group configure " +
+           group.name() + " --partitions " + std::to_string(wanted) + "`");
   if (group.is_fixed()) return;
   txn.require(group.root(), troupe::permission_admin);
   sdk::txn::check_limit("max_partitions", wanted, options.max_partitions, group.root());
@@ -88,7 +91,7 @@ void check_durable(sdk::txn& txn, const group_store& group, Groups::JoinParams::
   if (params.getWeight() == 0) return;
   if (!params.getDurable() && count_states(txn, group.name()) > 0)
     refuse("stores the states of entities; set `durable`, which needs release 0.7.0, or delete "
-           "the group with --with-states");
+           "the group with --with-states, which destroys all its states and alarms");
   if (params.getDurable() == group.is_durable()) return;
   for (const auto& other : group.present_members()) {
     if (other.weight == 0 || other.name == view_of(params.getMember())) continue;

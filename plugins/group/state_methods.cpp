@@ -2,15 +2,16 @@
 #include <algorithm>
 #include <vector>
 
+#include "core/state_limits.hpp"
 #include "methods.hpp"
 #include "state_store.hpp"
 
 namespace groups {
 namespace {
 
-/// Together they fit into a znode.
-constexpr std::size_t max_state_bytes = std::size_t{256} << 10U;
-constexpr std::size_t max_key_bytes = std::size_t{512} << 10U;
+using troupe::groups::key_limit;
+using troupe::groups::state_limit;
+
 constexpr std::size_t max_grants = 4096;
 
 group_reader open_states(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wanted) {
@@ -57,10 +58,8 @@ void load_state(sdk::txn& txn, api::Groups::LoadStateParams::Reader params,
 
 state_change change_of(const group_reader& group, api::Groups::SaveStateParams::Reader params) {
   const auto state = sdk::view_of(params.getState());
-  sdk::txn::check_limit("the maximum size of an entity's state in bytes", state.size(),
-                        max_state_bytes, group.root());
-  sdk::txn::check_limit("the maximum size of a stored key in bytes", params.getKey().size(),
-                        max_key_bytes, group.root());
+  sdk::txn::check_limit(state_limit.name, state.size(), state_limit.max_bytes, group.root());
+  sdk::txn::check_limit(key_limit.name, params.getKey().size(), key_limit.max_bytes, group.root());
   if (params.getWakeAfterMs() < -1)
     sdk::txn::refuse(troupe::error_code::bad_arguments, "wake_after_ms cannot be negative");
   state_change change;
@@ -82,7 +81,8 @@ void save_state(sdk::txn& txn, const settings& options, api::Groups::SaveStatePa
                      "this key's state in the group " + group.name() + " has the version " +
                          std::to_string(stored.version) + ", not " +
                          std::to_string(params.getVersion()) +
-                         ", because another call has saved or deleted it; load it again");
+                         ", because another call has saved or deleted it; "
+                         "repeat the request, which starts the entity again with the stored state");
   const auto saved = states.save(stored, change);
   results.setVersion(saved.version);
   results.setAlarm(saved.alarm);

@@ -57,8 +57,8 @@ class Commands(StatesCase):
         ann.save("a", "twenty")
         ann.save("", wake_after_ms=3_600_000)
         self.assertEqual(ann.take(), ["b/1"])
-        self.assertRegex(self.run_group("states"), r"^key +bytes +wake_in_ms +firings\n"
-                                                   r" +0 +3\d{6} +0\na +6 +- +0\nb/1 +3 +\d+ +1\n$")
+        self.assertRegex(self.run_group("states"), r"^bytes +wake_in_ms +firings +key\n"
+                                                   r"0 +3\d{6} +0 *\n6 +- +0 +a\n3 +\d+ +1 +b/1\n$")
         self.assertEqual(self.run_group("state", "b/1"), "ten\n")
         self.assertRegex(self.run_group("show"), r"durable:? +true\nstates:? +3\n")
         self.run_group("delete-state", "b/1")
@@ -78,7 +78,9 @@ class Commands(StatesCase):
         ann.leave()
         self.assertIn("at least one", self.run_group("configure", "--partitions", "0", code=3))
         self.run_group("configure", "--partitions", "5")
-        with self.refused("bad_request", "stores the states"):
+        with self.refused("bad_request", "may be a caller without entities"):
+            Host(self.client, self.name, fixed_partitions=7)
+        with self.refused("bad_request", "destroys all its states"):
             Host(self.client, self.name, fixed_partitions=5, durable=False)
         bob = Host(self.client, self.name, "bob", fixed_partitions=5)
         self.assertEqual(bob.take(), ["a"])

@@ -12,6 +12,7 @@
 #include <caf/send.hpp>
 
 #include "../core/key_hash.hpp"
+#include "../core/state_limits.hpp"
 #include "failures.hpp"
 #include "linked_member.hpp"
 
@@ -25,6 +26,20 @@ using entity_factory = std::function<caf::actor(const entity&)>;
 constexpr std::uint32_t max_partitions = 4096;
 /// The pause after a failed `take_alarms`.
 constexpr milliseconds alarm_pause{1'000};
+/// Many keys can fail alike, so the log names one of them in this time.
+constexpr milliseconds wake_warning_period{60'000};
+constexpr std::size_t max_logged_key_bytes = 100;
+
+/// A call far above a limit would close the connection, so a host does not send it.
+std::optional<call_error> check_size(const size_limit& limit, std::size_t size) {
+  if (size <= limit.max_bytes) return std::nullopt;
+  return call_error{.kind = troupe::client::fault::limit_exceeded,
+                    .code = "limit_exceeded",
+                    .message = std::to_string(size) + " is more than " + std::string{limit.name} +
+                               " (" + std::to_string(limit.max_bytes) + "); stay within this limit",
+                    .limit = limit.max_bytes,
+                    .size = size};
+}
 
 /// A deadline must not overflow, even with `milliseconds::max()`.
 milliseconds bounded(milliseconds period) {
@@ -168,7 +183,7 @@ private:
     if (pending.promise)
       pending.promise->deliver(std::move(answer));
     else if (error && is_wake(pending))
-      warn(error_for(pending, failure::entity_failed, to_call_error(error).message));
+      warn_of_wake(pending, to_call_error(error).message);
     else if (error)
       warn(to_call_error(error));
     else if (pending.sender && !answer.empty())
@@ -180,9 +195,27 @@ private:
     auto entry = pending_.extract(id);
     auto& pending = entry.mapped();
     if (reason == failure::returned && is_wake(pending)) return;
-    const bool is_outside = reason == failure::no_owner && incarnation() == 0;
+    if (reason == failure::entity_failed && is_wake(pending))
+      return warn_of_wake(pending, detail.empty() ? "the entity has ended" : detail);
     refuse(std::move(pending.promise),
-           error_for(pending, reason, is_outside ? join_obstacle() : detail));
+           error_for(pending, reason,
+                     reason == failure::no_owner ? explain_no_owner(detail) : detail));
+  }
+
+  [[nodiscard]] std::string explain_no_owner(const std::string& detail) const {
+    if (incarnation() == 0) return join_obstacle();
+    return has_host() ? detail : "the group has no host; check its name, or start a host";
+  }
+
+  void warn_of_wake(const pending_request& pending, const std::string& cause) {
+    if (std::exchange(has_warned_of_wake_, true)) return;
+    after(wake_warning_period, [this] { has_warned_of_wake_ = false; });
+    const auto key = pending.content.get_as<std::string>(0).substr(0, max_logged_key_bytes);
+    warn({troupe::client::fault::refused, "entity_failed",
+          "the wake of the key " + key + " of the group " + setup().group + " has failed (" +
+              cause +
+              "), so its alarm repeats; check that the entity has a handler for groups::wake that "
+              "returns no error"});
   }
 
   /// An error would end the sender of a plain message, so that case is logged instead.
@@ -253,39 +286,51 @@ private:
     core().on_save(id, sender, changes_alarm);
   }
 
+  /// A refusal arrives like an answer of the servers, because the core is not reentrant.
+  template <class Request, class Handler>
+  void call_unless(std::optional<call_error> refusal, Request request, Handler handler) {
+    if (!refusal) return call(std::move(request), std::move(handler));
+    after(milliseconds{0}, [handler, error = std::move(*refusal)] { handler(error); });
+  }
+
   void load(routing::operation_id operation, const std::string& key, std::uint64_t token) override {
-    call(groups::load_state{setup().group, key, token, setup().mount},
-         [this, operation, key](const call_result<load_state_result>& outcome) {
-           core().on_loaded(
-               operation, key,
-               outcome ? routing::stored_state{outcome->version, outcome->alarm, outcome->state}
-                       : routing::stored_state{.error = to_string(outcome.error())});
-           after_event();
-         });
+    call_unless(check_size(key_limit, key.size()),
+                groups::load_state{setup().group, key, token, setup().mount},
+                [this, operation, key](const call_result<load_state_result>& outcome) {
+                  core().on_loaded(
+                      operation, key,
+                      outcome
+                          ? routing::stored_state{outcome->version, outcome->alarm, outcome->state}
+                          : routing::stored_state{.error = to_string(outcome.error())});
+                  after_event();
+                });
   }
 
   void write(routing::operation_id operation, const std::string& key, std::uint64_t token,
              std::uint64_t version, std::optional<request_id> id) override {
     auto changes = id ? std::move(saves_.at(*id).changes) : save{.cancel_wake = true};
-    call(groups::save_state{.group = setup().group,
-                            .key = key,
-                            .token = token,
-                            .version = version,
-                            .sets_state = changes.state.has_value(),
-                            .state = std::move(changes.state).value_or(std::string{}),
-                            .wake_after = changes.wake_after,
-                            .ends_alarm = changes.cancel_wake,
-                            .mount = setup().mount},
-         [this, operation, key, id,
-          wake_after = changes.wake_after](const call_result<save_state_result>& outcome) {
-           if (const auto found = saves_.find(id.value_or(0)); !outcome && found != saves_.end())
-             found->second.error = outcome.error();
-           core().on_written(operation, key,
-                             outcome ? routing::stored_state{outcome->version, outcome->alarm}
-                                     : routing::stored_state{.error = to_string(outcome.error())},
-                             wake_after);
-           after_event();
-         });
+    auto refusal = check_size(state_limit, changes.state ? changes.state->size() : 0);
+    call_unless(
+        std::move(refusal),
+        groups::save_state{.group = setup().group,
+                           .key = key,
+                           .token = token,
+                           .version = version,
+                           .sets_state = changes.state.has_value(),
+                           .state = std::move(changes.state).value_or(std::string{}),
+                           .wake_after = changes.wake_after,
+                           .ends_alarm = changes.cancel_wake,
+                           .mount = setup().mount},
+        [this, operation, key, id,
+         wake_after = changes.wake_after](const call_result<save_state_result>& outcome) {
+          if (const auto found = saves_.find(id.value_or(0)); !outcome && found != saves_.end())
+            found->second.error = outcome.error();
+          core().on_written(operation, key,
+                            outcome ? routing::stored_state{outcome->version, outcome->alarm}
+                                    : routing::stored_state{.error = to_string(outcome.error())},
+                            wake_after);
+          after_event();
+        });
   }
 
   void finish_save(request_id id, const std::string& error) override {
@@ -327,6 +372,7 @@ private:
   entity_factory spawn_entity_;
   std::unordered_map<request_id, pending_request> pending_;
   std::unordered_map<request_id, pending_save> saves_;
+  bool has_warned_of_wake_ = false;
 };
 
 caf::actor spawn_member(const std::string& function, caf::actor_system& system, endpoint servers,

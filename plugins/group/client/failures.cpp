@@ -59,9 +59,10 @@ call_error bad_request(std::string message) {
 call_error failure_error(const entities_options& options, const std::string& subject,
                          failure reason, const std::string& detail) {
   const auto& text = text_of(reason);
-  auto message =
-      subject + " of the group " + options.group + " has failed at " + options.address + ": ";
-  message += text.cause;
+  auto message = subject + " of the group " + options.group + " has failed";
+  // A member has no address until it listens.
+  if (!options.address.empty()) message += " at " + options.address;
+  message.append(": ").append(text.cause);
   if (!detail.empty()) message += " (" + detail + ")";
   return {.kind = troupe::client::fault::refused,
           .code = std::string{text.code},

@@ -229,10 +229,12 @@ void group_member::follow_group(const std::string& etag) {
 void group_member::apply(const std::vector<member_status>& members) {
   routing::group_state next{incarnation_, {}, std::vector<routing::ownership>(setup_.partitions)};
   names_.clear();
+  has_host_ = false;
   for (const auto& status : members) {
     if (status.state != state::alive) continue;
     next.addresses.emplace(status.incarnation, status.data);
     names_.emplace(status.incarnation, status.member);
+    if (status.weight > 0) has_host_ = true;
     if (status.incarnation != incarnation_ && status.weight > 0 && !status.leaving)
       next.has_successor = true;
     for (const auto& owned : status.owned)

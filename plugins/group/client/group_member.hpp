@@ -48,6 +48,8 @@ protected:
   [[nodiscard]] const entities_options& setup() const noexcept { return setup_; }
   /// Zero unless the current session has joined.
   [[nodiscard]] std::uint64_t incarnation() const noexcept { return incarnation_; }
+  /// Whether the last view of the group had a member that hosts entities.
+  [[nodiscard]] bool has_host() const noexcept { return has_host_; }
   /// Explains an `incarnation` of zero.
   [[nodiscard]] const std::string& join_obstacle() const noexcept { return join_obstacle_; }
   [[nodiscard]] const std::string& guard_prefix() const noexcept { return guard_prefix_; }
@@ -104,6 +106,7 @@ private:
   std::shared_ptr<listener> listener_;  ///< Set from the first attempt to listen.
   bool is_reachable_;                   ///< This member may join.
   bool has_session_ = false;
+  bool has_host_ = true;
   std::string name_;
   std::uint64_t incarnation_ = 0;
   std::string join_obstacle_;

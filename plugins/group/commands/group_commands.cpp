@@ -229,8 +229,9 @@ int list_states(recipe_client& client, const arguments& given) {
                     {"wake_in_ms", wake_in_ms < 0 ? "-" : std::to_string(wake_in_ms)},
                     {"firings", state->at("firings")}});
   }
+  // The key comes last, so that a long one pads no other row.
   return client.print({{"states", states}},
-                      cli::table_text(rows, {"key", "bytes", "wake_in_ms", "firings"}));
+                      cli::table_text(rows, {"bytes", "wake_in_ms", "firings", "key"}));
 }
 
 json_value key_params(const recipe_client& client, const arguments& given) {
@@ -364,7 +365,10 @@ void add_group_commands(cli::command_host& host) {
   {
     auto [command, given] =
         add("delete-state", "Delete an entity's stored state and its alarm", delete_state);
-    command.add_option("KEY", given.key, "The entity's key")->required();
+    command
+        .add_option("KEY", given.key,
+                    "The key. A live entity keeps its value until its next save fails")
+        ->required();
   }
   auto [command, given] = add("remove", "Remove a member, and fence its partitions", remove_member);
   command.add_option("MEMBER", given.member, "The member's name")->required();

@@ -206,14 +206,38 @@ TEST_CASE("entities: a failed save stops its entity, and a failed load only its 
   const auto ann = world.add_member("ann");
   CHECK(world.ask(ann, "eve", "add", "a") == "a");
   world.call(groups::delete_state{"notes", "eve"});
-  CHECK_THAT(world.ask(ann, "eve", "add", "b"), Catch::StartsWith("bad_version"));
+  CHECK_THAT(world.ask(ann, "eve", "add", "b"),
+             Catch::Matches("bad_version.*starts the entity again.*"));
   CHECK(exit_reason_of(world.seen->started.pop().worker) == caf::exit_reason::user_shutdown);
-  const std::string huge_key(20'000'000, 'k');  // No call to the servers can carry it.
+  const std::string huge_key(6'000'000, 'k');  // No call to the servers can carry it.
   CHECK_THAT(without(huge_key, world.ask(ann, huge_key, "read")),
-             Catch::StartsWith("spawn_failed") && Catch::Contains("could not be loaded"));
+             Catch::Matches("spawn_failed.*could not be loaded: limit_exceeded.*stored key.*"));
   CHECK(world.ask(ann, "eve", "add", "c") == "c");
   CHECK_THAT(world.begin_all(ann, 1, groups::save{.state = "x"})->pop(),
              Catch::Contains("the entity's own actor"));
+}
+
+TEST_CASE("entities: a host refuses a state above the limit", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  const std::string largest(std::size_t{256} << 10U, 'x');
+  CHECK(world.ask(ann, "eve", "add", largest).size() == largest.size());
+  CHECK_THAT(world.ask(ann, "eve", "add", std::string(6'000'000, 'x')),
+             Catch::StartsWith("limit_exceeded: 6262144 is more than"));
+  CHECK(exit_reason_of(world.seen->started.pop().worker) == caf::exit_reason::user_shutdown);
+  CHECK(world.ask(ann, "eve", "read").size() == largest.size());
+}
+
+TEST_CASE("entities: a client learns that its group has no host", "[embed]") {
+  notebook_world world;
+  const auto client = world.keep(groups::spawn_entity_client(
+      world.app.system, world.servers,
+      {.group = "notes",
+       .request_timeout = 100ms,
+       .network = std::make_shared<local_network>(world.network, "cy")}));
+  world.call_until(groups::list{}, [&](const auto&) {
+    return world.ask(client, "eve", "read").find("the group has no host") != std::string::npos;
+  });
 }
 
 TEST_CASE("entities: passivate fails no request", "[embed]") {
@@ -305,6 +329,7 @@ TEST_CASE("entities: a member that cannot listen does not join", "[embed]") {
     return world.ask(ann, "eve", "read").find("the port is in use") != std::string::npos;
   });
   CHECK(groups_then.groups.empty());
+  CHECK_THAT(world.ask(ann, "eve", "read"), Catch::Contains("has failed: no member"));
   world.network->refuses_listen = false;
   world.call_until(groups::list{},
                    [&](const auto&) { return world.ask(ann, "eve", "read").empty(); });
