@@ -49,7 +49,7 @@ from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
 
 RESULTS = ROOT / "build" / "bench"
-PAGE = ROOT / "docs/operate/performance.md"
+PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
@@ -127,7 +127,7 @@ def arguments():
                         help="measure nothing; print the results that are there as markdown")
     parser.add_argument("--update-docs", action="store_true",
                         help="measure nothing; rewrite each table of docs/operate/performance.md "
-                             "that has complete saved results")
+                             "and test/bench/README.md that has complete saved results")
     arguments = parser.parse_args()
     if arguments.against:  # ./dev replaces the option by --baseline.
         parser.error("only ./dev builds a release; run: ./dev bench --against RELEASE")
@@ -278,7 +278,7 @@ def exit_code(results):
 
 
 def update_page(results):
-    for table, reason in page.update(PAGE, results).items():
+    for table, reason in page.update(PAGES, results).items():
         say(f"bench: the table '{table}' keeps its figures: {reason}")
 
 

@@ -371,9 +371,11 @@ def test_page(folder):
                   "ratios": {"per_second": 5},
                   "readings": {kind: [median] * 3 for kind, median in medians.items()}}
         return {**result, "checks": paired.checks(COMPARABLE[name], result)}
-    file = pathlib.Path(shutil.copy(ROOT / "docs/operate/performance.md", folder))
+    files = [pathlib.Path(shutil.copy(ROOT / name, folder))
+             for name in ("docs/operate/performance.md", "test/bench/README.md")]
+    file = files[0]
     saved = [compared(name) for name in page.COMPARED]
-    expect_refusal("no table has complete results", lambda: page.update(file, []))
+    expect_refusal("no table has complete results", lambda: page.update(files, []))
     figures = {name: [] for name in page.WORKLOADS if name not in page.COMPARED}
     figures["encryption"] = [sampled("plain writes", (90, 100, 120), ""),
                              sampled("encrypted writes", (110, 115, 130), ""),
@@ -391,7 +393,7 @@ def test_page(folder):
     saved += [{"workload": name, "figures": of} for name, of in figures.items()]
     for result in saved:
         keep(folder, result, paired.Timing(False, 3), 0)
-    expect(not page.update(file, saved), "a table was skipped")
+    expect(not page.update(files, saved), "a table was skipped")
     text = file.read_text("utf-8")
     for words in ("| `write-64x16` | 500 | 100 | 1,000 | 50% | 5.0 |", "| 7,001 to 7,004/s |",
                   "| writing a snapshot | 7,001 s | 7,001 s |", "| `rate-limit` | 14 |",
@@ -399,10 +401,12 @@ def test_page(folder):
                   "| with compression | 0.5 times |", "| 7,001 (within the noise) |",
                   "| any other load, at most | 5 |", "caused 15 elections", "## Tuning"):
         expect(words in text, f"the page lacks '{words}'")
+    expect("| instructions | 7,001 | 7,001 |" in files[1].read_text("utf-8"),
+           "the README lacks the counts of instructions")
     expect("target" not in text and "missed" not in text, "the page shows a target")
     figures["undo"].pop()
     saved[0]["rounds"], saved[-1]["version"] = 2, "0.1.0"
-    skipped = page.update(file, saved)
+    skipped = page.update(files, saved)
     expect(set(skipped) == {"comparison", "operations", "isolation"}, f"skipped: {skipped}")
     expect(file.read_text("utf-8") == text, "incomplete results have changed the page")
     codes = [exit_code([{"figures": [single.figure("a", 2, "", bound) for bound in bounds]}])

@@ -1,7 +1,8 @@
-"""Writes saved results into docs/operate/performance.md: its tables and its chart."""
+"""Writes saved results into the performance page and the benchmark's README."""
 
 import html
 import pathlib
+from collections.abc import Sequence
 from typing import Any
 
 from . import page_figures
@@ -97,25 +98,31 @@ def chart(results: list[Result]) -> str:
     return "\n".join([*parts, "</svg>\n"])
 
 
-def update(page: pathlib.Path, saved: list[Result]) -> dict[str, str]:
-    """Replaces each table that has complete results. Returns what each other table lacks."""
+def update(pages: Sequence[pathlib.Path], saved: list[Result]) -> dict[str, str]:
+    """Replaces each table that has complete results. Returns what each other table lacks.
+
+    The chart belongs to the first page.
+    """
     results = {result["workload"]: result for result in saved
                if "version" in result and result["rounds"] >= MIN_ROUNDS}
-    updated, skipped = page.read_text("utf-8"), {}
+    texts, skipped = {page: page.read_text("utf-8") for page in pages}, {}
     for name in SOURCES:
         begin, end = f"<!-- {name}: begin -->", f"<!-- {name}: end -->"
-        before, _, rest = updated.partition(begin)
+        page = next((each for each in pages if begin in texts[each]), pages[0])
+        before, _, rest = texts[page].partition(begin)
         _, found, after = rest.partition(end)
         if not found:
             raise BenchError(f"{page} lacks {begin} and {end}")
         try:
-            updated = f"{before}{begin}\n{block(name, results)}\n{end}{after}"
+            texts[page] = f"{before}{begin}\n{block(name, results)}\n{end}{after}"
         except BenchError as lack:
             skipped[name] = str(lack)
     if len(skipped) == len(SOURCES):
         raise BenchError(f"no table has complete results of at least {MIN_ROUNDS} rounds; run "
                          "`./dev bench manual` first")
     if "comparison" not in skipped:
-        page.with_suffix(".svg").write_text(chart([results[name] for name in COMPARED]), "utf-8")
-    page.write_text(updated, "utf-8")
+        pages[0].with_suffix(".svg").write_text(chart([results[name] for name in COMPARED]),
+                                                "utf-8")
+    for page, updated in texts.items():
+        page.write_text(updated, "utf-8")
     return skipped

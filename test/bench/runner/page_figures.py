@@ -1,4 +1,4 @@
-"""The tables of docs/operate/performance.md other than the comparison with ZooKeeper."""
+"""The tables of the performance page and the benchmark's README, except the first comparison."""
 
 import re
 from typing import Any
@@ -66,6 +66,19 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         ("encryption", "with encryption at rest", "{encrypted writes / plain writes}"),
         ("encryption", "with compression", "{compressed writes / plain writes}")]),
     "http": (("requests per s over HTTP", "Troupe", "etcd"), rival_rows("http", "etcd")),
+    "delayed lock": (("lock cycle at a follower, with 2 ms between members", "ms"), [
+        ("peer-delay", label, f"{{lock cycle at a follower, {client}}}")
+        for label, client in (("Troupe's Python library", "Python on Troupe"),
+                              *((client, client) for client in (
+                                  "kazoo on Troupe", "kazoo on ZooKeeper",
+                                  "Curator on ZooKeeper")))]),
+    "failover": (("three members", "Troupe", "ZooKeeper", "etcd"), [
+        ("failover", "pause in writes after the leader is killed",
+         *(f"{{pause in writes, {server}}} s" for server in ("Troupe", "ZooKeeper", "etcd"))),
+        *(("fixed-rate", f"p99 at {rate} writes a second", f"{{{rate}/s, p99, Troupe}} ms",
+           f"{{{rate}/s, p99, ZooKeeper}} ms", "") for rate in ("1,000", "5,000")),
+        ("fixed-rate", "p99 at 1,000 writes a second over HTTP",
+         "{1,000/s over HTTP, p99, Troupe} ms", "", "{1,000/s over HTTP, p99, etcd} ms")]),
     "operations": (RESULT, [
         ("memory-million", "ZooKeeper's memory for a million znodes, with uncollected garbage",
          "{ZooKeeper} MB"),
@@ -112,14 +125,15 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
            *(f"{{eight slots, {kind}, processor time of the {party}}} ms"
              for kind in ("troupe", "celery"))) for party in ("submitter", "server", "worker"))]),
     "task costs": (RESULT, [
-        ("task-instructions", "instructions per task of a one-slot worker",
-         "{task of a one-slot worker}"),
         ("task-crowd", "processor time per lone run, beside 10 idle workers and unmatched jobs",
          "{task in a small crowd} µs"),
         ("task-crowd", "beside 1,000 of each, against 10",
          "{task in a large crowd / task in a small crowd}"),
         ("idle-workers", "processor time with 50 idle Python workers", "{with idle workers} ms/s"),
         ("idle-workers", "processor time without clients", "{without clients} ms/s")]),
+    "task instructions": (RESULT, [
+        ("task-instructions", "instructions per task of a one-slot worker",
+         "{task of a one-slot worker}")]),
     "queues": (RESULT, [
         ("queue", "single messages through ZooKeeper's queue recipe", "{cycles, ZooKeeper}/s"),
         ("queue", "Troupe's rate on the native port, against HTTP",
