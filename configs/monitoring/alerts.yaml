@@ -126,6 +126,16 @@ groups:
           summary: "Member {{ $labels.server }} of {{ $labels.job }} is falling behind."
           description: Check its disk and its network.
 
+      - alert: TroupeObserverStale
+        expr: troupe_broadcast_observer_staleness_seconds > 30
+        for: 2m
+        labels: { severity: warning, finding: observer_stale }
+        annotations:
+          summary: "The copy on the observer {{ $labels.instance }} is out of date."
+          description: >-
+            Promoting it would lose writes. Run `troupe doctor` against it, and check its link to the
+            leader and its disk.
+
       - alert: TroupeNotWritable
         expr: >-
           troupe_broadcast_writable * on (job, instance) group_left (finding)
@@ -199,7 +209,7 @@ groups:
         labels: { severity: warning, finding: tree_nearly_full }
         annotations:
           summary: "The tree of {{ $labels.job }} has reached 80 % of its limit."
-          description: Run `troupe doctor` to find the largest subtree, or raise tree.max_bytes.
+          description: Run `troupe du` to find the largest subtrees, or raise tree.max_bytes.
 
       - alert: TroupeComponentDown
         expr: troupe_component_ready{type!="gateway.http"} == 0
@@ -402,6 +412,15 @@ groups:
           summary: "The regular backups of {{ $labels.job }} have stopped."
           description: Read `journalctl -u troupe-backup` on the machine that saves them.
 
+      - alert: TroupeBackupCopyFailed
+        expr: max by (job, finding) (troupe_health_finding{finding="backup_copy_failed"}) == 1
+        # A failed copy is repeated after a minute.
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backups of {{ $labels.job }} do not reach their remote."
+          description: Read `journalctl -u troupe-backup`, or the log of the chart's backup job.
+
       - alert: TroupeReplacedDataKept
         expr: troupe_health_finding{finding="replaced_data"} == 1
         for: 1h
@@ -416,7 +435,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The serving thread of {{ $labels.instance }} is saturated."
-          description: Other processors are idle. Set runtime.io_threads, and restart the server.
+          description: Find the load with `troupe top --all --paths`, or set runtime.io_threads.
 
       - alert: TroupeLogLinesDropped
         expr: troupe_health_finding{finding="log_stalled"} == 1
@@ -563,7 +582,7 @@ groups:
       - alert: TroupeWorkStalled
         expr: >-
           max by (job, component, finding) (troupe_health_finding{
-          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog|group_members_unreachable|group_keys_stuck"}) == 1
+          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog|group_members_unreachable|group_keys_stuck|group_alarms_overdue|group_alarms_failing"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -8,6 +8,7 @@
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
+#include "alarm_findings.hpp"
 #include "member_reports.hpp"
 #include "methods.hpp"
 #include "state_store.hpp"
@@ -198,13 +199,14 @@ void watch_entities(sdk::recipe& recipe, const shared_settings& options) {
     if (count_states(txn, name) == 0) return std::nullopt;
     return "this znode holds the ACL of a group with states; use `troupe group delete`";
   });
-  sdk::report_objects(recipe,
-                      {"group_members_unreachable", "groups in which a member cannot reach another",
-                       "run `troupe group show`. Check that member's address, its port and the "
-                       "network, or stop it"},
-                      [options](sdk::txn& txn, const std::string& name) {
-                        return unreachable_member(txn, {txn, *options, name});
-                      });
+  sdk::warn_of_objects(
+      recipe,
+      {"group_members_unreachable", "groups in which a member cannot reach another",
+       "run `troupe group show`. Check that member's address, its port and the network, or stop "
+       "it"},
+      [options](sdk::txn& txn, const std::string& name) {
+        return unreachable_member(txn, {txn, *options, name});
+      });
   sdk::report_objects(recipe,
                       {"group_keys_stuck", "groups in which an entity does not stop",
                        "run `troupe group show`. Restart that member, and find what blocks the "
@@ -220,6 +222,7 @@ void define(sdk::recipe& recipe) {
   serve_methods(recipe, options);
   serve_state_methods(recipe, options);
   watch_entities(recipe, options);
+  report_alarms(recipe, options);
   follow_members(recipe, options);
   bound_groups(recipe, options);
   recipe.on_restore(

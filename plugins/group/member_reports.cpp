@@ -15,18 +15,6 @@ constexpr unsigned max_report_entries = 8;
 /// A host that has just failed stays a member until its session expires.
 constexpr std::chrono::seconds unreachable_grace{5};
 
-/// A key may have any bytes, but a finding is text. `?` replaces each other byte.
-std::string printable_prefix(std::string_view bytes) {
-  std::string text;
-  for (auto rest = bytes.substr(0, sdk::znode::max_name_bytes); !rest.empty();) {
-    const auto [code_point, size] = troupe::decode_utf8(rest);
-    const bool is_control = code_point < 0x20 || (code_point >= 0x7f && code_point < 0xa0);
-    text += size == 0 || is_control ? std::string_view{"?"} : rest.substr(0, size);
-    rest.remove_prefix(std::max<std::size_t>(size, 1));
-  }
-  return text;
-}
-
 void copy_entries(capnp::List<capnp::Text>::Reader from, capnp::List<capnp::Text>::Builder to) {
   for (unsigned i = 0; i < to.size(); ++i)
     to.set(i, printable_prefix(sdk::view_of(from[i])));
@@ -55,6 +43,17 @@ std::optional<sdk::object_trouble> first_trouble(sdk::txn& txn, const group_stor
 }
 
 }  // namespace
+
+std::string printable_prefix(std::string_view bytes) {
+  std::string text;
+  for (auto rest = bytes.substr(0, sdk::znode::max_name_bytes); !rest.empty();) {
+    const auto [code_point, size] = troupe::decode_utf8(rest);
+    const bool is_control = code_point < 0x20 || (code_point >= 0x7f && code_point < 0xa0);
+    text += size == 0 || is_control ? std::string_view{"?"} : rest.substr(0, size);
+    rest.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return text;
+}
 
 void store_report(sdk::txn& txn, const group_reader& group,
                   api::Groups::ReportParams::Reader report) {

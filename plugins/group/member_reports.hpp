@@ -3,12 +3,17 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include <troupe/sdk/findings.hpp>
 
 #include "group_store.hpp"
 
 namespace groups {
+
+/// A key may have any bytes, but a finding is text. `?` replaces each other byte.
+[[nodiscard]] std::string printable_prefix(std::string_view bytes);
 
 void store_report(sdk::txn& txn, const group_reader& group,
                   api::Groups::ReportParams::Reader report);

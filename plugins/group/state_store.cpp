@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t due_digits = 15;
 constexpr std::int64_t max_due_ms = 999'999'999'999'999;
 constexpr std::int64_t first_backoff_ms = 1000, max_backoff_ms = 60'000;
+/// An alarm with so many firings has had no answer for half a minute.
+constexpr std::uint32_t failing_firings = 6;
 /// Bounds what one call lists or rewrites, apart from its last record.
 constexpr std::size_t step_bytes = std::size_t{512} << 10U;
 constexpr std::size_t page_states = 1000, step_entries = 500;
@@ -122,6 +124,22 @@ std::string state_store::list(std::string_view after, std::vector<key_state>& pa
   return {};
 }
 
+bool state_store::has_alarm_before(std::int64_t time_ms) const {
+  const auto indexes = alarm_indexes(txn_, group_) / std::to_string(partitions_);
+  return std::ranges::any_of(txn_.children(indexes, partitions_), [&](const std::string& number) {
+    const auto head = txn_.children(listed_child(indexes, number), 1);
+    return !head.empty() && due_of(head.front()) < time_ms;
+  });
+}
+
+std::optional<key_state> state_store::failing_alarm() const {
+  const auto noted = txn_.find(alarm_indexes(txn_, group_));
+  if (!noted || noted->data.size() == 0) return std::nullopt;
+  auto stored = find(noted->data.view());
+  if (stored && stored->firings < failing_firings) stored.reset();
+  return stored;
+}
+
 std::optional<key_state> state_store::find(std::string_view name) const {
   const auto found = txn_.find(listed_child(states_, name));
   return found ? decode_state(name, found->data) : std::nullopt;
@@ -207,6 +225,11 @@ fired_alarms state_store::fire(const std::vector<std::uint32_t>& partitions, std
     heads.erase(heads.begin());
     add_head(partition);
   }
+  // The note spares the finding a search of all alarms.
+  const auto failing = std::ranges::find_if(
+      fired.alarms, [](const key_state& alarm) { return alarm.firings >= failing_firings; });
+  if (failing != fired.alarms.end() && !failing_alarm())
+    txn_.put(alarm_indexes(txn_, group_), failing->name);
   return fired;
 }
 

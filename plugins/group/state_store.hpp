@@ -55,6 +55,10 @@ public:
   [[nodiscard]] key_state load(std::string_view key) const;
   /// Lists the keys in the order of their znodes, skips corrupt ones, and returns the next `after`.
   [[nodiscard]] std::string list(std::string_view after, std::vector<key_state>& page) const;
+  /// Reads one entry of each partition's index.
+  [[nodiscard]] bool has_alarm_before(std::int64_t time_ms) const;
+  /// Returns one alarm that keeps repeating. Once that has ended, the next one shows when it fires.
+  [[nodiscard]] std::optional<key_state> failing_alarm() const;
 
   // These three need a complete `reindex_some` since the last change of the partitions.
 

@@ -152,7 +152,9 @@ class Reports(StatesCase):
         doctor = subprocess.run([servers.troupe_program(), "doctor"], env=self.environment,
                                 capture_output=True, text=True, timeout=DEADLINE_S, check=False)
         shown = " ".join(doctor.stdout.split())
-        self.assertIn(f"The member bob of the group {self.name} cannot be reached by ann.", shown)
+        self.assertEqual(doctor.returncode, 1, shown)
+        self.assertRegex(shown, rf"warning \[recipe\] The member bob of the group {self.name} "
+                                "cannot be reached by ann")
         self.assertIn(f"The key cart?9 of the group {self.name} does not stop", shown)
         ann.leave()
         wait_until(lambda: "group_" not in self.findings(), "the end of the findings")

@@ -29,6 +29,8 @@ constexpr milliseconds alarm_pause{1'000};
 /// Many keys can fail alike, so the log names one of them in this time.
 constexpr milliseconds wake_warning_period{60'000};
 constexpr std::size_t max_logged_key_bytes = 100;
+/// No deadline within this time overflows.
+constexpr milliseconds max_period = std::chrono::years{100};
 
 /// A call far above a limit would close the connection, so a host does not send it.
 std::optional<call_error> check_size(const size_limit& limit, std::size_t size) {
@@ -41,9 +43,11 @@ std::optional<call_error> check_size(const size_limit& limit, std::size_t size) 
                     .size = size};
 }
 
-/// A deadline must not overflow, even with `milliseconds::max()`.
-milliseconds bounded(milliseconds period) {
-  return std::clamp<milliseconds>(period, milliseconds{0}, std::chrono::years{100});
+std::optional<call_error> check_save(const save& changes) {
+  if (changes.wake_after > max_period)
+    return bad_request("wake_after is " + std::to_string(changes.wake_after->count()) +
+                       " ms, which is more than 100 years; for no alarm, set cancel_wake");
+  return check_size(state_limit, changes.state ? changes.state->size() : 0);
 }
 
 caf::actor handle_of(routing::actor_ref actor) {
@@ -279,7 +283,7 @@ private:
     if (!setup().durable)
       return refuse(std::move(promise), bad_request("the group " + setup().group +
                                                     " keeps no states; set the option `durable`"));
-    if (changes.wake_after) changes.wake_after = bounded(*changes.wake_after);
+    if (changes.wake_after) changes.wake_after = std::max(*changes.wake_after, milliseconds{0});
     const bool changes_alarm = changes.wake_after || changes.cancel_wake;
     const auto id = next_id();
     saves_.emplace(id, pending_save{std::move(promise), std::move(changes)});
@@ -309,7 +313,8 @@ private:
   void write(routing::operation_id operation, const std::string& key, std::uint64_t token,
              std::uint64_t version, std::optional<request_id> id) override {
     auto changes = id ? std::move(saves_.at(*id).changes) : save{.cancel_wake = true};
-    auto refusal = check_size(state_limit, changes.state ? changes.state->size() : 0);
+    auto refusal = check_save(changes);
+    const auto wake_after = refusal ? std::nullopt : changes.wake_after;
     call_unless(
         std::move(refusal),
         groups::save_state{.group = setup().group,
@@ -321,8 +326,7 @@ private:
                            .wake_after = changes.wake_after,
                            .ends_alarm = changes.cancel_wake,
                            .mount = setup().mount},
-        [this, operation, key, id,
-         wake_after = changes.wake_after](const call_result<save_state_result>& outcome) {
+        [this, operation, key, id, wake_after](const call_result<save_state_result>& outcome) {
           if (const auto found = saves_.find(id.value_or(0)); !outcome && found != saves_.end())
             found->second.error = outcome.error();
           core().on_written(operation, key,
@@ -390,7 +394,7 @@ caf::actor spawn_member(const std::string& function, caf::actor_system& system, 
   require(options.max_unanswered > 0, "`max_unanswered` must be positive");
   for (auto* timeout : {&options.idle_timeout, &options.request_timeout, &options.stop_timeout}) {
     require(timeout->count() > 0, "each timeout must be positive");
-    *timeout = bounded(*timeout);
+    *timeout = std::min(*timeout, max_period);
   }
   return system.spawn<entity_supervisor>(std::move(servers), std::move(options),
                                          std::move(spawn_entity));

@@ -200,6 +200,7 @@ void group_member::join_group(bool with_takeover) {
 void group_member::rejoin_or_fail(const call_error& error) {
   if (error.is(troupe::client::fault::bad_arguments)) {
     fatal_ = error;
+    refuse_requests(to_caf_error(error));
     fail(error);
     return after_event();
   }

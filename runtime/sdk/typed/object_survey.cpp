@@ -46,6 +46,16 @@ patrol::step_function survey_step(const std::shared_ptr<const object_survey::sub
   };
 }
 
+void survey_objects(recipe& owner, health::recipe_finding kind, object_check check,
+                    std::function<znode(txn&)> parent, bool is_warning) {
+  const auto surveyed = std::make_shared<const object_survey::subject>(
+      object_survey::subject{kind.name, std::move(check), std::move(parent), is_warning});
+  owner.report_finding(std::move(kind), surveyed->count);
+  owner.while_leading([surveyed](leader_context& context) {
+    return std::make_unique<object_survey>(context, surveyed);
+  });
+}
+
 }  // namespace
 
 void trouble_tally::begin_pass() {
@@ -85,6 +95,7 @@ object_survey::~object_survey() { subject_->count.set(0.0); }
 
 void object_survey::add_facts(recipe::status_facts& facts) const {
   health::add_objects(facts, subject_->finding, tally_->last().objects, tally_->last().unnamed);
+  if (subject_->is_warning) facts.emplace_back("finding_severity:" + subject_->finding, "warning");
 }
 
 }  // namespace typed
@@ -95,13 +106,12 @@ milliseconds time_since_change(txn& in, const stat& node) {
 
 void report_objects(recipe& owner, health::recipe_finding kind, object_check check,
                     std::function<znode(txn&)> parent) {
-  using typed::object_survey;
-  const auto surveyed = std::make_shared<const object_survey::subject>(
-      object_survey::subject{kind.name, std::move(check), std::move(parent)});
-  owner.report_finding(std::move(kind), surveyed->count);
-  owner.while_leading([surveyed](leader_context& context) {
-    return std::make_unique<object_survey>(context, surveyed);
-  });
+  typed::survey_objects(owner, std::move(kind), std::move(check), std::move(parent), false);
+}
+
+void warn_of_objects(recipe& owner, health::recipe_finding kind, object_check check,
+                     std::function<znode(txn&)> parent) {
+  typed::survey_objects(owner, std::move(kind), std::move(check), std::move(parent), true);
 }
 
 }  // namespace troupe::sdk

@@ -48,6 +48,7 @@ public:
     std::string finding;
     object_check check;
     std::function<znode(txn&)> parent;  ///< Empty for the mount.
+    bool is_warning = false;
     gauge count = {};
   };
 

@@ -42,7 +42,8 @@ caf::behavior notebook(caf::event_based_actor* self, const groups::entity& id,
             if (verb == "leave") self->send(id.runtime, groups::passivate{});
             if (verb == "read") promise.deliver(*text);
             if (verb == "erase") commit({.state = *text = ""}, promise);
-            if (verb == "alarm") commit({.wake_after = milliseconds{std::stoi(argument)}}, promise);
+            if (verb == "alarm")
+              commit({.wake_after = milliseconds{std::stoll(argument)}}, promise);
             if (verb == "cancel") commit({.cancel_wake = true}, promise);
             if (verb == "hold") held->push_back(promise);
             if (verb == "hold" || verb == "block") seen->events.push(verb);
@@ -226,6 +227,18 @@ TEST_CASE("entities: a host refuses a state above the limit", "[embed]") {
              Catch::StartsWith("limit_exceeded: 6262144 is more than"));
   CHECK(exit_reason_of(world.seen->started.pop().worker) == caf::exit_reason::user_shutdown);
   CHECK(world.ask(ann, "eve", "read").size() == largest.size());
+}
+
+TEST_CASE("entities: a host refuses an alarm beyond 100 years", "[embed]") {
+  notebook_world world;
+  const auto ann = world.add_member("ann");
+  const milliseconds century = std::chrono::years{100};
+  CHECK(world.ask(ann, "eve", "alarm", std::to_string(century.count())).empty());
+  const auto alarm = world.call(groups::load_state{"notes", "eve"}).alarm;
+  const auto delay = GENERATE_COPY(century + 1ms, milliseconds::max());
+  CHECK_THAT(world.ask(ann, "eve", "alarm", std::to_string(delay.count())),
+             Catch::Matches("bad_arguments.*more than 100 years.*"));
+  CHECK(world.call(groups::load_state{"notes", "eve"}).alarm == alarm);
 }
 
 TEST_CASE("entities: a client learns that its group has no host", "[embed]") {

@@ -228,8 +228,10 @@ TEST_CASE("entities: another number of partitions ends the member", "[embed]") {
   entity_world world;
   CHECK(world.ask(world.add_member("ann"), "eve") == "ann");
   world.options.partitions = 3;
-  CHECK_THAT(to_call_error(exit_reason_of(world.add_member("bob"))).message,
+  const auto bob = world.add_member("bob");
+  CHECK_THAT(to_call_error(exit_reason_of(bob)).message,
              Catch::Contains("has 2 partitions, not 3"));
+  CHECK_THAT(world.ask(bob, "eve"), Catch::Matches("bad_.*has 2 partitions, not 3.*"));
   caf::scoped_actor self{world.app.system};
   const auto session = spawn_session(self.ptr(), world.servers);
   const auto check_refused = [&]<class Request>(const Request& request) {

@@ -2,11 +2,13 @@
 /// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <utility>
 
 #include <caf/actor.hpp>
 #include <caf/config.hpp>
+#include <caf/error.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/message.hpp>
 #include <caf/message_builder.hpp>
@@ -57,6 +59,11 @@ public:
   using Base::enqueue;
 #if CAF_MAJOR_VERSION == 0
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override {
+    if (is_refused(*element)) {
+      element->sender->enqueue(nullptr, element->mid.response_id(), caf::make_message(refusal_),
+                               unit);
+      return;
+    }
     if (const auto id = relayed_id(element->mid)) {
       auto answer = caf::make_message(relayed_answer{id, element->move_content_to_message()});
       element = caf::make_mailbox_element(nullptr, caf::make_message_id(), {}, std::move(answer));
@@ -65,6 +72,12 @@ public:
   }
 #else
   bool enqueue(caf::mailbox_element_ptr element, caf::scheduler* unit) override {
+    if (is_refused(*element)) {
+      element->sender->enqueue(caf::make_mailbox_element(nullptr, element->mid.response_id(),
+                                                         caf::make_message(refusal_)),
+                               unit);
+      return false;
+    }
     if (const auto id = relayed_id(element->mid))
       element = make_element(relayed_answer{id, element->content()});
     return Base::enqueue(std::move(element), unit);
@@ -86,6 +99,13 @@ protected:
     target->enqueue(std::move(element), this->context());
   }
 
+  /// Answers all later requests with `reason`, even after this actor's end. The first reason stays.
+  void refuse_requests(caf::error reason) {
+    if (is_refusing_) return;
+    refusal_ = std::move(reason);
+    is_refusing_ = true;
+  }
+
 private:
   /// CAF numbers the actor's own requests from 1, in 60 bits.
   static constexpr std::uint64_t first_id = std::uint64_t{1} << 59U;
@@ -95,6 +115,13 @@ private:
     const auto number = id.request_id().integer_value();
     return id.is_response() && number > first_id ? number - first_id : 0;
   }
+
+  [[nodiscard]] bool is_refused(const caf::mailbox_element& element) const noexcept {
+    return is_refusing_ && element.mid.is_request() && element.sender;
+  }
+
+  std::atomic<bool> is_refusing_ = false;
+  caf::error refusal_;  ///< The senders' threads read it once `is_refusing_` is set.
 };
 
 }  // namespace troupe::adapter

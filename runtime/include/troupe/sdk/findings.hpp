@@ -31,6 +31,11 @@ using object_check = std::function<std::optional<object_trouble>(txn&, const std
 void report_objects(recipe& owner, health::recipe_finding kind, object_check check,
                     std::function<znode(txn&)> parent = {});
 
+/// Like `report_objects`, but the finding is a warning, so `troupe doctor` exits with 1. Use it for
+/// an outage that only an operator can end.
+void warn_of_objects(recipe& owner, health::recipe_finding kind, object_check check,
+                     std::function<znode(txn&)> parent = {});
+
 /// Returns the elapsed time since a znode was created or last changed.
 milliseconds time_since_change(txn& in, const stat& node);
 

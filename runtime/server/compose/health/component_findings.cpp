@@ -44,6 +44,13 @@ void check_budgets(judgement& judged) {
 }
 
 void check_backups(judgement& judged) {
+  if (amount_in(judged.tree, "backup_copy_failed") > 0) {
+    judged.add("backup_copy_failed", severity::warning,
+               "the last attempt to copy a backup to its remote has failed",
+               "read the error of `troupe backup rotate`, as with `journalctl -u troupe-backup`. "
+               "If you have ended the copies on purpose, run `troupe delete "
+               "/zookeeper/backup-copy-failed`");
+  }
   const auto age_ms = amount_in(judged.tree, "backup_age_ms");
   const auto max_age_ms = amount_in(judged.tree, "backup_max_age_ms");
   if (max_age_ms <= 0 || age_ms <= max_age_ms) return;
@@ -246,10 +253,11 @@ std::vector<ensemble_finding> application_findings(const member_report::componen
     if (!fact.starts_with(recipe_finding_prefix) || count == "0") continue;
     const auto name = fact.substr(recipe_finding_prefix.size());
     const auto opening = owner + " has " + text_in(status, "finding_subject:" + name) + ": ";
+    const bool is_warning = text_in(status, "finding_severity:" + name) == "warning";
     findings.push_back({.key = name + ":" + (mount.empty() ? component.type : mount),
                         .name = name,
                         .check = "recipe",
-                        .level = severity::info,
+                        .level = is_warning ? severity::warning : severity::info,
                         .message = opening + count,
                         .advice = text_in(status, "finding_advice:" + name),
                         .detail = text_in(status, sdk::finding_detail_prefix + name),

@@ -85,7 +85,7 @@ constexpr auto&& get(Entity&& id) noexcept {
 /// change is committed. An omitted field stays unchanged. A failed save stops the entity.
 struct save {
   std::optional<std::string> state = {};  ///< An empty state without an alarm deletes the key.
-  std::optional<milliseconds> wake_after = {};  ///< Replaces the entity's one alarm.
+  std::optional<milliseconds> wake_after = {};  ///< Replaces the one alarm. At most 100 years.
   bool cancel_wake = false;                     ///< Removes the alarm, unless `wake_after` is set.
 };
 

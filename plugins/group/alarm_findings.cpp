@@ -1,0 +1,61 @@
+#include "alarm_findings.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include <troupe/sdk/findings.hpp>
+
+#include "member_reports.hpp"
+#include "state_store.hpp"
+
+namespace groups {
+namespace {
+
+/// This outlasts the session of a failed host, whose alarms wait for their next owner.
+constexpr std::int64_t max_alarm_delay_ms = 60'000;
+
+std::optional<sdk::object_trouble> overdue_alarms(sdk::txn& txn, const settings& options,
+                                                  const std::string& name) {
+  if (count_states(txn, name) == 0) return std::nullopt;
+  const group_store group{txn, options, name};
+  if (!state_store{txn, name, group.partitions().size()}.has_alarm_before(txn.elapsed().ms -
+                                                                          max_alarm_delay_ms))
+    return std::nullopt;
+  const bool has_host = std::ranges::any_of(group.members(), [](const group_member& member) {
+    return member.state == api::State::ALIVE && member.weight > 0;
+  });
+  return sdk::object_trouble{.note = has_host ? "" : "no host",
+                             .sentence = "An alarm of the group " + name +
+                                         " is more than a minute late" +
+                                         (has_host ? "." : ", because the group has no host.")};
+}
+
+std::optional<sdk::object_trouble> failing_alarms(sdk::txn& txn, const std::string& name) {
+  if (count_states(txn, name) == 0) return std::nullopt;
+  const state_store states{txn, name, group_reader{txn, name}.stored_layout().partitions};
+  const auto failing = states.failing_alarm();
+  if (!failing) return std::nullopt;
+  const auto key = printable_prefix(failing->key);
+  return sdk::object_trouble{.note = key,
+                             .sentence = "The alarm of the key " + key + " of the group " + name +
+                                         " repeats, because its entity fails or does not answer."};
+}
+
+}  // namespace
+
+void report_alarms(sdk::recipe& recipe, const shared_settings& options) {
+  sdk::report_objects(recipe,
+                      {"group_alarms_overdue", "groups with overdue alarms",
+                       "run `troupe group show`. Start a host, or add hosts if they are busy"},
+                      [options](sdk::txn& txn, const std::string& name) {
+                        return overdue_alarms(txn, *options, name);
+                      });
+  sdk::report_objects(recipe,
+                      {"group_alarms_failing", "groups with alarms that fail repeatedly",
+                       "run `troupe group states` for all such keys, and read the hosts' logs. "
+                       "Correct the entity's handler of `groups::wake`, or delete the key's state"},
+                      failing_alarms);
+}
+
+}  // namespace groups
