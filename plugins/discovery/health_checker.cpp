@@ -6,6 +6,7 @@
 #include <kj/async-io.h>
 
 #include <troupe/base/text.hpp>
+#include <troupe/base/tls_probe.hpp>
 #include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/sockets.hpp>
@@ -16,10 +17,29 @@ namespace {
 constexpr std::size_t max_check_bytes = 1024, max_failure_bytes = 200;
 constexpr std::int64_t max_starting_interval_ms = 1000;
 
-/// Returns the part after `http:` or `https:`, and an empty text for any other check.
-std::string checked_path(const instance& target) {
+/// The parts of `http:/PATH` or `http://NAME/PATH`, also with `https`. Other checks have none.
+struct http_check {
+  std::string name, path;
+};
+
+http_check http_check_of(const instance& target) {
   if (!target.check.starts_with("http:") && !target.has_https_check()) return {};
-  return target.check.substr(target.check.find(':') + 1);
+  const auto rest = target.check.substr(target.check.find(':') + 1);
+  if (!target.check_names_host()) return {{}, rest};
+  const auto slash = std::min(rest.find('/', 2), rest.size());
+  return {rest.substr(2, slash - 2), rest.substr(slash)};
+}
+
+/// An address or a port would suggest that the check connects there.
+bool is_dns_name(const std::string& name) {
+  return is_host(name) && name.find_first_of(":%") == std::string::npos && !parse_ip(name);
+}
+
+std::string host_header(const instance& target) {
+  const auto name = http_check_of(target).name;
+  if (name.empty()) return host_and_port(target.endpoint);
+  const auto port = target.endpoint.port;
+  return port == (target.has_https_check() ? 443 : 80) ? name : name + ":" + std::to_string(port);
 }
 
 kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
@@ -27,8 +47,8 @@ kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
   auto filtered = sdk::skip_interim_responses(kj::mv(stream));
   auto client = kj::newHttpClient(table, *filtered).attach(kj::mv(filtered));
   auto headers = sdk::request_headers(table);
-  headers.set(kj::HttpHeaderId::HOST, kj::str(host_and_port(target.endpoint).c_str()));
-  auto request = client->request(kj::HttpMethod::GET, checked_path(target).c_str(), headers);
+  headers.set(kj::HttpHeaderId::HOST, kj::str(host_header(target).c_str()));
+  auto request = client->request(kj::HttpMethod::GET, http_check_of(target).path.c_str(), headers);
   return request.response
       .then([](kj::HttpClient::Response&& response) {
         return response.statusCode / 100 == 2
@@ -43,12 +63,16 @@ kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
 std::optional<std::string> check_objection(const settings& options, const instance& checked) {
   const auto& check = checked.check;
   const auto is_visible = [](char character) { return character > ' ' && character <= '~'; };
-  const auto path = checked_path(checked);
+  const auto [name, path] = http_check_of(checked);
+  if (checked.check_names_host() && !is_dns_name(name))
+    return "a check connects to the instance's address and port, so it can name only a DNS name "
+           "without a port; write https://NAME/PATH or https:/PATH, or the same with http";
   if (check != "tcp" &&
       !(path.starts_with('/') && !path.starts_with("//") && check.size() <= max_check_bytes &&
         std::ranges::all_of(check, is_visible)))
-    return "a check must be tcp, ttl, http:/PATH or https:/PATH, such as http:/health, with at "
-           "most 1024 printable ASCII characters and no spaces";
+    return "a check must be tcp, ttl, http:/PATH or https:/PATH, such as http:/health or, with a "
+           "host name, https://example.com/health; it has at most 1024 printable ASCII characters "
+           "and no spaces";
   const auto address = parse_ip(checked.endpoint.address);
   if (!address) return "a tcp or http check needs an IP address; register one, or use a ttl check";
   if (std::ranges::any_of(options.check_ranges,
@@ -136,11 +160,13 @@ kj::Promise<std::string> health_checker::get_status_over_tls(kj::Own<kj::AsyncIo
                                                              const instance& target) {
   namespace tls = troupe::tls;
   if (!tls_context_) {
-    const auto loaded = tls::context::load({}, context_.ports().clock.wall());
+    const auto loaded = tls::load_probe_context();
     if (!loaded) return std::string{loaded.error().message};
     tls_context_ = *loaded;
   }
-  return tls::handshake(kj::mv(stream), tls::engine::unverified_client(*tls_context_))
+  const auto name = http_check_of(target).name;
+  return tls::handshake(kj::mv(stream), name.empty() ? tls::engine::unverified_client(*tls_context_)
+                                                     : tls::engine::client(*tls_context_, name))
       .then([this, target](kj::Own<tls::stream>&& secured) {
         return get_status(header_table_, kj::mv(secured), target);
       });

@@ -38,7 +38,7 @@ struct instance {
   std::int64_t ttl_ms = 0;  ///< Zero if the registration does not expire.
   bool expired = false;     ///< The TTL has ended, but a client keeps znodes below the instance.
 
-  std::string check;  ///< Empty, `tcp`, `http:/PATH`, `https:/PATH` or `ttl`.
+  std::string check;  ///< Empty, `tcp`, `http[s]:[//NAME]/PATH` or `ttl`.
   std::int64_t interval_ms = 0;
   state health = state::available;  ///< Or `starting` or `failing`.
   std::uint32_t passes = 0;         ///< Heartbeats since the `ttl` check has failed.
@@ -57,6 +57,9 @@ struct instance {
   /// Whether the leader connects to the instance.
   [[nodiscard]] bool is_probed() const { return valid && !check.empty() && check != "ttl"; }
   [[nodiscard]] bool has_https_check() const { return check.starts_with("https:"); }
+  [[nodiscard]] bool check_names_host() const {
+    return check.starts_with("http://") || check.starts_with("https://");
+  }
   /// Whether the service's znode lists the instance under `unavailable`.
   [[nodiscard]] bool is_withheld() const { return valid && current_state() != state::available; }
 };

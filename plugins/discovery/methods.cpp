@@ -132,6 +132,8 @@ void register_instance(sdk::txn& txn, const registry& shared,
           added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
     sdk::txn::refuse(error_code::bad_arguments, *objection);
   if (added.has_https_check()) txn.require_level(troupe::feature_level::v0_6, "an https check");
+  if (added.check_names_host())
+    txn.require_level(troupe::feature_level::v0_7, "a check with a host name");
   expect(added.ttl_ms != 0 || txn.session(),
          "an instance needs a session or a TTL; register in a session, or pass ttl_ms");
   if (txn.find(node)) txn.require(service.root(), troupe::permission_delete);

@@ -33,6 +33,7 @@ class Backend(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.server.user_agent = self.headers["User-Agent"]
+        self.server.host = self.headers["Host"]
         self.wfile.write(b"HTTP/1.1 103 Early Hints\r\nLink: </style.css>\r\n\r\n")
         self.send_response(self.server.status if self.path == "/health" else 404)
         self.end_headers()
@@ -153,6 +154,36 @@ class Discovery(MessagingCase):
         self.expect_states(https="failing", frozen="failing", http="failing")
         with self.refused("bad_request", "https:/PATH"):
             self.service.register(HOST, backend.server_port, check=f"https://{HOST}/health")
+
+    def test_a_check_can_name_the_host(self) -> None:
+        own = Authority(self.home, "sni-ca").issue("sni-backend", host="127.0.0.9")
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(own.pem, own.key_file)
+        context.sni_callback = lambda _socket, name, _context: (
+            None if name == "shop.test" else ssl.ALERT_DESCRIPTION_UNRECOGNIZED_NAME)
+        secure, plain = (self.enterContext(http.server.HTTPServer((HOST, 0), Backend))
+                         for _ in range(2))
+        secure.socket = context.wrap_socket(secure.socket, server_side=True)
+        for backend in (secure, plain):
+            backend.status = 200
+            threading.Thread(target=backend.serve_forever, args=(0.02,), daemon=True).start()
+            self.addCleanup(backend.shutdown)
+        for name, backend, check in (("named", secure, "https://shop.test/health"),
+                                     ("unnamed", secure, "https:/health"),
+                                     ("plain", plain, "http://blog.test/health")):
+            self.service.register(HOST, backend.server_port, instance_id=name, check=check,
+                                  interval=0.1)
+        sample = (servers.ROOT / "test/frozen/named-check-instance.json").read_bytes()
+        self.kazoo().create(f"{self.path}/frozen",
+                            sample.replace(b'"port":8443', b'"port":%d' % secure.server_port))
+        self.expect_states(named="available", frozen="available", plain="available",
+                           unnamed="failing")
+        self.assertEqual((secure.host, plain.host), (f"shop.test:{secure.server_port}",
+                                                     f"blog.test:{plain.server_port}"))
+        for check in ("https:///health", "https://shop.test", "https://shop.test:8443/health",
+                      "http://ann@shop.test/", "http://[::1]/", "http://shop.test//other/"):
+            with self.subTest(check), self.refused("bad_request", "https:/PATH"):
+                self.service.register(HOST, plain.server_port, check=check)
 
     def test_checks_of_a_real_server(self):
         backend = self.enterContext(http.server.HTTPServer((HOST, 0), Backend))
@@ -310,6 +341,14 @@ class Mount(MessagingCase):
         with self.assertRaises(NoAuthError):
             kazoo.delete(MOUNT, recursive=True)
         self.assertEqual(kazoo.get_children(MOUNT), [])
+
+
+class FeatureLevel6(MessagingCase):
+    options = {"broadcast.max_level": "6"}
+
+    def test_a_check_with_a_host_name_needs_level_7(self) -> None:
+        with self.refused("unimplemented", "level 7"):
+            self.client.service(self.name).register(HOST, 1, check="http://shop.test/health")
 
 
 if __name__ == "__main__":

@@ -313,9 +313,10 @@ void declare_register(declared added) {
                      "The instance's relative weight; 0 excludes it from picks (default: 1)");
   command.add_option("--zone", given.zone, "The instance's zone, such as eu-1");
   command.add_option("--tag", given.tags, "A tag; may be repeated");
-  command.add_option("--check", given.check,
-                     "The health check: tcp, http:/PATH, https:/PATH, or ttl, for which "
-                     "the service itself sends heartbeats");
+  command.add_option(
+      "--check", given.check,
+      "The health check: tcp, http:/PATH, https:/PATH, http(s)://NAME/PATH to send a "
+      "host name, or ttl, for which the service itself sends heartbeats");
   cli::add_duration(command, "--interval", given.interval_s,
                     "The time between checks, or between heartbeats for a ttl check (default: 5s)");
   cli::add_duration(command, "--ttl", given.ttl_s,

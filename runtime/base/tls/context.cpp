@@ -6,6 +6,8 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <troupe/base/tls_probe.hpp>
+
 #include "runtime/base/internal/c_locale.hpp"
 #include "runtime/base/tls/cipher_suites.hpp"
 #include "runtime/base/tls/decode.hpp"
@@ -63,6 +65,10 @@ public:
     SSL_CTX_set_session_cache_mode(ssl(), SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(ssl(), 0);
     SSL_CTX_set_mode(ssl(), SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  }
+
+  void accept_any_certificate() {
+    SSL_CTX_set_cert_verify_callback(ssl(), [](X509_STORE_CTX*, void*) { return 1; }, nullptr);
   }
 
   result<shared_context> load(bool is_client) && {
@@ -308,6 +314,13 @@ result<shared_context> context::load_for_client(const settings& names) {
   if (!read) return read.error();
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return context_loader{*read, {std::chrono::duration_cast<milliseconds>(now).count()}}.load(true);
+}
+
+result<shared_context> load_probe_context() {
+  const files none;
+  context_loader loader{none, {}};
+  loader.accept_any_certificate();
+  return std::move(loader).load(false);
 }
 
 bool context::revokes(const peer_chain& chain) const {
