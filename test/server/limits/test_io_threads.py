@@ -7,6 +7,7 @@ import pathlib
 import re
 import socket
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -141,6 +142,20 @@ class Options(unittest.TestCase):
 
     def test_the_number_of_threads_is_bounded(self):
         self.assertIn("from 0 to 64", self.check("runtime.io_threads=65", code=None))
+
+    def test_too_few_descriptors_give_a_plain_error(self):
+        """Each limit makes another of a thread's descriptors the first that is missing."""
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        for limit in range(60, 68):
+            done = subprocess.run(
+                ["prlimit", f"--nofile={limit}", servers.troupe_program(), "run",
+                 servers.troupe_config("single.yaml"), "--set=runtime.io_threads=64",
+                 f"--set=node.data_dir={folder}",
+                 *(f"--set={name}.listen=127.0.0.1:0" for name in ("clients", "native", "http"))],
+                capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertRegex(done.stderr, f"runtime.io_threads is 64, .* the limit is {limit}; ")
+            self.assertNotIn("stack", done.stderr)
 
 
 if __name__ == "__main__":

@@ -1,19 +1,46 @@
 #include "runtime/server/reactor/io_threads/io_pool.hpp"
 
+#include <sys/eventfd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <optional>
+#include <stdexcept>
+#include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include <troupe/client/tls_stream.hpp>
+#include <troupe/sdk/sockets.hpp>
 
 #include "runtime/server/reactor/io_threads/io_thread.hpp"
 #include "runtime/server/reactor/io_threads/offloaded_stream.hpp"
 
 namespace troupe::reactor {
 namespace {
+
+/// KJ reports a lack of descriptors with a stack trace, so this function tries them first.
+void require_descriptors(std::size_t started, std::size_t count) {
+  // Two channels, KJ's event port, the epoll of the sockets and an io_uring.
+  constexpr std::size_t per_thread = 7;
+  std::vector<kj::AutoCloseFd> tried;
+  while (tried.size() < per_thread) {
+    const int descriptor = ::eventfd(0, EFD_CLOEXEC);
+    if (descriptor < 0) {
+      const auto reason = std::generic_category().message(errno);
+      throw std::runtime_error(
+          "runtime.io_threads is " + std::to_string(count) + ", but only " +
+          std::to_string(started) + " could start: " + reason + ". Each needs up to " +
+          std::to_string(per_thread) + " file descriptors, and the limit is " +
+          std::to_string(sdk::file_limit()) +
+          "; raise it with LimitNOFILE or `ulimit -n`, or lower runtime.io_threads");
+    }
+    tried.emplace_back(descriptor);
+  }
+}
 
 /// One I/O thread, as its reactor sees it.
 class io_link {
@@ -104,8 +131,10 @@ std::unique_ptr<sdk::direct_streams>
 start_io_pool(std::size_t count, io_thread_settings settings, kj::UnixEventPort& loop,
               sdk::direct_streams& local, const std::function<void(std::size_t)>& on_served) {
   std::vector<std::unique_ptr<io_link>> links;
-  while (links.size() < count)
+  while (links.size() < count) {
+    require_descriptors(links.size(), count);
     links.push_back(std::make_unique<io_link>(links.size(), settings, loop, on_served));
+  }
   return std::make_unique<io_pool>(std::move(links), local);
 }
 
