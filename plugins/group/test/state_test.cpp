@@ -3,13 +3,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/sdk/findings.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
 #include "component.hpp"
@@ -40,8 +43,10 @@ struct change {
 };
 
 struct durable_world : troupe::testing::recipe_fixture {
-  explicit durable_world(std::uint64_t seed = 1)
-      : recipe_fixture(seed, groups::register_types, "/groups", "type: recipe.group") {}
+  explicit durable_world(std::uint64_t seed = 1,
+                         std::function<void(sdk::catalog&)> add_types = groups::register_types,
+                         const std::string& others = {})
+      : recipe_fixture(seed, std::move(add_types), "/groups", "type: recipe.group", others) {}
 
   template <class Method, class Fill>
   auto start(Method method, Fill fill, const call_settings& how = {}) {
@@ -143,6 +148,45 @@ struct durable_world : troupe::testing::recipe_fixture {
 
   std::uint32_t partitions = 4;
 };
+
+/// The first sentence of each finding, by the finding's name.
+using sentences = std::map<std::string, std::string>;
+
+class findings_poller final : public sdk::leader_task {
+public:
+  findings_poller(sdk::leader_context& context, sentences& seen) : context_(context), seen_(seen) {
+    poll();
+  }
+
+private:
+  void poll() {
+    sdk::read_findings(context_, [this](const auto& findings) {
+      seen_.clear();
+      for (const auto& found : findings)
+        if (!found.objects.empty()) seen_[found.name] = found.objects.front().sentence;
+      next_ = context_.start_timer(2s, [this] { poll(); });
+    });
+  }
+
+  sdk::leader_context& context_;
+  sentences& seen_;
+  sdk::timer next_;
+};
+
+/// A world in which a second recipe keeps `seen` up to date.
+durable_world world_with_findings(sentences& seen) {
+  const auto define = [&seen](sdk::recipe& recipe) {
+    recipe.while_leading([&seen](sdk::leader_context& context) {
+      return std::make_unique<findings_poller>(context, seen);
+    });
+  };
+  const auto add_types = [define](sdk::catalog& types) {
+    groups::register_types(types);
+    types.add(sdk::recipe_type(
+        {.name = "recipe.poller", .summary = "Reads the findings.", .define = define}, {}, {}));
+  };
+  return durable_world{1, add_types, "  poller: { type: recipe.poller, mount: /poller }\n"};
+}
 
 /// Compares random calls with a map, while leaders crash and the partitions change.
 class state_model {
@@ -316,6 +360,52 @@ TEST_CASE("a clock step moves no alarm", "[simulation]") {
   CHECK(test.take(ann)->getAlarms().size() == 0);
   test.step_calendar(-2h);
   CHECK(test.take(ann)->getAlarms().size() == 1);
+}
+
+TEST_CASE("an alarm that no host takes is a finding", "[simulation]") {
+  sentences seen;
+  auto test = world_with_findings(seen);
+  test.save_many(1, {"x", 100'000});
+  test.run_for(150s);
+  CHECK(seen.empty());
+  test.run_for(25s);
+  CHECK_THAT(seen["group_alarms_overdue"], Catch::EndsWith("because the group has no host."));
+  const auto ann = test.join("ann", 1);
+  test.run_for(15s);
+  CHECK_THAT(seen["group_alarms_overdue"], Catch::EndsWith("more than a minute late."));
+  CHECK(test.take(ann)->getAlarms().size() == 1);
+  test.run_for(15s);
+  CHECK(seen.empty());
+}
+
+TEST_CASE("alarms that repeat are a finding until all have ended", "[simulation]") {
+  sentences seen;
+  auto test = world_with_findings(seen);
+  const auto ann = test.join("ann", test.follower());
+  for (const auto* const key : {"a", "b"})
+    REQUIRE(test.save(ann, key, 0, {"x", 0}).error == error_code::ok);
+  const auto fire = [&] {
+    test.run_for(20s);
+    const auto count = test.take(ann)->getAlarms().size();
+    test.run_for(15s);
+    return count;
+  };
+  const auto end_alarm = [&](const std::string& key) {
+    return test.save(ann, key, test.load(key)->getVersion(), {.ends_alarm = true}).error;
+  };
+  for (int firing = 1; firing <= 6; ++firing) {
+    CHECK(seen.empty());
+    REQUIRE(fire() == 2);
+  }
+  const bool names_a = seen["group_alarms_failing"].starts_with("The alarm of the key a ");
+  const std::string named = names_a ? "a" : "b", other = names_a ? "b" : "a";
+  CHECK_THAT(seen["group_alarms_failing"], Catch::Contains("key " + named + " of the group g"));
+  REQUIRE(end_alarm(named) == error_code::ok);
+  REQUIRE(fire() == 1);
+  CHECK_THAT(seen["group_alarms_failing"], Catch::Contains("key " + other + " of the group g"));
+  REQUIRE(end_alarm(other) == error_code::ok);
+  test.run_for(15s);
+  CHECK(seen.empty());
 }
 
 TEST_CASE("a restore fences old owners, and repeats no version", "[simulation]") {
