@@ -99,14 +99,14 @@ void serve_register(call_context& in, wire::Scheduler::RegisterParams::Reader pa
     record = with_takeover_hash(record, hash);
     end_earlier_registration(in.with, string_of(params.getWorker()), hash, in.call.session);
   }
-  in.with.common().logins->note(in.call.session, in.call.who);
+  in.with.common().logins->note(in.with.tree(), in.call.session, in.call.who);
   register_worker(in.with, string_of(params.getWorker()), record, in.call.session, in.call.who);
 }
 
 void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
                 wire::Scheduler::PollResults::Builder results) {
   const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
-  in.with.common().logins->note(in.call.session, in.call.who);
+  in.with.common().logins->note(in.with.tree(), in.call.session, in.call.who);
   in.with.common().touched->workers.insert(string_of(params.getWorker()));  // For a new login.
   confirm_worker(in.with, string_of(params.getWorker()));
   auto list = results.initAssignments(list_size(inbox));

@@ -1,5 +1,7 @@
 #include "actors/tree/core/policy/authorizer.hpp"
 
+#include <algorithm>
+
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -105,7 +107,10 @@ void authorizer::clear_records() {
 access_policy& authorizer::edit() {
   ++generation_;
   findings_->seen.clear();
-  if (policy_.use_count() > 1) policy_ = std::make_shared<access_policy>(*policy_);
+  if (policy_.use_count() > 1) {
+    policy_ = std::make_shared<access_policy>(*policy_);
+    std::ranges::fill(cache_, cached_caller{});  // Frees the identities of the outdated entries.
+  }
   // `use_count` is a relaxed load, so it does not order a gateway's last read before this edit.
   // Dropping a reference does. It acts as an acquire fence that ThreadSanitizer also understands.
   std::shared_ptr<access_policy>{policy_}.reset();

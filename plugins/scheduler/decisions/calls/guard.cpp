@@ -153,7 +153,7 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
                                                   const write& what) const {
   if (!what.session) return std::nullopt;
   if (troupe::parent_path(what.path) == paths_.folder("workers"))
-    logins_->note(what.session, what.writer);
+    logins_->note(tree, what.session, what.writer);
   if (auto closed = about_closed_job(tree, what)) return closed;
   if (auto stale = about_stale_report(tree, paths_, what)) return stale;
   if (!strict_ || what.what == kind::set_acl) return std::nullopt;

@@ -33,4 +33,11 @@ std::shared_ptr<const known_job> definition_cache::read(const std::string& path,
   return known;
 }
 
+void definition_cache::forget_below(const std::string& job_path) {
+  const auto prefix = job_path + "/";
+  auto entry = entries_.lower_bound(prefix);
+  while (entry != entries_.end() && entry->first.starts_with(prefix))
+    entry = entries_.erase(entry);
+}
+
 }  // namespace scheduler

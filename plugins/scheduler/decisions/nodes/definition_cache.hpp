@@ -29,6 +29,8 @@ class definition_cache {
 public:
   /// Null if the bytes are not the definition of a job.
   std::shared_ptr<const known_job> read(const std::string& path, const troupe::blob& bytes);
+  /// Drops the definitions whose znodes are below the job's.
+  void forget_below(const std::string& job_path);
 
 private:
   struct entry {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "core/cron/schedule.hpp"
 
@@ -22,6 +23,7 @@ class recent_ends {
 public:
   void add(const std::string& job, bool has_failed, instant now) {
     const auto period = now / period_ms;
+    if (std::exchange(last_period_, period) != period) forget_quiet_jobs(now);
     auto& slot = jobs_[job].at(static_cast<std::uint64_t>(period) % periods);
     if (slot.period != period) slot = {period, {}};
     ++(has_failed ? slot.counts.failed : slot.counts.succeeded);
@@ -41,6 +43,7 @@ public:
   }
 
   void forget(const std::string& job) { jobs_.erase(job); }
+  [[nodiscard]] std::size_t size() const noexcept { return jobs_.size(); }
 
 private:
   static constexpr duration period_ms = 10'000;
@@ -50,7 +53,14 @@ private:
     std::int64_t period = 0;
     end_counts counts;
   };
+
+  /// `forget` misses the jobs that were deleted while another member was the leader.
+  void forget_quiet_jobs(instant now) {
+    std::erase_if(jobs_, [&](const auto& entry) { return of(entry.first, now) == end_counts{}; });
+  }
+
   std::map<std::string, std::array<period_counts, periods>> jobs_;
+  std::int64_t last_period_ = 0;  ///< Of the last `add`.
 };
 
 }  // namespace scheduler

@@ -139,6 +139,7 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
                            with.paths().events(job), with.paths().trigger(job)})
     if (remove_below(with, path, left)) return true;
   with.forget_job(job);
+  with.common().definitions->forget_below(with.paths().job(job));
   return remove_below(with, with.paths().job(job), left);
 }
 
