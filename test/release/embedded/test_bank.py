@@ -100,12 +100,19 @@ class Faults(BankCase):
         for number in (2, 3):
             self.bank.start(number)
         self.bank.await_service(1, 2, 3)
+        earlier = {host: len(host.log()) for host in self.bank.hosts.values()}
+
+        def count_logs_with(text):
+            return sum(text in host.log()[size:] for host, size in earlier.items())
         for number in (1, 2):
             network.ip("link", "set", f"member{number}", "nomaster")
-        self.bank.await_failure("no_owner")
+        # Host 1 has just lost a session, and does not repeat its warning within a minute.
+        self.bank.wait(lambda: count_logs_with("session_lost") >= 2, "the loss of the sessions")
         for number in (1, 2):
             network.ip("link", "set", f"member{number}", "master", "members")
         self.bank.await_service(1, 2, 3)
+        # The new leader keeps the lost sessions for their timeout, but no host waits for its own.
+        self.assertEqual(count_logs_with("another session has the address"), 0)
         self.bank.audit()
 
     def await_cuts(self, expected):
