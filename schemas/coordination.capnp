@@ -181,6 +181,11 @@ interface Session {
   # Counts the znodes of a mount that no member serves, and with `apply` deletes a batch of them.
   # Only for administrators. client::session::purge_mount describes the JSON.
   purgeMount @16 (mount :Text, apply :Bool, force :Bool) -> (refused :Error, json :Data);
+  # Returns what `top` returns for every member, as `GET /v1/members/top` does.
+  topOfMembers @17 () -> (refused :Error, json :Data);
+  # Returns the znodes, bytes and watches below the largest children of `path`, as `GET /v1/du/PATH`
+  # does (docs/operate/monitoring.md). Only for administrators.
+  du @18 (path :Data, limit :UInt32) -> (refused :Error, json :Data);
 }
 
 # The fields are those of `history_manifest` in troupe/base/history_transfer.hpp.

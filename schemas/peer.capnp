@@ -118,6 +118,9 @@ struct ClientExchange {
   firstSession @2 :UInt64;
   lastSession @3 :UInt64;
   clients @4 :List(Entry);
+  # Release 0.7.0 added the following fields. An older member answers without `usage`.
+  wantsUsage @5 :Bool;
+  usage @6 :Data;
 
   struct Entry {
     session @0 :UInt64;

@@ -4,12 +4,13 @@
 
 namespace troupe::broadcast {
 
-void clock_exchange::stamp(zab::message& outgoing) const {
+void clock_exchange::stamp(zab::message& outgoing) {
   const auto& body = outgoing.body;
   const bool carries_time =
       std::holds_alternative<zab::ping>(body) || std::holds_alternative<zab::pong>(body) ||
       std::holds_alternative<zab::join>(body) || std::holds_alternative<zab::new_leader>(body);
   if (!carries_time) return;
+  staleness_.sent(outgoing);
   auto& reading = outgoing.clock.emplace();
   reading.wall = local_.wall();
   if (time_->is_set()) reading.elapsed = time_->elapsed(local_);
@@ -17,6 +18,7 @@ void clock_exchange::stamp(zab::message& outgoing) const {
 
 void clock_exchange::receive(const zab::member& core, server_id from,
                              const zab::message& incoming) {
+  staleness_.received(core, from, incoming);
   const auto& reading = incoming.clock;
   if (reading && reading->elapsed && !time_->is_set()) time_->set(local_, *reading->elapsed);
   if (std::holds_alternative<zab::pong>(incoming.body) ||
@@ -33,6 +35,7 @@ void clock_exchange::receive(const zab::member& core, server_id from,
 }
 
 void clock_exchange::tick(const zab::member& core) {
+  staleness_.tick(core);
   if (!core.leads()) return;
   skews_.record(self_, local_.now(), time_->skew(local_));
   const auto& voters = core.members().voters();

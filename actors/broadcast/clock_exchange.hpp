@@ -8,22 +8,25 @@
 
 #include "actors/broadcast/core/member_clocks.hpp"
 #include "actors/broadcast/core/zab/member.hpp"
+#include "actors/broadcast/observer_staleness.hpp"
 
 namespace troupe::broadcast {
 
 /// A ping gives a learner the leader's time, and a pong gives the leader the learner's wall clock.
-/// A join gives both to a new leader that has just started.
+/// A join gives both to a new leader that has just started. The same messages date an observer's
+/// copy.
 class clock_exchange {
 public:
   explicit clock_exchange(const sdk::component_context& context)
       : local_(context.ports.clock), self_(context.deployment.server),
-        time_(sdk::ensemble_clock_of(context)) {}
+        time_(sdk::ensemble_clock_of(context)), staleness_(context) {}
 
-  void stamp(zab::message& outgoing) const;
+  void stamp(zab::message& outgoing);
   void receive(const zab::member& core, server_id from, const zab::message& incoming);
   /// Gives the quorum's skew to the tree, which steers the clock while this server leads.
   /// Call it also before the tree begins to lead.
   void tick(const zab::member& core);
+  [[nodiscard]] observer_staleness& staleness() noexcept { return staleness_; }
 
 private:
   const sdk::clock& local_;
@@ -31,6 +34,7 @@ private:
   const std::shared_ptr<sdk::ensemble_clock> time_;
   leader_time_filter filter_;
   skew_table skews_;
+  observer_staleness staleness_;
 };
 
 }  // namespace troupe::broadcast

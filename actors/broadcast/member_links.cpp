@@ -29,7 +29,10 @@ std::optional<role::peer::membership> member_links::take_update(const zab::membe
   }
   if (!served_) next.members.insert(members.file().members.begin(), members.file().members.end());
   linked_ = next;
-  return to_membership(self_, std::move(next), members.current_voters());
+  auto update = to_membership(self_, std::move(next), members.current_voters());
+  // The deployment file of a removed server still lists it, but it neither votes nor observes.
+  if (!members.admits(self_)) std::erase(update.observers, self_);
+  return update;
 }
 
 }  // namespace troupe::broadcast

@@ -52,7 +52,7 @@ bool member_status::show_committed(const zab::roster& members) {
   std::replace(text.begin(), text.end(), '\n', ' ');
   sdk::log::info("members_changed", {{"config", text}});
   if (!current.members.contains(self_))
-    sdk::log::warning("not_a_member", {{"reason", "this server is not in the list of members"},
+    sdk::log::warning("not_a_member", {{"reason", "this server was removed from the ensemble"},
                                        {"do", "stop this server, or add it to the ensemble"}});
   return true;
 }

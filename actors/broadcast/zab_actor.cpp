@@ -155,6 +155,7 @@ void zab_actor::start_core_if_ready() {
   identity_->load(epochs);
   if (!identity_->error().empty()) return fail(identity_->error());
   writes_.start_at(core_->log().committed());
+  clocks_.staleness().load(*core_);
   phase_ = phase::running;
   for (const auto& [peer, link] : outbox_.links())
     core_->link_up(peer);
@@ -492,6 +493,7 @@ void zab_actor::report_status(std::uint64_t token) {
   const auto tag = identity_ ? identity_->tag() : zab::ensemble_tag{};
   auto facts = status_.report(view, core_if_started(), serving_, tag, writes_.size());
   if (serving_.leads()) recipes_.add_facts(facts);
+  if (core_) clocks_.staleness().report(*core_, facts);
   supervisor_.send(role::component::status_report{token, number_, std::move(facts)});
 }
 

@@ -119,6 +119,7 @@ void peer_actor::change_members(const role::peer::membership& members) {
     dial_all(on);
   }
   review_history();
+  review_exclusion();
 }
 
 caf::behavior peer_actor::make_behavior() {
@@ -257,8 +258,8 @@ void peer_actor::review_history() {
   if (!guard_.review(identity_.self, identity_.affiliation.history(), membership_.observers))
     return;
   const auto verdict = guard_.verdict();
-  for (const auto& listener : on_withheld_)
-    listener.send(role::peer::links_withheld{verdict.allows() ? "" : verdict.reason});
+  for (const auto on : role::peer::all_channels)
+    on_withheld_[static_cast<std::size_t>(on)].send(withheld_on(on));
   if (verdict.allows()) {
     if (was_allowed) return;
     for (const auto on : role::peer::all_channels)
@@ -273,13 +274,33 @@ void peer_actor::review_history() {
   if (was_allowed) probe_members();
 }
 
+/// A server that was removed in its absence has only the refusals of the members as evidence.
+void peer_actor::review_exclusion() {
+  const auto own = identity_.self;
+  std::string reason;
+  if (!membership_.voters.is_voter(own) && std::ranges::count(membership_.observers, own) == 0) {
+    reason = "this server was removed from the ensemble";
+  } else if (unlisted_by_ && links_up() == 0) {
+    reason = "server " + std::to_string(unlisted_by_->value) + " does not list this server as a " +
+             "member, so it was probably removed from the ensemble, or has not been added yet";
+  }
+  if (std::exchange(exclusion_, reason) == reason) return;
+  on_withheld_[static_cast<std::size_t>(channel::election)].send(withheld_on(channel::election));
+}
+
+/// The broadcast takes any reason for a doubt about its history, so it gets no exclusion.
+role::peer::links_withheld peer_actor::withheld_on(channel on) const {
+  if (!guard_.verdict().allows()) return {guard_.verdict().reason};
+  return {on == channel::election ? exclusion_ : ""};
+}
+
 void peer_actor::attach(const role::peer::attach& m) {
   if (m.members) change_members(*m.members);
   if (m.affiliation) affiliate(*m.affiliation);
   if (m.on_withheld) {
     on_withheld_[static_cast<std::size_t>(m.channel)] = m.on_withheld;
-    if (!guard_.verdict().allows())
-      m.on_withheld.send(role::peer::links_withheld{guard_.verdict().reason});
+    if (auto withheld = withheld_on(m.channel); !withheld.reason.empty())
+      m.on_withheld.send(std::move(withheld));
   }
   auto& client = clients_[static_cast<std::size_t>(m.channel)];
   if (stopping_ || (client && client.pointer() == m.client.pointer())) return;
@@ -349,6 +370,7 @@ void peer_actor::tick() {
     stream->tick(now());
   if (guard_.survey().forget_visitors(now() - 3 * limits_.periods.silence)) review_history();
   guard_.log_alarm();
+  review_exclusion();
   if (listener_.tls_context() != courier_context_) update_courier();
   probe_members();
   if (stopping_) schedule_turn();
@@ -398,6 +420,7 @@ void peer_actor::report_status(std::uint64_t token) {
     report.facts.emplace_back("open_port", sdk::to_string(listen_));
   for (const auto& [server, reason] : guard_.survey().waiting())
     report.facts.emplace_back("member_waiting:" + std::to_string(server.value), reason);
+  if (!exclusion_.empty()) report.facts.emplace_back("not_a_member", exclusion_);
   if (guard_.has_alarm()) report.facts.emplace_back("alarm", guard_.verdict().reason);
   report.facts = listener_.with_tls_status(std::move(report.facts));
   supervisor_.send(std::move(report));

@@ -95,6 +95,9 @@ private:
   void review_history();
   /// For callers inside a dial or a link's start, which the verdict's effects could destroy.
   void review_history_soon();
+  /// Finds out whether this server is no member, and notifies the election of a change.
+  void review_exclusion();
+  [[nodiscard]] role::peer::links_withheld withheld_on(peer::channel on) const;
   void set_routes(const member_list& members);
   void change_members(const role::peer::membership& members);
   void send(const role::peer::send& m);
@@ -173,6 +176,9 @@ private:
   std::map<server_id, reverse_dials> reverse_dials_;
   std::array<role::peer::client, role::peer::channels> clients_;
   std::array<handle<role::peer::links_withheld>, role::peer::channels> on_withheld_;
+  /// A server that has refused this one as no member, since the last link came up.
+  std::optional<server_id> unlisted_by_;
+  std::string exclusion_;  ///< The reason why this server is no member; empty if it is one.
 
   bool started_ = false;
   bool stopping_ = false;

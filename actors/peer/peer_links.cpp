@@ -115,6 +115,7 @@ void peer_actor::link_is_up(link_stream& stream) {
   }
   if (to.link) end_link(*to.link, "a new connection replaced the link");
   to.link = &stream;
+  unlisted_by_.reset();
   to.up_since = now();
   note_announcement(state);
   log::info("peer_link_up", {{"component", component_},
@@ -178,6 +179,8 @@ void peer_actor::link_has_ended(link_stream& stream) {
   if (state.is_probe()) return probe_has_ended(stream);
   auto* const to = find(state.server(), state.on());
   if (state.refused()) log_refusal(stream, *state.refused());
+  if (state.refused() && state.refused()->is_unlisted && !unlisted_by_)
+    unlisted_by_ = state.server();
   if (!state.refused() && !stream.told_up && !stopping_) log_link_failure(stream);
   if (stream.told_up) {
     ++counted_.links_lost;

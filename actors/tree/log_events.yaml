@@ -32,7 +32,7 @@ sections:
       action: See [full tree](../operate/troubleshooting.md#full-tree).
     tree_nearly_full:
       meaning: The tree has reached 80 % of `max_bytes`.
-      action: Delete znodes, above all in `largest_subtree`, or add memory.
+      action: Find the large subtrees with `troupe du` and delete znodes, or add memory.
     watch_refused:
       meaning: >-
         `client` has reached its share of the [memory for watches](limits.md#watches). At most one line in ten seconds.

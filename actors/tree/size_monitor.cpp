@@ -39,7 +39,8 @@ void size_monitor::observe(const tree& of) {
                     {{"size_bytes", size_},
                      {"max_bytes", limit_},
                      {"largest_subtree", largest_subtree(committed.nodes())},
-                     {"do", "delete znodes, or raise max_bytes if memory allows"}});
+                     {"do", "find large subtrees with `troupe du` and delete znodes, or raise "
+                            "max_bytes if memory allows"}});
 }
 
 void size_monitor::report(const tree& of,

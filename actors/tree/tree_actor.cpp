@@ -62,7 +62,8 @@ tree_actor::tree_actor(caf::actor_config& config, sdk::reactor_unit& home,
 caf::behavior tree_actor::make_behavior() {
   return handlers<
       role::tree::actor, role::component::actor, storage::snapshot_client, role::watches::tree,
-      handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick, clock_tick>>(
+      handle<reap_tick, snapshot_step, list_step, session_end_step, expiry_tick, clock_tick>,
+      handle<role::usage::du_request, du_step>>(
       [this](role::tree::read& m) { read(m); }, [this](role::tree::prepare& m) { prepare(m); },
       [this](role::tree::deliver& m) { deliver(m); },
       [this](role::tree::watcher_identities& m) {
@@ -79,7 +80,7 @@ caf::behavior tree_actor::make_behavior() {
         begin_snapshot_if_wanted();
       },
       [this](role::backup::open& m) { open_backup(m); }, [this](const reap_tick&) { reap(); },
-      [this](const list_step&) { advance_lists(); },
+      [this](const list_step&) { advance_lists(); }, [this](const du_step&) { du_.advance(); },
       [this](const session_end_step&) { continue_session_end(); },
       [this](const snapshot_step& m) {
         if (snapshot_ && m.number == snapshots_begun_) write_snapshot();
@@ -125,6 +126,7 @@ caf::behavior tree_actor::make_behavior() {
       },
       [this](const clock_tick&) { check_clocks(); },
       [this](const role::tree::inspect& m) { inspect(m); },
+      [this](role::usage::du_request& m) { measure_subtree(m); },
       [this](const role::tree::read_changes& m) { tell_changes(m); },
       [this](role::tree::guard_mount& m) {
         if (m.limits) {
@@ -162,6 +164,7 @@ void tree_actor::on_exit() {
   time_.stop();
   publisher_.stop();
   survey_.stop();
+  du_.abort("this member is stopping; ask another member");
   snapshot_.reset();
   // Backward handles; keeping them would keep a cycle of actors alive.
   sequencer_.reset();

@@ -23,6 +23,7 @@
 #include "actors/tree/core/snapshots/snapshot_loader.hpp"
 #include "actors/tree/core/tree.hpp"
 #include "actors/tree/courtesy.hpp"
+#include "actors/tree/du_queue.hpp"
 #include "actors/tree/lane_outputs.hpp"
 #include "actors/tree/policy_publisher.hpp"
 #include "actors/tree/quota_monitor.hpp"
@@ -50,11 +51,15 @@ struct session_end_step {};
 struct expiry_tick {};
 /// To itself: compare the clocks.
 struct clock_tick {};
+/// To itself: measure the next slice of a subtree.
+struct du_step {};
 
 /// Translates between messages and the core, encodes what the core decided, and gives each lane
 /// what concerns it in one message per message handled. How much is in flight is bounded by those
 /// who send: gateways and the session component limit what they have outstanding.
-class tree_actor final : public sdk::pinned_actor, public role::backup::participant {
+class tree_actor final : public sdk::pinned_actor,
+                         public role::backup::participant,
+                         public role::usage::measurable_tree {
 public:
   tree_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context);
 
@@ -114,6 +119,7 @@ private:
   void publish_quarantines();
   void list_ephemerals(role::tree::inspection& into, std::size_t most) const;
   void inspect(const role::tree::inspect& message);
+  void measure_subtree(role::usage::du_request& request);
   void report_status(std::uint64_t token);
 
   const role::storage::actor storage_;
@@ -131,6 +137,7 @@ private:
   policy_publisher publisher_;
   watch_survey survey_{tree_, time_.clock(), clock_};
   room_monitor room_monitor_;
+  du_queue du_{tree_, timers_, [this] { self<handle<du_step>>().send(du_step{}); }};
   zxid quarantines_published_;  ///< The mzxid of `quarantine_path`; zero if it did not exist.
   sdk::log_budget size_refusals_{1, std::chrono::seconds{10}};
   sdk::log_budget share_refusals_{1, std::chrono::seconds{10}};  ///< Of mounts and retry records.
@@ -178,3 +185,4 @@ TROUPE_MESSAGE(troupe::tree::list_step)
 TROUPE_MESSAGE(troupe::tree::session_end_step)
 TROUPE_MESSAGE(troupe::tree::expiry_tick)
 TROUPE_MESSAGE(troupe::tree::clock_tick)
+TROUPE_MESSAGE(troupe::tree::du_step)

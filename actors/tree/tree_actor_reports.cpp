@@ -17,6 +17,8 @@ namespace {
 
 void add_backup_facts(const state& committed, wall_time now,
                       std::vector<std::pair<std::string, std::string>>& facts) {
+  if (committed.find(backup_copy_failure_path) != nullptr)
+    facts.emplace_back("backup_copy_failed", "1");
   const auto* const record = committed.find(backup_record_path);
   if (record == nullptr) return;
   const auto data = committed.data_of(*record);
@@ -111,7 +113,8 @@ void tree_actor::tell_complaints() {
                                     {"max_bytes", tree_.options().max_bytes},
                                     {"largest_subtree", largest_subtree(tree_.committed().nodes())},
                                     {"effect", "writes that make the tree grow are refused"},
-                                    {"do", "delete znodes, or raise max_bytes if memory allows"},
+                                    {"do", "find large subtrees with `troupe du` and delete "
+                                           "znodes, or raise max_bytes if memory allows"},
                                     {"not_told", *left_out}});
       break;
     case complaint::kind::mount_full:
@@ -161,6 +164,13 @@ void tree_actor::inspect(const role::tree::inspect& message) {
     answer.truncated = answer.truncated || answer.watch_count > message.most;
   }
   lane->second.send(std::move(answer));
+}
+
+void tree_actor::measure_subtree(role::usage::du_request& request) {
+  if (ready_ && (!loader_ || loader_->complete())) return du_.add(std::move(request));
+  request.to.send(
+      role::usage::du_report{request.number, error_code::not_leader,
+                             "this member is loading its tree; try again, or ask another member"});
 }
 
 /// Whoever asks for lists of everything must not hold up everybody else, so both what is shown and

@@ -63,6 +63,7 @@ void tree_actor::load(role::tree::load& message) {
 std::string tree_actor::load_piece(const storage::recovery::snapshot_begin& piece) {
   if (snapshot_) snapshot_forgotten_ = true;
   snapshot_.reset();
+  du_.abort("this member has begun to load a snapshot; try again, or ask another member");
   if (tree_.unfinished_lists() > 0) {
     tree_.give_up_lists();
     flush();

@@ -125,6 +125,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="backup_overdue"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="backup_copy_failed"}'
+        values: 1x20
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -152,6 +154,7 @@ tests:
           - { labels: '{alertname="TroupeTlsReloadFailing"}', value: 1 }
           - { labels: '{alertname="TroupeAuditEventsLost"}', value: 1 }
           - { labels: '{alertname="TroupeBackupOverdue"}', value: 1 }
+          - { labels: '{alertname="TroupeBackupCopyFailed"}', value: 1 }
           - { labels: '{alertname="TroupeLogLinesDropped"}', value: 1 }
 
   - name: a lasting difference between members raises one alert, but a rollout does not
@@ -421,6 +424,24 @@ tests:
           - { labels: '{alertname="TroupeMemberNotServing"}', value: 1 }
           - { labels: '{alertname="TroupeTrialMismatch"}', value: 1 }
           - { labels: '{alertname="TroupeTrialLagging"}', value: 1 }
+
+  - name: an observer alerts if its copy stays old or has no known age, but not for a restart
+    interval: 1m
+    input_series:
+      - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="voter"}'
+        values: NaN NaN NaN NaN NaN
+      - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="restarted"}'
+        values: 0.3 0.3 0.3 40 45
+      - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="cut"}'
+        values: 0+60x4
+      - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="empty"}'
+        values: Inf Inf Inf Inf Inf
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing", finding="observer_stale"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{instance="cut"}', value: 1 }
+          - { labels: '{instance="empty"}', value: 1 }
 
   - name: each finding raises one alert, also if several members have it
     interval: 1m

@@ -15,11 +15,20 @@ client_usage::client_usage(const component_context& context, std::string protoco
       max_bytes_(context.metrics->gauge("troupe_busiest_client_bytes_per_second",
                                         "Bytes per second of the busiest client of this port.")) {}
 
+void client_usage::sample_paths(const std::vector<role::tree::read_request>& reads,
+                                const std::vector<write_request>& writes) {
+  if (reads.empty() && writes.empty()) return;
+  const auto now = clock_.now();
+  paths_.add(now, reads);
+  paths_.add(now, writes);
+}
+
 void client_usage::publish(traffic_meter* mounts) {
   constexpr std::size_t max_clients = 50;
   auto sample = empty_sample_;
   sample.clients = clients_.busiest(clock_.now(), max_clients);
   if (mounts != nullptr) sample.mounts = mounts->busiest(clock_.now(), mounts->size());
+  sample.paths = paths_.window(clock_.now());
   double requests = 0, bytes = 0;
   for (const auto& client : sample.clients) {
     requests = std::max(requests, client.requests);

@@ -45,6 +45,7 @@ from runner.task_logs import TASK_LOGS
 from runner.task_ratios import ONE_SLOT, RUN_CROWD
 from runner.threads import THREADS
 from runner.undo import UNDO
+from runner.usage import USAGE
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
 
@@ -53,10 +54,11 @@ PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
-SINGLE |= BACKLOG
+SINGLE |= USAGE | BACKLOG
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
-TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http"}
+TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
+                  "path-instructions"}
 MOST_STOLEN = 0.02
 EXIT_WRONG, EXIT_MISSED = 2, 3
 
@@ -90,6 +92,8 @@ def arguments():
                "`python-cost` compares Python's consumers with those of release 0.6.0; "
                "`access-instructions` counts those that access control adds; "
                "`quota-instructions` counts those that quotas add; "
+               "`path-instructions` counts those that the sampling of paths adds; "
+               "`du`: a quiet client while `troupe du` measures a million znodes; "
                "`task-instructions` counts those of a scheduler's task; "
                "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
                "`one-slot` measures what workers gain when a report returns the next task; "

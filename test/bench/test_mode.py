@@ -42,6 +42,7 @@ from runner.task_logs import task_logs
 from runner.task_ratios import one_slot, run_crowd
 from runner.threads import threads
 from runner.undo import undo
+from runner.usage import du
 from runner.workloads import COMPARABLE, run_load
 from support.ports import FIRST_OUTGOING, free_port
 from support.servers import ROOT, ServerError
@@ -324,6 +325,7 @@ def test_envelope(folder):
     figures += undo(folder, Tiny(), ["troupe"], 10_000)
     expect_page_rows(figures, "close-ephemerals", "undo", "distant-join")
     figures += backlog_costs(folder, Tiny(), ["troupe"], 2_000)
+    figures += du(folder, Tiny(), ["troupe"], 5_000)
     figures += task_logs(folder, Tiny(), ["troupe"], 200_000, 1)
     expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
 

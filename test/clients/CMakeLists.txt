@@ -121,7 +121,8 @@ endif()
 if(TARGET plugin_scheduler)
   troupe_process_test(console:routes console/test_routes.py 300)
   troupe_process_test(console:proxy console/test_proxy.py 300 BUSY TIER integration)
-  foreach(name access_page demo job_repairs recipe_pages server_pages submitted_work trouble)
+  foreach(name access_page demo job_repairs recipe_pages server_pages submitted_work trouble
+          usage_pages)
     troupe_process_test(console:${name} console/test_${name}.py 300 TIER long
                         ENVIRONMENT "UNSTABLE_PLUGIN=$<TARGET_FILE:plugin_unstable>")
   endforeach()

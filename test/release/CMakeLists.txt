@@ -72,9 +72,12 @@ if(TARGET plugin_scheduler)
   file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}"
        "${PROJECT_SOURCE_DIR}/docs/*/*.md")
   # These pages need hosts.
-  list(REMOVE_ITEM pages docs/operate/production.md docs/operate/disaster.md)
+  list(REMOVE_ITEM pages docs/operate/production.md docs/operate/disaster.md
+       docs/operate/second-site.md)
   troupe_process_test(docs:disaster docs/test_disaster.py 240)
+  troupe_process_test(docs:lost_site docs/test_lost_site.py 240)
   troupe_process_test(docs:production docs/test_production.py 300 TIER long)
+  troupe_process_test(docs:second_site docs/test_second_site.py 600 TIER long)
   foreach(page README.md ${pages})
     file(STRINGS "${PROJECT_SOURCE_DIR}/${page}" markers REGEX "^ *<!-- *test:" LIMIT_COUNT 1)
     if(markers)

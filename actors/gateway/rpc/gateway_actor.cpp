@@ -92,7 +92,7 @@ caf::behavior gateway_actor::make_behavior() {
                   role::recipe::local_host, handle<role::tree::changes>, role::broadcast::asker,
                   role::peer::client, role::api::host, role::failures::listener,
                   role::members::asker, role::usage::asker, role::access::source,
-                  role::clients::asker, role::clients::source>(
+                  role::clients::asker, role::clients::source, role::usage::du_asker>(
       // CAF tries the handlers in order, so the most frequent messages come first.
       [this](role::api::request& m) {
         desk_.at(ports_.clock.now());
@@ -145,6 +145,7 @@ caf::behavior gateway_actor::make_behavior() {
       [this](const role::api::changes_sent& m) { api_.on(m); },
       [this](const role::members::document& m) { session_admin_.on(m); },
       [this](const role::usage::report& m) { session_admin_.on(m); },
+      [this](const role::usage::du_report& m) { session_admin_.du().on(m); },
       [this](role::clients::listing& m) { session_admin_.on(m); },
       [this](const role::clients::query& m) {
         role::clients::actor{failures_.pointer()}.send(
@@ -190,6 +191,8 @@ void gateway_actor::start() {
   const role::clients::actor client_board{failures_.pointer()};
   client_board.send(role::clients::subscribe{number_, self<role::clients::source>()});
   session_admin_.start(client_board, self<role::clients::asker>());
+  session_admin_.du().start(role::usage::du_receiver(tree_.pointer()),
+                            self<role::usage::du_asker>());
   const role::reload::actor reloader{failures_.pointer()};
   reloader.send(role::reload::subscribe{number_, self<role::reload::listener>()});
   reloads_.start(reloader, self<role::reload::asker>());
@@ -342,6 +345,7 @@ void gateway_actor::tell_others() {
       return desk_.link_of(number) == api_link ? audit_protocol::http : audit_protocol::native;
     });
   }
+  usage_.sample_paths(turn.reads.requests, turn.writes.requests);
   sender_.send(turn);
   for (auto& one : turn.questions) {
     one.to = self<handle<role::tree::changes>>();
@@ -375,8 +379,9 @@ void gateway_actor::tick() {
   start_ticking();
 }
 
-void gateway_actor::request_usage() {
-  role::usage::actor{failures_.pointer()}.send(role::usage::request{self<role::usage::asker>()});
+void gateway_actor::request_usage(bool of_all_members) {
+  role::usage::actor{failures_.pointer()}.send(
+      role::usage::request{self<role::usage::asker>(), of_all_members});
 }
 
 void gateway_actor::request_members() {

@@ -74,7 +74,7 @@ private:
   void start_ticking();
   void tick();
   void report_status(std::uint64_t token);
-  void request_usage();
+  void request_usage(bool of_all_members);
   void request_members();
 
   /// Hands a message from another room to the desk.
@@ -101,8 +101,8 @@ private:
   recipe_channel recipe_channel_;
   call_router& recipes_ = *recipe_channel_.router();
   session_admin session_admin_{
-      desk_,   limits_, ports_.clock, [this] { request_usage(); }, [this] { request_members(); },
-      faults_, mounts_};
+      desk_, limits_, ports_.clock, [this](bool of_all_members) { request_usage(of_all_members); },
+      [this] { request_members(); }, faults_, mounts_};
   reload_relay reloads_{session_admin_, limits_};
   api_host api_{desk_, recipes_, limits_, session_admin_};
   backup_relay backups_{desk_, limits_,

@@ -71,7 +71,7 @@ blob json_of(const role::api::reply& reply) {
 }
 
 session_admin::session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
-                             std::function<void()> request_usage,
+                             std::function<void(bool)> request_usage,
                              std::function<void()> request_members,
                              std::shared_ptr<sdk::fault_board> faults,
                              mount_admin::deployment mounts)
@@ -119,6 +119,8 @@ void session_admin::run(const task& request) {
   if (request.action.what == session_task::list) return list(request);
   if (request.action.what == session_task::list_ended) return list_ended(request);
   if (request.action.what == session_task::top) return top(request);
+  if (request.action.what == session_task::top_of_members) return top_of_members(request);
+  if (request.action.what == session_task::du) return measure_subtree(request);
   if (request.action.what == session_task::manage_mount) return manage_mount(request);
   if (request.action.what == session_task::quarantines ||
       request.action.what == session_task::resume_recipe)
@@ -157,12 +159,27 @@ void session_admin::list_ended(const task& request) const {
 
 void session_admin::top(const task& request) {
   if (!desk_.policy().may_inspect(request.caller)) return deny(request, "listing clients");
-  awaiting_usage_.push_back(request);
-  if (awaiting_usage_.size() == 1) request_usage_();
+  await_usage(request, false);
+}
+
+void session_admin::top_of_members(const task& request) {
+  if (!request.privileged) return deny_control(request, "listing the clients of all members");
+  await_usage(request, true);
+}
+
+void session_admin::await_usage(const task& request, bool of_all_members) {
+  auto& waiting = awaiting_usage_[of_all_members];
+  waiting.push_back(request);
+  if (waiting.size() == 1) request_usage_(of_all_members);
+}
+
+void session_admin::measure_subtree(const task& request) {
+  if (!request.privileged) return deny_control(request, "measuring a subtree");
+  du_.request(request.action.path, request.action.limit, desk_.server().server, request.done);
 }
 
 void session_admin::on(const role::usage::report& report) {
-  for (const auto& request : std::exchange(awaiting_usage_, {}))
+  for (const auto& request : std::exchange(awaiting_usage_[report.of_all_members], {}))
     request.done({.value = request.privileged ? report.full : report.redacted});
 }
 

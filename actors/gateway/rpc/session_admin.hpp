@@ -15,6 +15,7 @@
 #include <troupe/sdk/ports.hpp>
 
 #include "actors/gateway/rpc/desk.hpp"
+#include "actors/gateway/rpc/du_relay.hpp"
 #include "actors/gateway/rpc/limits.hpp"
 #include "actors/gateway/rpc/mount_admin.hpp"
 
@@ -31,8 +32,9 @@ public:
   /// The references outlive this object. Each call of `request_usage` leads to one `on(report)`,
   /// and each call of `request_members` to one `on(document)`.
   session_admin(desk& sessions, const link_limits& limits, const sdk::clock& clock,
-                std::function<void()> request_usage, std::function<void()> request_members,
-                std::shared_ptr<sdk::fault_board> faults, mount_admin::deployment mounts = {});
+                std::function<void(bool of_all_members)> request_usage,
+                std::function<void()> request_members, std::shared_ptr<sdk::fault_board> faults,
+                mount_admin::deployment mounts = {});
   session_admin(const session_admin&) = delete;
   session_admin& operator=(const session_admin&) = delete;
 
@@ -51,6 +53,7 @@ public:
     self_ = std::move(self);
   }
   void on(role::clients::listing& found);
+  [[nodiscard]] du_relay& du() noexcept { return du_; }
   /// Returns this gateway's native and HTTP clients.
   [[nodiscard]] std::vector<client_info> clients_in(session_range sessions) const;
   /// Drops the requests that wait for a report.
@@ -60,6 +63,7 @@ public:
     awaiting_clients_.clear();
     awaiting_usage_.clear();
     awaiting_members_.clear();
+    du_.stop();
   }
   /// Remembers the client until the session ends.
   void note_http_client(session_id session, milliseconds timeout, identities caller,
@@ -98,6 +102,9 @@ private:
   void list(const task& request);
   void list_ended(const task& request) const;
   void top(const task& request);
+  void top_of_members(const task& request);
+  void await_usage(const task& request, bool of_all_members);
+  void measure_subtree(const task& request);
   void member_reports(const task& request);
   void await_members(const task& request);
   void quarantines(const task& request);
@@ -116,8 +123,10 @@ private:
   desk& desk_;
   const link_limits& limits_;
   const sdk::clock& clock_;
-  const std::function<void()> request_usage_;
-  std::vector<task> awaiting_usage_;  ///< These share the one report that is under way.
+  const std::function<void(bool)> request_usage_;
+  /// The key is `of_all_members`. Each list shares the one report that is under way.
+  std::map<bool, std::vector<task>> awaiting_usage_;
+  du_relay du_;
   const std::function<void()> request_members_;
   std::vector<task> awaiting_members_;  ///< These share the one document that is under way.
   const std::shared_ptr<sdk::fault_board> faults_;      ///< Null in tests without a deployment.

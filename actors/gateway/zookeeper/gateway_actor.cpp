@@ -276,6 +276,7 @@ void gateway_actor::tell_others() {
     audit_->on_sending(turn.reads, turn.writes, turn.gone,
                        [](std::uint64_t) { return audit_protocol::zookeeper; });
   }
+  usage_.sample_paths(turn.reads.requests, turn.writes.requests);
   sender_.send(turn);
   for (auto& one : turn.tree_questions)
     tree_.send(one);

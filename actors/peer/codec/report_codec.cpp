@@ -140,6 +140,9 @@ std::string encode_clients(const client_exchange& exchange) {
   root.setIsAnswer(exchange.is_answer);
   root.setFirstSession(exchange.sessions.first.value);
   root.setLastSession(exchange.sessions.last.value);
+  root.setWantsUsage(exchange.wants_usage);
+  if (!exchange.usage.empty())
+    root.setUsage(kj::arrayPtr(exchange.usage.data(), exchange.usage.size()).asBytes());
   auto clients = root.initClients(fitting_clients(exchange.clients));
   for (unsigned i = 0; i < clients.size(); ++i) {
     const auto& from = exchange.clients[i];
@@ -158,6 +161,9 @@ std::string encode_clients(const client_exchange& exchange) {
 std::optional<client_exchange> decode_clients(std::string_view bytes) {
   return decode_payload<wire::ClientExchange, client_exchange>(bytes, [](auto root, auto& to) {
     to = {root.getRound(), root.getIsAnswer(), {{root.getFirstSession()}, {root.getLastSession()}}};
+    to.wants_usage = root.getWantsUsage();
+    const auto usage = root.getUsage().asChars();
+    to.usage.assign(usage.begin(), usage.end());
     for (const auto client : root.getClients()) {
       if (to.clients.size() == client_exchange::max_clients) break;
       to.clients.push_back(read_client(client));

@@ -189,7 +189,8 @@ void handshake::on_refusal(std::string_view payload) {
   if (!what) return malformed("the other server's rejection is malformed; read its log for the "
                               "reason");
   state_ = state::refused;
-  failure_ = {told(*what, identity_), what->reason != refusal_reason::not_ready, true};
+  failure_ = {told(*what, identity_), what->reason != refusal_reason::not_ready, true,
+              what->reason == refusal_reason::not_a_member};
   if (is_probe() && side_ == side::dialed) note_refused_probe(*what);
 }
 

@@ -109,6 +109,7 @@ public:
     std::string why;           ///< with both values, for people
     bool worth_a_line = true;  ///< false: what is normal while servers start
     bool by_other_end = false;
+    bool is_unlisted = false;  ///< The other end does not list this server as a member.
   };
   [[nodiscard]] const failure& why() const noexcept { return failure_; }
 

@@ -58,9 +58,11 @@ backup:
   claim: ""   # The name of your PersistentVolumeClaim for backups; if empty, there are none.
   schedule: "0 * * * *"
   keep: 48
+  copyTo: ""   # A directory of an rclone remote that gets a copy of each backup: s3:bucket/troupe
+  rcloneSecret: ""   # The name of your Secret whose key rclone.conf defines that remote.
 
-# Stops the ensemble and restores `latest`, a file in backup.claim, or the data of a surviving voter
-# such as NAME-1. The ensemble starts when the value is empty again.
+# Stops the ensemble and restores `latest`, a file in backup.claim or backup.copyTo, or the data of a
+# surviving voter such as NAME-1. The ensemble starts when the value is empty again.
 restore: ""
 # With restore, for a planned move: starts the missed fire times instead of holding them.
 runMissed: false

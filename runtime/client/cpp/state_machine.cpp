@@ -280,8 +280,6 @@ kj::Promise<void> session_state_machine::when_connected() {
   return kj::mv(promise.promise);
 }
 
-namespace {
-
 answer failed_feature(const kj::Exception& error, const std::string& feature) {
   answer failed;
   const bool is_old_server = error.getType() == kj::Exception::Type::UNIMPLEMENTED;
@@ -291,8 +289,6 @@ answer failed_feature(const kj::Exception& error, const std::string& feature) {
                     : error.getDescription().cStr();
   return failed;
 }
-
-}  // namespace
 
 kj::Promise<answer> session_state_machine::backup(backup_writer write) {
   return when_connected()

@@ -29,6 +29,9 @@
 
 namespace troupe::client {
 
+/// Returns the answer for a call that has failed, perhaps because the server lacks `feature`.
+answer failed_feature(const kj::Exception& error, const std::string& feature);
+
 /// What `session` promises. Everything of KJ's that may be in use is destroyed in an event of its
 /// own (`bury`).
 class session_state_machine final : private codec::connection_host,

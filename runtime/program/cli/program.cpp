@@ -20,6 +20,7 @@
 #include "runtime/program/cli/reload_command.hpp"
 #include "runtime/program/cli/security/init_command.hpp"
 #include "runtime/program/cli/security/init_security.hpp"
+#include "runtime/program/cli/shell/du_verb.hpp"
 #include "runtime/program/cli/shell/top_verb.hpp"
 #include "runtime/program/cli/supersede_option.hpp"
 #include "runtime/program/cli/undo/undo_command.hpp"
@@ -281,6 +282,7 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
     for (const auto& declare : modules)
       declare(host);
     add_top_verb(app, host.take);
+    add_du_verb(app, host.take);
     declare_reload(app, host.take_standalone);
     history::add_changes_verb(app, host.take);
     undo::declare_undo(app, host.take);

@@ -66,11 +66,14 @@ caf::behavior supervisor::make_behavior() {
       [this](const role::members::links& m) {
         reports_.on(m);
         clients_.on(m);
+        usage_poll_.on(m);
       },
       [this](const role::clients::subscribe& m) { clients_.on(m); },
       [this](const role::clients::request& m) { clients_.on(m); },
       [this](role::clients::answer& m) { clients_.on(m); },
-      [this](role::clients::received& m) { clients_.on(m); },
+      [this](role::clients::received& m) {
+        usage_poll::handles(m.message) ? usage_poll_.on(m) : clients_.on(m);
+      },
       [this](role::members::received& m) { reports_.on(m); },
       [this](reload_request& m) { reloader_.request(std::move(m)); },
       [this](const role::reload::request& m) {
@@ -81,6 +84,7 @@ caf::behavior supervisor::make_behavior() {
       [this](const role::reload::subscribe& m) { mount_listeners_[m.component] = m.listener; },
       [this](role::usage::sample& m) { usage_.update(std::move(m)); },
       [this](const role::usage::request& m) {
+        if (m.of_all_members) return usage_poll_.request(m.to);
         collect([this, m](const auto& all) { m.to.send(usage_.report(overview(0, all))); });
       },
       [this](const role::failures::subscribe& m) { failures_.subscribe(m); },
@@ -104,6 +108,7 @@ void supervisor::on_exit() {
   failures_.close();
   reports_.close();
   clients_.close();
+  usage_poll_.close();
   reloader_.abandon();
   mount_listeners_.clear();
   deadline_.reset();

@@ -19,6 +19,7 @@
 #include "runtime/server/compose/failure_board.hpp"
 #include "runtime/server/compose/members/client_board.hpp"
 #include "runtime/server/compose/members/member_board.hpp"
+#include "runtime/server/compose/members/usage_poll.hpp"
 #include "runtime/server/compose/plan.hpp"
 #include "runtime/server/compose/reloader.hpp"
 #include "runtime/server/compose/usage_board.hpp"
@@ -183,6 +184,11 @@ private:
                           collect([this](const auto& all) { reports_.on(overview(0, all)); });
                         }};
   client_board clients_{info_.server, *places_.front().ports};
+  usage_poll usage_poll_{info_.server, *places_.front().ports, [this](const auto& done) {
+                           collect([this, done](const auto& all) {
+                             done(usage_.report(overview(0, all)).full);
+                           });
+                         }};
   const monotonic_time started_;
   reloader reloader_{*this, *places_.front().ports, owner_.read_file};
   std::map<std::uint32_t, role::reload::listener> mount_listeners_;  ///< By component number.

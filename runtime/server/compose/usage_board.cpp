@@ -7,6 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "runtime/server/compose/busiest_paths.hpp"
+
 namespace troupe::compose {
 namespace {
 
@@ -80,6 +82,48 @@ usage_json mount_list(const usage_samples& samples, const role::overview::report
   return usage_list(rows);
 }
 
+double sampled_rate(std::uint64_t requests) {
+  static_assert(path_sampler::window_seconds == traffic_meter::window_seconds);
+  return static_cast<double>(requests) / path_sampler::window_seconds;
+}
+
+/// The samples lack the protocol and the port, which the list of the busiest clients usually has.
+usage_json path_client(const usage_samples& samples, const busy_path::client& client) {
+  usage_json row;
+  if (client.session) row["session"] = std::to_string(client.session.value);
+  row["address"] = client.address;
+  for (const auto* sample : samples) {
+    const auto known = std::ranges::find_if(sample->clients, [&](const traffic_rate& rate) {
+      return rate.session == client.session &&
+             (client.session || (sample->protocol == "http" && rate.name == client.address));
+    });
+    if (known == sample->clients.end()) continue;
+    row["protocol"] = sample->protocol;
+    row["address"] = known->name;
+  }
+  if (!client.user.empty()) row["user"] = client.user;
+  row["requests_per_second"] = sampled_rate(client.requests);
+  return row;
+}
+
+usage_json path_list(const usage_samples& samples) {
+  sampled_seconds seconds;
+  for (const auto* sample : samples)
+    seconds.insert(seconds.end(), sample->paths.begin(), sample->paths.end());
+  auto list = usage_json::array();
+  for (const auto& row : busiest_paths(seconds)) {
+    auto clients = usage_json::array();
+    for (const auto& client : row.clients)
+      clients.push_back(path_client(samples, client));
+    list.push_back({{"path", row.path},
+                    {"below", row.is_below},
+                    {"reads_per_second", sampled_rate(row.reads)},
+                    {"writes_per_second", sampled_rate(row.writes)},
+                    {"clients", std::move(clients)}});
+  }
+  return list;
+}
+
 }  // namespace
 
 role::usage::report usage_board::report(const role::overview::report& status) const {
@@ -92,12 +136,13 @@ role::usage::report usage_board::report(const role::overview::report& status) co
   for (const auto& asked : status.components)
     if (!asked.answered) unresponsive.push_back(asked.name);
   const auto render = [&, mounts = mount_list(fresh, status)](bool privileged) {
-    const usage_json all{{"member", status.server.value},
-                         {"window_ms", traffic_meter::window_seconds * 1000},
-                         {"privileged", privileged},
-                         {"unresponsive", unresponsive},
-                         {"clients", client_list(fresh, privileged)},
-                         {"mounts", mounts}};
+    usage_json all{{"member", status.server.value},
+                   {"window_ms", traffic_meter::window_seconds * 1000},
+                   {"privileged", privileged},
+                   {"unresponsive", unresponsive},
+                   {"clients", client_list(fresh, privileged)},
+                   {"mounts", mounts}};
+    if (privileged) all["paths"] = path_list(fresh);
     return blob{all.dump(-1, ' ', false, usage_json::error_handler_t::replace)};
   };
   return {render(true), render(false)};

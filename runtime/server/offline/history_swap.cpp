@@ -32,6 +32,7 @@ constexpr std::array swapped_files{storage::epochs_file,
                                    ensemble_file,
                                    origin_file,
                                    superseded_file,
+                                   "last-current",
                                    "voters"};
 constexpr std::array swapped_directories{storage::log_directory, storage::snapshot_directory};
 

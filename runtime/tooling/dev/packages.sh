@@ -37,7 +37,7 @@ cpp_test_packages=(catch2 librapidcheck-dev)
 quick_test_packages=("${cpp_test_packages[@]}" git libsasl2-modules)
 test_packages=(
   "${quick_test_packages[@]}" python3-{kazoo,pure-sasl,cryptography,yaml}
-  curl groff-base iproute2 openssl procps strace
+  curl groff-base iproute2 openssl procps rclone strace
 )
 java_packages=(
   default-jdk-headless libzookeeper-java libcurator-{recipes,discovery}-java

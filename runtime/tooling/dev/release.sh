@@ -154,4 +154,5 @@ command_disaster_test() {
     "$system"
   as_root "${with_harness[@]:?}" "$root/test/release/docs/test_disaster_systemd.py" "$packages" \
     "$system"
+  as_root "${with_harness[@]:?}" "$root/test/release/docs/test_second_site.py" "$packages" "$system"
 }

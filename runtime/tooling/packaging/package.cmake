@@ -98,6 +98,7 @@ if(debian_release STREQUAL "13")
   string(APPEND CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS ", tzdata-legacy")
 endif()
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "libsasl2-modules, libsasl2-modules-gssapi-mit")
+set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "rclone")
 set(CPACK_COMPONENT_SERVER_DESCRIPTION
     "Coordination service for ZooKeeper's clients\n\
  A server that applications use for small consistent data, watches, sessions,\n\

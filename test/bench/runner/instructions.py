@@ -1,11 +1,13 @@
 """Instructions per operation, counted by callgrind. Unlike times, they hardly vary between runs."""
 
 import contextlib
+import dataclasses
 import json
 import pathlib
 import re
 import shutil
 import socket
+from typing import Self
 
 from support import wire
 
@@ -43,13 +45,32 @@ def counted(profile: pathlib.Path) -> int:
     return int(total[1])
 
 
+@dataclasses.dataclass(frozen=True)
+class Counting:
+    """Selects another program, or only the functions that match a pattern, with their callees."""
+
+    program: str | None = None
+    only_within: str | None = None
+
+
+EVERYTHING = Counting()
+
+
 class CountedTroupe(Troupe):
     """A server under callgrind, which counts the user-space instructions of all its threads."""
 
     defaults = {"tree.enforce_quota": "true"}
+    only_within: str | None = None
 
     def command(self) -> list[str]:
-        return [*callgrind(self.folder / "profile"), *super().command()]
+        selection = [f"--toggle-collect={self.only_within}"] if self.only_within else []
+        return [*callgrind(self.folder / "profile"), *selection, *super().command()]
+
+    def counting(self, counting: Counting) -> Self:
+        if counting.program:
+            self.program = counting.program
+        self.only_within = counting.only_within
+        return self
 
     def stop_and_count(self) -> int:
         self.stop()
@@ -75,9 +96,9 @@ def set_quotas(server: Troupe) -> None:
 
 
 def count_http_run(folder: pathlib.Path, load: str, operations: int,
-                   has_quotas: bool) -> tuple[int, int]:
+                   has_quotas: bool, counting: Counting = EVERYTHING) -> tuple[int, int]:
     """As `count_run`, with one request in flight on each HTTP connection."""
-    with CountedHttpTroupe(folder) as server, contextlib.ExitStack() as sockets:
+    with CountedHttpTroupe(folder).counting(counting) as server, contextlib.ExitStack() as sockets:
         if has_quotas:
             set_quotas(server)
         links = [Connection(sockets.enter_context(socket.create_connection(
@@ -94,9 +115,9 @@ def count_http_run(folder: pathlib.Path, load: str, operations: int,
 
 
 def count_run(folder: pathlib.Path, load: str, operations: int,
-              has_quotas: bool) -> tuple[int, int]:
+              has_quotas: bool, counting: Counting = EVERYTHING) -> tuple[int, int]:
     """Returns the instructions of a server's whole life, and the operations that it answered."""
-    with CountedTroupe(folder) as server:
+    with CountedTroupe(folder).counting(counting) as server:
         if has_quotas:
             set_quotas(server)
         reading = run_load(server, (load, *PIPELINED), deadline_s=600, warm_up=0, keep=True,
@@ -105,11 +126,11 @@ def count_run(folder: pathlib.Path, load: str, operations: int,
 
 
 def per_operation(folder: pathlib.Path, load: str, operations: int,
-                  has_quotas: bool = False) -> float:
+                  has_quotas: bool = False, counting: Counting = EVERYTHING) -> float:
     """Start, set-up and shutdown cost the same in a short and a long run, and cancel out."""
     run = count_http_run if load in HTTP_REQUESTS else count_run
-    short, few = run(folder, load, operations // 5, has_quotas)
-    long, many = run(folder, load, operations // 5 + operations, has_quotas)
+    short, few = run(folder, load, operations // 5, has_quotas, counting)
+    long, many = run(folder, load, operations // 5 + operations, has_quotas, counting)
     return (long - short) / (many - few)
 
 

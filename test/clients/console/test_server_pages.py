@@ -227,16 +227,6 @@ class Pages(SingleServerCase):
         wait_until(lambda: client.client_id not in (None, client_id),
                    "the client to learn of the end")
 
-    def test_top(self):
-        self.open("top")
-        client = self.kazoo()
-        client.add_auth("digest", f"{HOSTILE}:password")
-        self.browser.see("Clients of member 1", hex(client.client_id[0] % 2**64),
-                         f"digest:{HOSTILE}", "no session", "/troupe/queues")
-        self.browser.screenshot("top")
-        self.browser.click("Sort by bytes")
-        self.browser.see("Sort by requests")
-
     def test_the_generated_form_calls_any_method(self):
         self.open("api")
         self.browser.see("recipe.sync")

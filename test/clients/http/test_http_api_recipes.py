@@ -180,6 +180,7 @@ class Recipes(ApiCase):
                           "/v1/sessions/{id}", "/v1/sessions/ended", "/v1/members",
                           "/v1/members/reports", "/v1/quarantines", "/v1/quarantines/resume",
                           "/v1/members/transfer-leader", "/v1/identity", "/v1/top", "/v1/quotas",
+                          "/v1/members/top", "/v1/du/{path}",
                           "/v1/auth", "/v1/auth/explain", "/v1/users", "/v1/users/{user}",
                           "/v1/users/{user}/remove-identities", "/v1/users/{user}/roles/{role}",
                           "/v1/users/{user}/tokens", "/v1/tokens/{token}", "/v1/roles",

@@ -52,11 +52,12 @@ class ThirdPartyCommands(CommandCase):
             self.assertIn(f'troupe_greeter_commands.so: the command "{name}" exists', done.stderr)
             self.assertIn("zookeeper", done.stdout)
 
-    def test_a_plugins_top_replaces_the_built_in_one(self):
-        self.environment["GREETER_NAME"] = "top"
+    def test_a_plugins_top_or_du_replaces_the_built_in_one(self):
         self.troupe("create", "/top", "plugin")
-        for done in (self.troupe("top", "/top"), self.troupe("shell", stdin="top /top\n")):
-            self.assertEqual((done.stdout, done.stderr), ("hello plugin\n", ""))
+        for name in ("top", "du"):
+            self.environment["GREETER_NAME"] = name
+            for done in (self.troupe(name, "/top"), self.troupe("shell", stdin=f"{name} /top\n")):
+                self.assertEqual((done.stdout, done.stderr), ("hello plugin\n", ""))
 
     def test_a_plugins_command_replaces_a_built_in_one_of_a_later_release(self):
         self.troupe("create", "/later", "plugin")

@@ -69,6 +69,20 @@ class RollingUpgrade(AccidentCase):
         self.assertRegex(run_troupe(*server, "tasks", "result", "etl", "a", "load").stdout.strip(),
                          "^unset$" if PREVIOUS_RELEASE == "0.3.0" else r"^\d{4}-\d\d-\d\d$")
 
+    @upgrades_from("0.6.0")
+    def test_top_and_du_name_a_member_that_is_too_old(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        ensemble.programs[3] = PREVIOUS_PROGRAM
+        ensemble.start_all()
+        old, new = (("--server", f"127.0.0.1:{ensemble.native_ports[n]}") for n in (3, 1))
+        servers.wait_until(lambda: re.match(
+            "Paths of members 1, 2,.*\nIncomplete: member 3 runs a release before 0.7.0",
+            run_troupe(*new, "top", "--all", "--paths").stdout), "the older member")
+        for words in (["du"], ["top", "--all"], ["top", "--paths"]):
+            self.assertIn("upgrade it", run_troupe(*old, *words, code=3).stderr)
+        self.assertIn("member 3 only", run_troupe(*old, "top").stdout)
+
     @upgrades_from("0.1.0")
     def test_upgrade_and_rollback_with_the_old_program(self):
         for leader_first in (False, True):

@@ -241,6 +241,19 @@ class LifeCycle(unittest.TestCase):
         # The last step restored the same backup, and fencing tokens must still grow.
         self.assertGreater(self.epoch(), epoch + 1000)
 
+    def restore_from_a_remote_copy(self):
+        """The remote is a folder of the backup claim, because the pods share no other storage."""
+        self.cluster.kubectl(
+            "create", "secret", "generic", "rclone",
+            "--from-literal=rclone.conf=[far]\ntype = alias\nremote = /var/lib/backups/far\n")
+        self.upgrade(backup__copyTo="far:troupe", backup__rcloneSecret="rclone")
+        saved = self.znodes("troupe-0")
+        for name in self.back_up("copied"):
+            (self.volumes.directory("backups") / name).unlink()
+        self.troupe("troupe-0", "create", "/data/uncopied")
+        self.restore("latest")
+        self.assertEqual(self.znodes("troupe-2"), saved)
+
     def install_five_voters(self, source):
         self.cluster.helm(
             "install", "five", "--wait", secret="keys", voters=5, backup__claim="backups",
@@ -369,7 +382,7 @@ class LifeCycle(unittest.TestCase):
     def test_zonal_volumes_and_only_ipv6(self):
         self.start_cluster(ZONAL, ["a1", "a2", "b1", "b2", "c1", "c2"], ipv6=True)
         self.take(self.install, self.upgrade_while_a_voter_is_down, self.roll_back_during_a_rollout,
-                  self.restore_from_another_zone)
+                  self.restore_from_another_zone, self.restore_from_a_remote_copy)
 
     def test_the_manifest_with_only_ipv6(self):
         self.start_cluster(ZONAL, ["a1", "b1", "c1"], ipv6=True)

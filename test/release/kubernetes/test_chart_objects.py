@@ -17,7 +17,8 @@ EVERYTHING = dict(
     serviceMonitor={"enabled": True, "labels": {"release": "prometheus"}},
     image__pullSecrets=["pull"], storage__className="fast", nodeSelector={"disk": "ssd"},
     tolerations=[{"key": "dedicated", "operator": "Exists"}], console__hosts=["troupe.example"],
-    workers__env=[{"name": "GREETING", "value": "a: 'b'"}])
+    workers__env=[{"name": "GREETING", "value": "a: 'b'"}],
+    backup__copyTo="s3:bucket/a 'b'", backup__rcloneSecret="rclone")
 # Stands in for the Prometheus Operator's definition, and accepts any field.
 SERVICE_MONITORS = {
     "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
@@ -98,11 +99,29 @@ class Objects(unittest.TestCase):
                 ({"restore": "../file", "backup__claim": "backups"}, "restore"),
                 ({"backup__keep": 0}, "keep"), ({"secret": ""}, "set the value secret"),
                 ({"restore": "latest"}, "restore needs backup.claim"),
+                ({"backup__copyTo": "s3:b", "backup__claim": "backups"}, "backup.rcloneSecret"),
                 ({"runMissed": True}, "runMissed applies to one restore"),
                 ({"config__node__data_dir": "/tmp"}, "remove node from config"),
                 ({"config__components__peers__observers": [3]}, "sets peers.observers itself")):
             with self.subTest(values):
                 self.assertIn(error, self.render(fails=True, **values))
+
+    def test_a_target_names_a_remote_and_no_error_repeats_it(self):
+        for target in ("s3://key:hidden@b", ":s3,secret_access_key=hidden:b", "s3,key=hidden:b",
+                       "s3/hidden", "/mnt/hidden:b", "--hidden:b"):
+            error = self.render(fails=True, **{**EVERYTHING, "backup__copyTo": target})
+            self.assertIn("must be REMOTE:PATH", error)
+            self.assertNotIn("hidden", error)
+
+    def test_only_the_jobs_on_the_backup_volume_get_the_remote(self):
+        def pod(item):
+            spec = item.get("spec", {})
+            return spec.get("jobTemplate", item).get("spec", {}).get("template", {}).get("spec", {})
+        self.assertEqual(
+            {item["metadata"]["name"]
+             for item in yaml.safe_load_all(self.render(**EVERYTHING, restore="latest"))
+             if item and any(one["name"] == "rclone" for one in pod(item).get("volumes", []))},
+            {"fresh-backup", "fresh-verify", "fresh-send"})
 
     def test_the_number_of_voters_cannot_change(self):
         self.deploy("size")

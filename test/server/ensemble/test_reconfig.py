@@ -130,6 +130,34 @@ class Reconfig(unittest.TestCase):
                       self.troupe("member", "remove", 3, code=3))
         self.assertEqual(sorted(self.members()), [2, 3, 4])
 
+    def expect_removal(self, number, reason):
+        """The member's /health, doctor and log give the reason, and suggest no recovery."""
+        http = self.ensemble.http(number)
+        wait_until(lambda: http.answers() and reason in http.get("/health")[2], reason)
+        doctor = subprocess.run(
+            [servers.troupe_program(), "--server",
+             f"127.0.0.1:{self.ensemble.native_ports[number]}", "--auth", f"digest:{LOGIN}",
+             "doctor"], capture_output=True, text=True, timeout=60, check=False)
+        for text in (doctor.stdout, json.dumps(http.json("/health", 503)["findings"])):
+            self.assertIn(reason, text)
+            self.assertNotRegex(text, "start the|#no-leader|has no link")
+        log = self.ensemble.log_path(number)
+        wait_until(lambda: re.search(f"no_leader .*{reason}", log.read_text()), "the log's reason")
+
+    def test_a_removed_member_says_so(self):
+        self.start()
+        self.troupe("member", "transfer-leader", 2)
+        self.troupe("member", "remove", 3)
+        self.expect_removal(3, "this server was removed")
+        self.troupe("member", "add", 3, self.peer(3))
+        self.troupe("member", "promote", 3)
+        wait_until(lambda: "removed" not in self.ensemble.http(3).get("/health")[2], "its return")
+
+        self.ensemble.end(1)
+        self.troupe("member", "remove", 1)
+        self.ensemble.start(1)
+        self.expect_removal(1, "probably removed")
+
     def test_the_files_make_up_for_wrong_stored_addresses(self):
         self.start()
         self.troupe("member", "transfer-leader", 3)

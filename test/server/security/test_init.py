@@ -176,6 +176,17 @@ class Init(unittest.TestCase):
         self.assertEqual(self.peers("a")["observers"], [4])
         self.assertIn("member promote 4", self.init(None, "--observers", "none").stdout)
         self.assertNotIn("observers", self.peers("d"))
+        self.init(None, "--observers", "b,c,d")
+        self.assertRegex(self.init(None, "--observers", "a").stdout, "(?s)promote 4.*remove 1")
+
+    def test_a_restore_onto_observers_says_how_they_vote(self):
+        self.init("a,b,c,x,y,z", "--observers", "x,y,z")
+        for members in ("x,y,z", "x,y,new"):
+            self.assertIn("--observers none", self.init(members, "--survivor", "x", code=2).stderr)
+        self.assertRegex(self.init("a,y,z", "--survivor", "a").stderr,
+                         "Only 1 of 3 members will vote, and not y, z; .* `--observers none`")
+        self.assertEqual(self.init(None, "--survivor", "a", "--observers", "none").stderr, "")
+        self.assertNotIn("observers", self.peers("y"))
 
     @programs.needs("strace")
     def test_a_killed_call_is_completed(self):

@@ -202,6 +202,19 @@ api_plan plan_document(const api_request& request, manage_sessions::kind kind) {
   return plan;
 }
 
+api_plan plan_du(const api_request& request, const std::string& path) {
+  allow_methods(request, "GET, HEAD");
+  allow_parameters(request, {"limit"});
+  manage_sessions action{.what = manage_sessions::kind::du, .path = path};
+  if (const auto limit = parameter(request, "limit")) {
+    action.limit = parse_integer<std::uint32_t>(*limit).value_or(0);
+    if (action.limit == 0) throw bad_request("`limit` must be an integer from 1 to 4294967295");
+  }
+  api_plan plan{std::move(action), document_response, path};
+  plan.administrative = true;
+  return plan;
+}
+
 api_plan plan_resume(const api_request& request) {
   allow_methods(request, "POST");
   allow_parameters(request, {});

@@ -79,8 +79,14 @@ constexpr const char* openapi_paths = R"({
   "/v1/top": {
     "get": {
       "operationId": "top",
-      "summary": "Lists the busiest clients and mounts of this member. Administrative.",
+      "summary": "Lists the busiest clients, mounts and paths of this member. Administrative.",
       "responses": {"200": "Top"}}},
+  "/v1/du/{path}": {
+    "get": {
+      "operationId": "du",
+      "summary": "Counts the znodes, bytes and watches below each large child. Administrative.",
+      "parameters": ["path", "limit"],
+      "responses": {"200": "SubtreeUsage"}}},
   "/v1/quarantines": {
     "get": {
       "operationId": "list_quarantines",
@@ -102,6 +108,11 @@ constexpr const char* openapi_paths = R"({
       "operationId": "member_reports",
       "summary": "Returns what each member runs, and how the members differ. Administrative.",
       "responses": {"200": "MemberReports"}}},
+  "/v1/members/top": {
+    "get": {
+      "operationId": "top_of_members",
+      "summary": "Lists the busiest clients, mounts and paths of every member. Administrative.",
+      "responses": {"200": "TopOfMembers"}}},
   "/v1/members/transfer-leader": {
     "post": {
       "operationId": "transfer_leader",
@@ -315,8 +326,21 @@ constexpr const char* openapi_objects = R"({
   "TopMount": {"mount": "string", "component": "string", "stored_bytes": "integer",
                "requests_per_second": "number", "bytes_in_per_second": "integer",
                "bytes_out_per_second": "integer"},
+  "TopPathClient": {"session": "string", "protocol": "string", "address": "string",
+                    "user": "string", "requests_per_second": "number"},
+  "TopPath": {"path": "string", "below": "boolean", "reads_per_second": "number",
+              "writes_per_second": "number", "clients": "TopPathClient[]"},
   "Top": {"member": "integer", "window_ms": "integer", "privileged": "boolean",
-          "unresponsive": "string[]", "clients": "TopClient[]", "mounts": "TopMount[]"},
+          "unresponsive": "string[]", "clients": "TopClient[]", "mounts": "TopMount[]",
+          "paths": "TopPath[]"},
+  "MissingMember": {"member": "integer", "reason": "string"},
+  "TopOfMembers": {"member": "integer", "members": "Top[]", "missing": "MissingMember[]"},
+  "ChildUsage": {"name": "string", "name_truncated": "boolean", "znodes": "integer",
+                 "bytes": "integer", "watches": "integer"},
+  "OtherChildren": {"children": "integer", "znodes": "integer", "bytes": "integer",
+                    "watches": "integer"},
+  "SubtreeUsage": {"member": "integer", "path": "string", "znodes": "integer", "bytes": "integer",
+                   "watches": "integer", "children": "ChildUsage[]", "others": "OtherChildren"},
   "Quarantine": {"mount": "string", "component": "string", "plugin": "string", "version": "string",
                  "kind": "string", "handler": "string", "state": "string", "cause": "string",
                  "member": "integer", "time_ms": "integer", "faults": "integer",

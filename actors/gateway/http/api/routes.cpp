@@ -115,6 +115,7 @@ api_plan plan_keep_alive(const api_request& request) {
 api_plan plan_request(const api_request& request, const api_limits& limits) {
   if (const auto path = znode_below(request, "/v1/tree")) return plan_tree(request, *path, limits);
   if (const auto path = znode_below(request, "/v1/watch")) return plan_watch(request, *path);
+  if (const auto path = znode_below(request, "/v1/du")) return plan_du(request, *path);
   const auto& route = request.target.path;
   if (route == "/v1/txn") return plan_txn(request, limits);
   if (route == "/v1/sessions/keepalive") return plan_keep_alive(request);
@@ -129,6 +130,8 @@ api_plan plan_request(const api_request& request, const api_limits& limits) {
   if (route == "/v1/quarantines")
     return plan_document(request, role::api::manage_sessions::kind::quarantines);
   if (route == "/v1/quarantines/resume") return plan_resume(request);
+  if (route == "/v1/members/top")
+    return plan_document(request, role::api::manage_sessions::kind::top_of_members);
   if (route == "/v1/members/reports")
     return plan_document(request, role::api::manage_sessions::kind::member_reports);
   if (route == "/v1/members" || route == "/v1/members/transfer-leader")

@@ -27,6 +27,7 @@ api_plan plan_session_admin(const api_request& request);
 /// Plans an administrative route whose answer is a JSON document of the host.
 api_plan plan_document(const api_request& request, role::api::manage_sessions::kind kind);
 api_plan plan_resume(const api_request& request);
+api_plan plan_du(const api_request& request, const std::string& path);
 /// Answers `/v1/identity`.
 api_response identity_response(const api_request& request, const access_policy& policy,
                                bool has_admins, bool is_admin);

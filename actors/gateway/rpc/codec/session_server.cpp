@@ -193,6 +193,20 @@ kj::Promise<void> session_server::top(TopContext context) {
   return answer_in_json(context, {role::api::manage_sessions::kind::top}, "top");
 }
 
+kj::Promise<void> session_server::topOfMembers(TopOfMembersContext context) {
+  return answer_in_json(context, {role::api::manage_sessions::kind::top_of_members}, "top");
+}
+
+kj::Promise<void> session_server::du(DuContext context) {
+  const auto params = context.getParams();
+  const auto path = params.getPath().asChars();
+  return answer_in_json(context,
+                        {.what = role::api::manage_sessions::kind::du,
+                         .limit = params.getLimit(),
+                         .path = {path.begin(), path.end()}},
+                        "du");
+}
+
 kj::Promise<void> session_server::memberReports(MemberReportsContext context) {
   return answer_in_json(context, {role::api::manage_sessions::kind::member_reports},
                         "member_reports");

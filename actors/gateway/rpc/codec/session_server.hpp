@@ -34,6 +34,8 @@ public:
   kj::Promise<void> close(CloseContext context) override;
   kj::Promise<void> recipe(RecipeContext context) override;
   kj::Promise<void> top(TopContext context) override;
+  kj::Promise<void> topOfMembers(TopOfMembersContext context) override;
+  kj::Promise<void> du(DuContext context) override;
   kj::Promise<void> memberReports(MemberReportsContext context) override;
   kj::Promise<void> quarantines(QuarantinesContext context) override;
   kj::Promise<void> resumeRecipe(ResumeRecipeContext context) override;

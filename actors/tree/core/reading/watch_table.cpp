@@ -186,6 +186,11 @@ bool watch_table::has_one_time_watch(std::string_view path) const {
          });
 }
 
+std::size_t watch_table::watchers_at(std::string_view path) const {
+  const auto where = find(path);
+  return where == slab_memory::none ? 0 : at(where).watchers.size();
+}
+
 bool watch_table::remove(watcher_id watcher, std::string_view path, watch_selector selector) {
   const auto number = numbers_.find(watcher);
   const auto where = find(path);

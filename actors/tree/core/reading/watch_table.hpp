@@ -56,6 +56,8 @@ public:
   [[nodiscard]] bool has(watcher_id watcher, std::string_view path, watch_selector selector) const;
   /// Whether any watcher has a data or child watch at this path, which a deletion would end.
   [[nodiscard]] bool has_one_time_watch(std::string_view path) const;
+  /// The number of watchers with a watch of any kind at this path.
+  [[nodiscard]] std::size_t watchers_at(std::string_view path) const;
   /// Removes them; false if there was none.
   bool remove(watcher_id watcher, std::string_view path, watch_selector selector);
 

@@ -45,6 +45,7 @@ state::state() {
 void state::clear() {
   TROUPE_CHECK(!observer_, "no snapshot is in progress when the tree is cleared");
   TROUPE_CHECK(!listings_, "no list of children is in progress when the tree is cleared");
+  TROUPE_CHECK(!walk_, "no subtree is being measured when the tree is cleared");
   snapshot_mark_ = unfinished_snapshots_ = 0;
   order_.clear();
   deleted_.add_all();
@@ -151,6 +152,7 @@ state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& li
   const edit change{*this, parent, parent_path(c.path)};
   if (observer_) observer_->about_to_change(*which, true);
   if (listings_) listings_->about_to_change(*which, true);
+  if (walk_) walk_->about_to_change(*which, true);
   dismiss(*which, c.path);
   deleted_.add(c.path);
   if (is_access_record(c.path, *which)) access_.set_record(c.path, std::nullopt);

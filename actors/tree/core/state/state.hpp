@@ -124,6 +124,7 @@ private:
   friend class listing_line;
   friend class snapshot_loader;
   friend class snapshot_source;
+  friend class subtree_walk;
 
   /// Changes fields of a node between leaving and entering the digest.
   class edit;
@@ -165,6 +166,7 @@ private:
   std::uint64_t approximate_bytes_ = 0;
   change_observer* observer_ = nullptr;    ///< the snapshot in progress, if any
   change_observer* listings_ = nullptr;    ///< lists being made, if any; sees only what vanishes
+  change_observer* walk_ = nullptr;        ///< A `subtree_walk`, if any; sees only what vanishes.
   std::uint8_t snapshot_mark_ = 0;         ///< of new nodes: number of the last snapshot, mod 256
   std::uint8_t unfinished_snapshots_ = 0;  ///< since the last that came to its end
   deleted_paths deleted_;

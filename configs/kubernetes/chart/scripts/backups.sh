@@ -4,6 +4,7 @@
 #        backups.sh await-stop DOMAIN POD...
 # The jobs that save and restore; see templates/restore.yaml. None changes a voter's data directory.
 # SOURCE is `latest` or a file's name. KEY_FILE is the members' encryption_key_file, if any.
+# COPY_TO is the rclone directory that has copies of the backups, if any.
 set -eu
 
 backups=/var/lib/backups
@@ -20,10 +21,31 @@ own_backups() {
   find "$backups" -maxdepth 1 -name "$RELEASE-????????T??????Z.backup" -printf '%f\n' | sort
 }
 
-# Prints the path of SOURCE.
+# rclone's messages can hold credentials.
+quiet_rclone() {
+  rclone --ask-password=false "$@" 2>/dev/null ||
+    fail "rclone $1 failed for $COPY_TO; check the remote, and the Secret of backup.rcloneSecret"
+}
+
+# Downloads the copy NAME, or the newest if NAME is empty, unless the volume has it. Prints its name.
+fetch() {
+  copies=$(quiet_rclone lsf --files-only --include 'troupe-*.backup' -- "$COPY_TO") || exit
+  copy=${1:-$(echo "$copies" | sort | tail -n 1)}
+  if [ -z "$copy" ] || ! echo "$copies" | grep -qxF -e "$copy"; then return; fi
+  if [ ! -f "$backups/$copy" ]; then
+    case $COPY_TO in *: | */) path=$COPY_TO$copy ;; *) path=$COPY_TO/$copy ;; esac
+    quiet_rclone copyto -- "$path" "$backups/fetched.draft"
+    sync "$backups/fetched.draft"
+    mv "$backups/fetched.draft" "$backups/$copy"
+  fi
+  echo "$copy"
+}
+
+# Prints the path of SOURCE. The remote is asked only for what the volume lacks.
 source_file() {
   name=$1
   [ "$name" != latest ] || name=$(own_backups | tail -n 1)
+  [ -f "$backups/$name" ] || [ -z "${COPY_TO:-}" ] || name=$(fetch "$name") || exit
   [ -f "$backups/$name" ] || fail "there is no backup $1; set the value restore to one of:" \
     "$(find "$backups" -maxdepth 1 -name '*.backup' -printf '\n%f' | sort)"
   echo "$backups/$name"
@@ -45,6 +67,14 @@ save() {
   fi
   mv -v "$draft" "$backups/$RELEASE-$now.backup"
   sync "$backups"
+}
+
+# `backup rotate` knows only its own file names, so it gets a link to the new backup.
+copy() {
+  mkdir -p "$TMPDIR/copy"
+  ln -sf "$backups/$RELEASE-$now.backup" "$TMPDIR/copy/troupe-$now.backup"
+  troupe backup rotate "$TMPDIR/copy" --keep "$1" --copy-only --copy-to "$COPY_TO" \
+    --copy-timeout 12m
 }
 
 await_relay() {
@@ -144,6 +174,7 @@ case $1 in
   save)
     save
     own_backups | head -n "-$2" | while read -r name; do rm -v "$backups/$name"; done
+    [ -z "${COPY_TO:-}" ] || copy "$2" || { sleep 30 && copy "$2"; } || exit 6
     ;;
   verify)
     file=$(source_file "$2")

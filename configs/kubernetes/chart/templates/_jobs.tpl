@@ -8,6 +8,7 @@ The pod of a job. Takes a dict with `root`, `script` and `args`, and optionally:
 */}}
 {{- define "troupe.jobPod" -}}
 {{- $job := . }}
+{{- $copies := and .backups .root.Values.backup.copyTo }}
 {{- with .root -}}
 metadata:
   labels: {{- include "troupe.labels" (list . "job") | nindent 4 }}
@@ -27,6 +28,10 @@ spec:
         - { name: TMPDIR, value: /var/lib/scratch }
         {{- with dig "components" "log" "encryption_key_file" "" .Values.config }}
         - { name: KEY_FILE, value: {{ quote . }} }
+        {{- end }}
+        {{- if $copies }}
+        - { name: COPY_TO, value: {{ quote .Values.backup.copyTo }} }
+        - { name: RCLONE_CONFIG, value: /etc/troupe-rclone/rclone.conf }
         {{- end }}
         {{- if $job.online }}
         - { name: TROUPE_SERVER, value: {{ include "troupe.voters" . | quote }} }
@@ -54,6 +59,9 @@ spec:
         {{- if $job.backups }}
         - { name: backups, mountPath: /var/lib/backups }
         {{- end }}
+        {{- if $copies }}
+        - { name: rclone, mountPath: /etc/troupe-rclone, readOnly: true }
+        {{- end }}
         {{- if $job.voter }}
         - { name: data, mountPath: /var/lib/troupe }
         {{- end }}
@@ -64,6 +72,11 @@ spec:
     {{- include "troupe.caVolume" . | nindent 4 }}
     {{- if $job.backups }}
     - { name: backups, persistentVolumeClaim: { claimName: {{ quote .Values.backup.claim }} } }
+    {{- end }}
+    {{- if $copies }}
+    # A missing Secret must prevent only the copy, and not the backup or a restore from the claim.
+    - name: rclone
+      secret: { secretName: {{ quote .Values.backup.rcloneSecret }}, defaultMode: 288, optional: true }
     {{- end }}
     {{- with $job.voter }}
     - { name: data, persistentVolumeClaim: { claimName: data-{{ . }} } }

@@ -11,6 +11,12 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      {{- if .Values.backup.copyTo }}
+      # The script repeats a failed copy. A new pod would save again, and displace an older backup.
+      podFailurePolicy:
+        rules:
+          - { action: FailJob, onExitCodes: { operator: In, values: [ 6 ] } }
+      {{- end }}
       # A job that hangs would block all later ones.
       activeDeadlineSeconds: 1800
       template:

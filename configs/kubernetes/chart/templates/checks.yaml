@@ -12,6 +12,15 @@
 {{- if and .Values.restore (not .Values.backup.claim) }}
   {{- fail "restore needs backup.claim, the name of the PersistentVolumeClaim with the backups" }}
 {{- end }}
+{{- with .Values.backup.copyTo }}
+  {{/* The schema's error would repeat the value, which may hold a password. */}}
+  {{- if or (not (regexMatch "^[\\w.+@][-\\w.+@ ]*:[^[:cntrl:]]*$" .)) (regexMatch "^[^:]*://" .) }}
+    {{- fail "backup.copyTo must be REMOTE:PATH, such as s3:bucket/troupe, and no URL or connection string" }}
+  {{- end }}
+  {{- if not (and $.Values.backup.claim $.Values.backup.rcloneSecret) }}
+    {{- fail (printf "backup.copyTo needs backup.claim, and backup.rcloneSecret, the name of a Secret with the key rclone.conf; see %s#back-up" $manual) }}
+  {{- end }}
+{{- end }}
 {{/* With --reuse-values it would stay set, and a later restore would repeat finished runs. */}}
 {{- if and .Values.runMissed (not .Values.restore) }}
   {{- fail "runMissed applies to one restore; clear both with --set restore=,runMissed=false" }}

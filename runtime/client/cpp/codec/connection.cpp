@@ -218,6 +218,15 @@ public:
     return json_answer(kj::mv(request));
   }
   kj::Promise<answer> top() override { return json_answer(session_.topRequest()); }
+  kj::Promise<answer> top_of_members() override {
+    return json_answer(session_.topOfMembersRequest());
+  }
+  kj::Promise<answer> du(const std::string& path, std::uint32_t limit) override {
+    auto request = session_.duRequest();
+    request.setPath(kj::arrayPtr(path.data(), path.size()).asBytes());
+    request.setLimit(limit);
+    return json_answer(kj::mv(request));
+  }
   kj::Promise<answer> member_reports() override {
     return json_answer(session_.memberReportsRequest());
   }

@@ -93,6 +93,8 @@ public:
   virtual kj::Promise<answer> quarantines(const std::optional<std::string>& resume) = 0;
   virtual kj::Promise<answer> manage_mount(const mount_request& wanted) = 0;
   virtual kj::Promise<answer> top() = 0;
+  virtual kj::Promise<answer> top_of_members() = 0;
+  virtual kj::Promise<answer> du(const std::string& path, std::uint32_t limit) = 0;
   virtual kj::Promise<answer> member_reports() = 0;
   /// Closes `session`, or lists the sessions after it.
   virtual kj::Promise<answer> manage_sessions(session_id session, bool closes) = 0;

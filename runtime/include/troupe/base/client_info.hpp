@@ -37,15 +37,18 @@ struct session_range {
   bool operator==(const session_range&) const = default;
 };
 
-/// One member's question about the clients of another, or the answer.
+/// One member's question about the clients of another, or about their load; or the answer.
 struct client_exchange {
   /// Of one answer. A page of sessions is no longer.
   static constexpr std::size_t max_clients = 1000;
+  static constexpr std::size_t max_usage_bytes = std::size_t{250} << 10;
 
   std::uint64_t round = 0;  ///< An answer repeats the number of its question.
   bool is_answer = false;
   session_range sessions = {};
   std::vector<client_info> clients = {};
+  bool wants_usage = false;  ///< The question is for `usage`, and not for `clients`.
+  std::string usage = {};    ///< The JSON of `GET /v1/top`. Empty from a member before 0.7.0.
 
   bool operator==(const client_exchange&) const = default;
 };

@@ -96,7 +96,9 @@ struct manage_sessions {
     quarantines,     ///< Gives a `blob` instead: the JSON of `quarantine_board::list`.
     resume_recipe,   ///< Ends the quarantines of `recipe`, and gives JSON. Needs the privilege.
     top,             ///< Gives a `blob` instead: the document of a `usage::report`.
-    manage_mount     ///< Carries out `mount`, and gives JSON. Needs the privilege.
+    manage_mount,    ///< Carries out `mount`, and gives JSON. Needs the privilege.
+    top_of_members,  ///< As `top`, for every member. Needs the privilege.
+    du               ///< Gives JSON: the `limit` largest children of `path`. Needs the privilege.
   };
   kind what = kind::list;
   session_id session = {};
@@ -104,6 +106,7 @@ struct manage_sessions {
   std::string recipe = {};  ///< A component's name or a mount.
   bool force = false;       ///< `resume_recipe` ignores the `quorum_risk` of the members' reports.
   mount_request mount = {};
+  std::string path = {};
 };
 
 using action = std::variant<list_mounts, open_session, keep_alive, write, read, list, watch, call,

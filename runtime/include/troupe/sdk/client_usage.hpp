@@ -3,7 +3,9 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include <troupe/roles/tree.hpp>
 #include <troupe/roles/usage.hpp>
 #include <troupe/sdk/component_context.hpp>
 
@@ -17,6 +19,9 @@ public:
 
   /// The name of a source is the client's address.
   [[nodiscard]] traffic_meter& clients() noexcept { return clients_; }
+  /// Call this with the requests of each turn, before they are sent.
+  void sample_paths(const std::vector<role::tree::read_request>& reads,
+                    const std::vector<write_request>& writes);
   /// Call this just before sending a status report.
   /// @param mounts the traffic of recipe calls, if the gateway hosts recipes.
   void publish(traffic_meter* mounts = nullptr);
@@ -27,6 +32,7 @@ private:
   const clock& clock_;
   const gauge max_requests_, max_bytes_;
   traffic_meter clients_;
+  path_sampler paths_;
 };
 
 }  // namespace troupe::sdk

@@ -1,6 +1,7 @@
 // `troupe backup`, and its subcommand `verify`.
 #include <memory>
 
+#include "runtime/program/cli/backup/backup_input.hpp"
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/server/offline/backup_file.hpp"
@@ -14,7 +15,9 @@ struct verify_request {
 };
 
 int print_verified_backup(const verify_request& request, standalone_workplace& at) {
-  const auto info = value_or_throw(offline::verify_backup(request.file, request.key_file));
+  const backup_input input{request.file};
+  const auto info =
+      value_or_throw(input.named(offline::verify_backup(input.path(), request.key_file)));
   json summary{{"file", request.file}};
   add_backup_source(summary, info);
   summary["znodes"] = info.znodes;
@@ -29,7 +32,7 @@ void declare_verify(command_spec& parent, const runners& run) {
   const auto request = std::make_shared<verify_request>();
   auto& verify = *parent.add_subcommand("verify", "Load a backup and check all of it");
   verify.example("backup verify monday.backup");
-  add_file_name(verify, "FILE", request->file, "The backup")->required();
+  add_file_name(verify, "FILE", request->file, "The backup, or - for standard input")->required();
   add_key_file(verify, request->key_file);
   verify.callback([request, run] {
     run.offline("backup verify",

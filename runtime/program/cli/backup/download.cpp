@@ -1,6 +1,7 @@
 #include "runtime/program/cli/backup/download.hpp"
 
 #include <exception>
+#include <ostream>
 
 #include <troupe/commands/times.hpp>
 
@@ -28,10 +29,15 @@ std::string connected_server(workplace& at) {
   return at.with.native().call([](client::session& session) { return session.server(); });
 }
 
-std::string file_name_time() {
-  auto time = utc_text(wall_clock_ms());
+std::string file_name_time(std::int64_t ms) {
+  auto time = utc_text(ms);
   std::erase_if(time, [](char letter) { return letter == '-' || letter == ':'; });
   return time;
+}
+
+void warn_of_kept_backup(std::ostream& err, const std::string& file, const std::string& reason) {
+  err << "troupe: warning: " << harmless(file) << " is kept, because " << reason
+      << ". Delete it when you no longer need it\n";
 }
 
 }  // namespace troupe::cli::backup

@@ -1,7 +1,9 @@
 /// What `backup save` and `backup rotate` share.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 
@@ -15,7 +17,10 @@ int download_backup(workplace& at, const std::function<void(std::string_view)>& 
 /// Returns the address of the session's server.
 std::string connected_server(workplace& at);
 
-/// Returns the present time as `20270101T030000Z`.
-std::string file_name_time();
+/// Returns a time since the Unix epoch as `20270101T030000Z`.
+std::string file_name_time(std::int64_t ms);
+
+/// Warns that `--keep` does not apply to `file`.
+void warn_of_kept_backup(std::ostream& err, const std::string& file, const std::string& reason);
 
 }  // namespace troupe::cli::backup

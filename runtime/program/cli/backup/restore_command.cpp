@@ -7,6 +7,7 @@
 #include <troupe/commands/times.hpp>
 
 #include "runtime/base/internal/restore_epoch.hpp"
+#include "runtime/program/cli/backup/backup_input.hpp"
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/commands.hpp"
@@ -47,6 +48,7 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
       "    If they must not overlap with new runs, stop their workers first.\n"
       "  - A lock's holder from that time works on until it reconnects or its session times out.\n"
       "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
+      "  - The states of entities go back, and their alarms that ended since fire again.\n"
       "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n"
       "  - Tokens that were created since are unknown; replace them, and restart their clients.\n";
   text += record.run_missed
@@ -95,8 +97,10 @@ int run_restore(restore_request request, const runners& run, standalone_workplac
     if (const auto bad = offline::adopt_deployment(*deployment, options)) throw_failure(*bad);
   }
   options.supersedes = parse_ensemble_id(request.supersede).value_or(0);
+  const backup_input input{options.file};
+  options.file = input.path();
   options.now = wall_time{wall_clock_ms()};
-  print_restore(value_or_throw(offline::restore(options)), options, at);
+  print_restore(value_or_throw(input.named(offline::restore(options))), options, at);
   return exit_ok;
 }
 
@@ -123,7 +127,7 @@ void declare_restore(command_spec& parent, const runners& run) {
   restore.example("backup restore monday.backup --config /etc/troupe/troupe.yaml");
   restore.example(
       "backup restore --from-data-dir /var/lib/troupe --config /etc/troupe/troupe.yaml");
-  add_file_name(restore, "FILE", options.file, "The backup");
+  add_file_name(restore, "FILE", options.file, "The backup, or - for standard input");
   add_file_name(restore, "--from-data-dir", options.from_directory,
                 "Instead of FILE: a stopped server's data directory, or a copy; implies --replace")
       ->type_name("DIR");

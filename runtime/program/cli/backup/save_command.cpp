@@ -8,6 +8,8 @@
 #include <ostream>
 #include <system_error>
 
+#include <troupe/commands/times.hpp>
+
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/download.hpp"
 #include "runtime/program/cli/backup/support.hpp"
@@ -81,7 +83,7 @@ std::string keep_old_backup(const fs::path& target, const offline::backup_info& 
   const auto older = offline::read_backup_info(target.string());
   const auto reason = older ? offline::reason_to_keep(*older, newer) : "its header is unreadable";
   if (reason.empty()) return "";
-  const auto stem = target.string() + ".replaced-" + file_name_time();
+  const auto stem = target.string() + ".replaced-" + file_name_time(wall_clock_ms());
   auto kept = stem;
   for (int number = 2; fs::exists(fs::symlink_status(kept)); ++number)
     kept = stem + "-" + std::to_string(number);

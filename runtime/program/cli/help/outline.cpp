@@ -21,7 +21,7 @@ std::vector<std::pair<std::string, std::vector<std::string>>> built_in_groups() 
        {"create", "set", "delete", "deleteall", "multi", "quota", "quota-set", "quota-remove"}},
       {default_heading, {"call"}},
       {"Operations",
-       {"status", "doctor", "top", "sessions", "member", "recipe", "config", "reconfig"}},
+       {"status", "doctor", "top", "du", "sessions", "member", "recipe", "config", "reconfig"}},
       {"Security",
        {"init-security", "user", "token", "role", "auth", "acl", "setacl", "whoami", "addauth"}},
       {"Backup and undo", {"backup", "inspect", "changes", "undo", "tree-export", "tree-import"}},

@@ -9,10 +9,13 @@
 #include <troupe/base/history_origin.hpp>
 #include <troupe/config/diagnostic.hpp>
 
+#include "runtime/program/cli/backup/backup_input.hpp"
+#include "runtime/program/cli/backup/rclone.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/security/init_security.hpp"
 #include "runtime/program/cli/security/site.hpp"
 #include "runtime/program/cli/security/site_steps.hpp"
+#include "runtime/program/cli/shell_quote.hpp"
 #include "runtime/server/offline/backup_file.hpp"
 
 namespace troupe::cli::security {
@@ -25,16 +28,18 @@ struct site_request {
   std::vector<std::string> aliases;
   std::string rotate;
   std::string backup;
+  std::optional<std::string> copy_to;
   std::optional<std::string> survivor;
   bool run_missed = false;
   std::uint32_t min_epoch = 0;
 };
 
 /// Loads all of the backup, so that a wrong file or key shows before any host is touched.
-offline::backup_info verified_site_backup(const site_request& request) {
+offline::backup_info verified_site_backup(const site_request& request,
+                                          const backup::backup_input& input) {
   const auto key = std::filesystem::path{request.directory} / "disk.key";
-  const auto info =
-      offline::verify_backup(request.backup, std::filesystem::exists(key) ? key.string() : "");
+  const auto info = input.named(
+      offline::verify_backup(input.path(), std::filesystem::exists(key) ? key.string() : ""));
   if (!info)
     throw std::invalid_argument("--restore: " + harmless(info.error().message) +
                                 ". Nothing was changed; name a valid backup, and check that " +
@@ -42,7 +47,8 @@ offline::backup_info verified_site_backup(const site_request& request) {
   return *info;
 }
 
-std::optional<site_restore> requested_restore(const site_request& request) {
+std::optional<site_restore> requested_restore(const site_request& request,
+                                              const backup::backup_input& input) {
   site_restore restore{.run_missed = request.run_missed, .min_epoch = request.min_epoch};
   if (request.survivor) {
     const auto hosts = parse_member_hosts("--survivor", *request.survivor);
@@ -50,7 +56,7 @@ std::optional<site_restore> requested_restore(const site_request& request) {
       throw std::invalid_argument("--survivor takes one host; name the one with the newest data");
     restore.survivor = hosts.front();
   } else if (!request.backup.empty()) {
-    const auto info = verified_site_backup(request);
+    const auto info = verified_site_backup(request, input);
     const auto id = info.source.stamp.ensemble;
     if (id != 0 && id != trial_ensemble) restore.ensemble = ensemble_id_text(id);
     restore.source_epoch = info.last.epoch();
@@ -63,7 +69,7 @@ std::optional<site_restore> requested_restore(const site_request& request) {
   return restore;
 }
 
-site_change requested_change(const site_request& request) {
+site_change requested_change(const site_request& request, const backup::backup_input& input) {
   site_change change{.aliases = request.aliases, .rotates_secret = !request.rotate.empty()};
   const bool exists =
       std::filesystem::exists(std::filesystem::path{request.directory} / site_record);
@@ -80,8 +86,24 @@ site_change requested_change(const site_request& request) {
                            ? std::vector<std::string>{}
                            : parse_member_hosts("--observers", *request.observers);
   }
-  change.restore = requested_restore(request);
+  change.restore = requested_restore(request, input);
   return change;
+}
+
+/// Adds the EnvironmentFile of troupe-backup.service to the administrator's login.
+void add_copy_target(const std::filesystem::path& directory, const std::string& target,
+                     site_plan& plan) {
+  std::string value;
+  for (const char letter : target == "none" ? std::string{} : target) {
+    if (std::string_view{"\"\\$`"}.find(letter) != std::string_view::npos) value += '\\';
+    value += letter;
+  }
+  plan.files.insert(plan.files.end() - 1, {"admin/backup.env", {}, "COPY_TO=\"" + value + "\"\n"});
+  const auto remotes = directory / "admin/rclone.conf";
+  if (value.empty() || std::filesystem::exists(remotes)) return;
+  plan.warnings.push_back("the backup timer needs the remote of --copy-to; define it with `rclone "
+                          "config --config " +
+                          shell_quote(remotes) + "`");
 }
 
 void print_site(const std::filesystem::path& directory, const site_plan& plan,
@@ -106,19 +128,18 @@ void print_site(const std::filesystem::path& directory, const site_plan& plan,
                  text + steps.text);
   for (const auto& warning : plan.warnings)
     at.err << "troupe init: warning: " << warning << '\n';
-  if (layout.members.size() < layout.observers.size() + 3)
-    at.err << "troupe init: warning: the ensemble stops when one voter fails; three voters "
-              "survive that\n";
 }
 
 int init_site(const site_request& request, standalone_workplace& at) {
   const std::filesystem::path directory = request.directory;
   try {
-    const auto change = requested_change(request);
+    const backup::backup_input input{request.backup};
+    const auto change = requested_change(request, input);
     const auto lock = lock_directory(directory);
-    const auto plan = plan_site(directory, change);
+    auto plan = plan_site(directory, change);
+    if (request.copy_to) add_copy_target(directory, *request.copy_to, plan);
     if (!request.backup.empty())
-      replace_by_copy(directory / plan.founder / site_backup, request.backup);
+      replace_by_copy(directory / plan.founder / site_backup, input.path());
     for (const auto& file : plan.files)
       replace_file(directory, file);
     for (const auto& name : plan.obsolete)
@@ -134,7 +155,8 @@ int init_site(const site_request& request, standalone_workplace& at) {
 void add_restore_options(command_spec& command, site_request& request) {
   auto* const restore =
       backup::add_file_name(command, "--restore", request.backup,
-                            "Found a new ensemble from this backup; --members may name other hosts")
+                            "Found a new ensemble from this backup, or from - for standard input; "
+                            "--members may name other hosts")
           ->type_name("FILE");
   command
       .add_option("--survivor", request.survivor,
@@ -191,6 +213,14 @@ void declare_init(command_spec& program, const take_standalone_job& run) {
                   "retires the old one")
       ->type_name("SECRET")
       ->one_of({"peer-secret"});
+  command
+      .add_option("--copy-to", request->copy_to,
+                  "The directory of an rclone remote to which the backup timer copies, or `none` "
+                  "(default: that of the previous call)")
+      ->type_name("REMOTE:PATH")
+      ->check([](const std::string& word) {
+        return word == "none" ? "" : backup::rclone_target_problem(word);
+      });
   add_restore_options(command, *request);
   command.callback([request, run] {
     run([request](standalone_workplace& at) { return init_site(*request, at); });

@@ -26,6 +26,8 @@ namespace {
 
 constexpr int max_member_id = 254;
 constexpr const char* next_secret_name = "peer-next.secret";
+constexpr const char* voting_advice =
+    "pass `--observers none` to make all members voters, or name fewer hosts in --observers";
 
 std::string new_site_secret() { return random_hex_key() + '\n'; }
 
@@ -213,7 +215,8 @@ private:
       return !layout.observers.contains(member.first);
     });
     if (voter == layout.members.end())
-      throw std::invalid_argument("all members are observers; remove one from --observers");
+      throw std::invalid_argument(std::string{"all members are observers; "} + voting_advice);
+    warn_of_few_voters();
     if (!change_.restore) return;
     const auto& survivor = change_.restore->survivor;
     plan_.founder = survivor.empty() ? voter->second : survivor;
@@ -224,8 +227,26 @@ private:
                                   " is new to this site; name a host "
                                   "that has the data, or use --restore");
     if (layout.observers.contains(id))
-      throw std::invalid_argument("--survivor: " + survivor +
-                                  " must vote; give --observers without it");
+      throw std::invalid_argument("--survivor: " + survivor + " must vote, but is an observer; " +
+                                  voting_advice);
+  }
+
+  /// Observers keep their role in a restore, although the voters may be gone.
+  void warn_of_few_voters() {
+    const auto& layout = plan_.layout;
+    const auto voters = layout.members.size() - layout.observers.size();
+    if (voters >= 3) return;
+    std::string warning = "the ensemble stops when one voter fails; three voters survive that";
+    if (!layout.observers.empty()) {
+      std::string hosts;
+      for (const int id : layout.observers)
+        hosts += (hosts.empty() ? "" : ", ") + layout.members.at(id);
+      warning += ". Only " + std::to_string(voters) + " of " +
+                 std::to_string(layout.members.size()) + " members will vote, and not " + hosts +
+                 "; to make all members voters, repeat this command with `--observers none` " +
+                 "before you install them";
+    }
+    plan_.warnings.push_back(std::move(warning));
   }
 
   /// A new host cannot see the previous restore, which may be too recent for the clock to outrank.

@@ -114,8 +114,11 @@ private:
   }
 
   void update() {
-    for (const auto& [id, host] : members_)
-      change_member(id, host);
+    // The new voters come first, because the ensemble needs voters throughout.
+    for (const bool observes : {false, true}) {
+      for (const auto& [id, host] : members_)
+        if (plan_.layout.observers.contains(id) == observes) change_member(id, host);
+    }
     heading("Update the members, which keep running");
     if (runs_in_place_) log_in();
     for (const auto& [id, host] : members_) {

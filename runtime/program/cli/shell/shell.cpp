@@ -12,6 +12,7 @@
 #include "runtime/program/cli/history/changes_command.hpp"
 #include "runtime/program/cli/interrupt.hpp"
 #include "runtime/program/cli/shell/multi_words.hpp"
+#include "runtime/program/cli/shell/du_verb.hpp"
 #include "runtime/program/cli/shell/top_verb.hpp"
 #include "runtime/program/cli/shell/verbs.hpp"
 #include "runtime/program/cli/shell/words.hpp"
@@ -129,6 +130,7 @@ std::unique_ptr<parser> shell::new_parser(step& chosen) {
   for (const auto& declare : modules_)
     declare(host);
   add_top_verb(made->root(), take);
+  add_du_verb(made->root(), take);
   history::add_changes_verb(made->root(), take);
   undo::declare_undo(made->root(), take);
   access_control::declare_commands(made->root(), take);

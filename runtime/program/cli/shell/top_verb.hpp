@@ -1,4 +1,4 @@
-/// `troupe top`: the busiest clients and mounts of one member.
+/// `troupe top`: the busiest clients, mounts and paths of one member, or of all.
 #pragma once
 
 #include <troupe/commands/command_spec.hpp>

@@ -17,7 +17,7 @@ namespace {
 constexpr auto shared_findings = std::to_array<std::string_view>(
     {"writes_stalled", "voters", "members_differ", "clock_stepped", "quarantine", "timers_failing",
      "unserved_mount", "tree_nearly_full", "bulk_nearly_full", "mount_nearly_full", "open_acl",
-     "backup_overdue"});
+     "backup_overdue", "backup_copy_failed"});
 
 using findings_by_key = std::map<std::string, ensemble_finding>;
 

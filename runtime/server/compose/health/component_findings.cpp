@@ -26,7 +26,9 @@ void check_budgets(judgement& judged) {
   check_bytes(judged, "tree_nearly_full", "the tree takes",
               needed("size_bytes", "reclaimable_bytes"), amount_in(judged.tree, "max_bytes"),
               "writes that make it grow are refused",
-              "ask the owners of large subtrees to delete unused znodes, or " + more_room,
+              "find the large subtrees with `troupe du`, and ask their owners to delete unused "
+              "znodes, or " +
+                  more_room,
               largest.empty() ? "" : "the largest subtree is " + largest);
   check_bytes(judged, "bulk_nearly_full", "the messages of all mounts take",
               needed("bulk_bytes", "bulk_reclaimable_bytes"),

@@ -12,6 +12,7 @@ namespace troupe::health {
 namespace {
 
 constexpr std::int64_t max_lag_transactions = 100'000;
+constexpr std::int64_t max_staleness_ms = 30'000;
 
 /// Reads the id from the name of a fact such as `learner_lag:2`.
 server_id member_in(std::string_view fact) {
@@ -19,6 +20,14 @@ server_id member_in(std::string_view fact) {
   server_id member;
   std::from_chars(fact.data(), fact.data() + fact.size(), member.value);
   return member;
+}
+
+/// A removed server has no links and no current copy, so its removal is the only finding.
+bool check_exclusion(judgement& judged) {
+  const auto reason = exclusion_of(judged.report);
+  if (reason.empty() || text_in(judged.broadcast, "mode") != "starting") return false;
+  judged.add("not_serving", severity::warning, reason, exclusion_advice, impact::no_leader);
+  return true;
 }
 
 void check_service(judgement& judged) {
@@ -59,6 +68,19 @@ void check_trial(judgement& judged) {
              "do not switch to Troupe yet. See docs/start/migration.md#a-mismatch")
         .detail = "the last difference was at " + text_in(facts, "last_mismatch");
   }
+}
+
+/// Only an observer has these facts.
+void check_staleness(judgement& judged) {
+  const auto last_current = text_in(judged.broadcast, "last_current");
+  const auto age_ms = number_in(judged.broadcast, "staleness_ms");
+  if (last_current.empty() || (age_ms && *age_ms <= max_staleness_ms)) return;
+  judged.add("observer_stale", severity::warning,
+             age_ms ? "the observer's copy was last current " + period_text(*age_ms / 1000) +
+                          " ago, at " + last_current + "; promoting it can lose all later writes"
+                    : "the observer does not know when its copy was last current, if ever",
+             "if it is still copying the tree, wait. Otherwise check its link to the leader, and "
+             "its disk. See docs/operate/second-site.md#watch-the-copy");
 }
 
 /// Only a leader has these facts.
@@ -122,10 +144,16 @@ void check_redundancy(judgement& judged) {
 
 void judge_ensemble(judgement& judged) {
   if (text_in(judged.broadcast, "follows") == "zookeeper") return check_trial(judged);
+  if (check_exclusion(judged)) return;
   check_service(judged);
+  check_staleness(judged);
   check_followers(judged);
   check_members(judged);
   check_redundancy(judged);
+}
+
+std::string exclusion_of(const member_report& report) {
+  return text_in(status_of_role(report, "peer"), "not_a_member");
 }
 
 quorum_system voters_in(const member_report::values& broadcast) {

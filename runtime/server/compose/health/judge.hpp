@@ -30,6 +30,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"voters", "voters"},
     {"link_down", "member"},
     {"member_lagging", "lag"},
+    {"observer_stale", "lag"},
     {"members_differ", "difference"},
     {"level_blocked", "level"},
     {"history_conflict", "history"},
@@ -61,6 +62,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"watches_refused", "budget"},
     {"waiting_refused", "budget"},
     {"backup_overdue", "backup"},
+    {"backup_copy_failed", "backup"},
     {"log_stalled", "log"},
     {"deployment_invalid", "deployment"},
     {"thread_saturated", "deployment"},
@@ -73,6 +75,12 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
 inline constexpr const char* trial_advice =
     "if it is still copying the tree, wait. ZooKeeper is not affected. See "
     "docs/start/migration.md#if-the-trial-does-not-serve";
+
+/// The advice for a server that is not a member.
+inline constexpr const char* exclusion_advice =
+    "run `troupe member list` against another member. If the list lacks this server, stop it, or "
+    "add it with `troupe member add`. Do not recover from its data. See "
+    "docs/operate/membership.md#remove-a-member";
 
 /// The beginning of the fact that `add_finding` always writes.
 inline constexpr std::string_view recipe_finding_prefix = "finding:";
@@ -99,6 +107,9 @@ bool can_store(const member_report& report);
 
 /// 1 if the member's clock is too far ahead of the ensemble's time, -1 if behind it, else 0.
 int skew_direction(const member_report& report);
+
+/// Returns why the server is not a member of its ensemble, or an empty text.
+std::string exclusion_of(const member_report& report);
 
 /// The voters, from the status of a member's broadcast.
 quorum_system voters_in(const member_report::values& broadcast);

@@ -92,7 +92,8 @@ void check_process(judgement& judged) {
   const auto& status = judged.report.status;
   check_bytes(judged, "memory_low", "the process uses", amount_in(status, "memory_resident_bytes"),
               amount_in(status, "memory_limit_bytes"), "it is killed or stalls",
-              "give it more memory. `troupe top` shows the busiest clients and mounts");
+              "give it more memory. `troupe du` shows the largest subtrees, and `troupe top --all` "
+              "the busiest clients and mounts");
   const auto files = amount_in(status, "open_files");
   const auto usable = amount_in(status, "usable_files");
   if (const auto level = severity_of_share(files, usable); level != severity::ok) {
@@ -123,8 +124,8 @@ void check_serving_thread(judgement& judged) {
                  " are idle",
              "set `runtime.io_threads: " +
                  std::to_string(std::min<std::int64_t>(spare - 1, max_advised_threads)) +
-                 "` and restart it. `troupe top` shows the busiest clients. See "
-                 "docs/operate/sizing.md#use-more-cores");
+                 "` and restart it. `troupe top --all --paths` shows the busiest paths and their "
+                 "clients. See docs/operate/sizing.md#use-more-cores");
 }
 
 std::string clock_period_text(std::int64_t ms) { return period_text(std::abs(ms / 1000)); }

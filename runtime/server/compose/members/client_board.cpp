@@ -38,17 +38,19 @@ void client_board::on(role::clients::answer& message) {
 }
 
 void client_board::on(role::clients::received& message) {
-  auto& [number, is_answer, sessions, clients] = message.message;
-  if (!is_answer) {
-    return begin(
-        sessions, false, [this, to = message.from, asked = number](role::clients::listing&& found) {
-          carrier_.send(role::clients::send{to, {asked, true, {}, std::move(found.clients)}});
-        });
+  auto& exchange = message.message;
+  const auto number = exchange.round;
+  if (!exchange.is_answer) {
+    return begin(exchange.sessions, false,
+                 [this, to = message.from, number](role::clients::listing&& found) {
+                   carrier_.send(
+                       role::clients::send{to, {number, true, {}, std::move(found.clients)}});
+                 });
   }
   const auto found = rounds_.find(number);
   if (found == rounds_.end() || found->second.awaited_members.erase(message.from) == 0) return;
   found->second.unanswered.erase(message.from);
-  merge(found->second, message.from, clients);
+  merge(found->second, message.from, exchange.clients);
   finish_if_complete(number);
 }
 

@@ -63,7 +63,8 @@ ROUTES = [
     *(Route("GET", path, ADMIN) for path in (
         "/", "/status", "/commands", "/commands/snapshot", "/v1/sessions",
         "/v1/sessions/ended", "/v1/top", "/v1/quarantines", "/v1/members/reports",
-        "/v1/auth", "/v1/users", "/v1/roles")),
+        "/v1/members/top", "/v1/auth", "/v1/users", "/v1/roles")),
+    Route("GET", "/v1/du/{path}", ADMIN, "/v1/du/troupe"),
     Route("GET", "/v1/sessions/{id}", ADMIN, "/v1/sessions/{session}"),
     Route("DELETE", "/v1/sessions/{id}", ADMIN, "/v1/sessions/{session}"),
     Route("POST", "/v1/quarantines/resume", ADMIN, body={"name": "queues"}),

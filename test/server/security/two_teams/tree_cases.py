@@ -94,6 +94,8 @@ NATIVE_ADMIN = {
     "closeSession": ["sessions", "close", "{session}"],
     "access": ["user", "show", "root"],
     "top": ["top"],
+    "topOfMembers": ["top", "--all", "--paths"],
+    "du": ["du", TOP],
     "backup": ["backup", "save", "{folder}/backup"],
     "history": ["changes", TOP],
     "revert": ["undo", TOP, "--to", "{zxid}", "--apply"],

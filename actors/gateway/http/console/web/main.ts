@@ -87,7 +87,7 @@ async function render(current: Visit): Promise<Child> {
   case "components":
     return componentsView(current);
   case "tree":
-    return treeView(current);
+    return treeView(current, user.admin);
   case "sessions":
     return sessionsView(current);
   case "access":

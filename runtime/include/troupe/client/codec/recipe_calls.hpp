@@ -92,6 +92,8 @@ public:
 
   void opened(codec::connection& by, std::vector<client::mount> configured = {});
   void disconnected();
+  /// Returns null between `disconnected` and `opened`.
+  [[nodiscard]] codec::connection* current_connection() const noexcept { return connection_; }
   /// Nothing goes on.
   void end(const std::string& why);
 

@@ -34,6 +34,7 @@ public:
       }
       return true;
     }
+    if (!has_leader && add_exclusion()) return true;
     if (!has_leader) add_no_leader();
     if (asked.mode == "standalone") return true;
     if (state_.members.empty()) return false;
@@ -67,6 +68,17 @@ private:
 
   static std::string key_of(const char* name, server_id member) {
     return name + (":" + std::to_string(member.value));
+  }
+
+  /// A removed server has no links, which says nothing about the members or their quorum.
+  bool add_exclusion() {
+    const auto* const asked = state_.find(state_.asked->id);
+    const auto reason =
+        asked != nullptr && asked->report ? health::exclusion_of(*asked->report) : "";
+    if (reason.empty()) return false;
+    add(severity::critical, check::member, {state_.asked->id}, reason, health::exclusion_advice,
+        "not_serving");
+    return true;
   }
 
   void add_no_leader() {

@@ -7,21 +7,24 @@ import { h } from "../toolkit/dom";
 import { format } from "../toolkit/format";
 import { link, muted, notice } from "../toolkit/widgets";
 import { Visit, href, treeHref } from "../visit";
+import { memoryHref } from "./memory";
 
 const maxShownObjects = 5;
 
 /** The server's other findings are repaired on the machine, as their advice says. */
 const serverViews: [section: string, label: string, findings: string[]][] = [
   ["ensemble", "Compare the members", ["members_differ", "voter_missing", "voters", "link_down",
-    "report", "member_lagging", "level_blocked", "leader_lacks_recipe", "recipe_outdated"]],
+    "report", "member_lagging", "observer_stale", "level_blocked", "leader_lacks_recipe",
+    "recipe_outdated"]],
   ["quarantines", "Show the quarantines", ["quarantine", "guard_quarantined"]],
   ["components", "Show the components", ["component_down", "component_stalled",
     "component_warning", "timers_failing", "recipe_upgrade_failed", "tls_reload_failing",
-    "certificate_expiring", "deployment_invalid", "backup_overdue", "open_port"]],
+    "certificate_expiring", "deployment_invalid", "backup_overdue", "backup_copy_failed",
+    "open_port"]],
   ["tree", "Browse the tree", ["tree_nearly_full", "bulk_nearly_full", "mount_nearly_full",
     "unserved_mount", "open_acl", "quota_nearly_full", "quota_not_enforced", "quota_acls_full",
     "quota_exceeded", "quota_watched_object_removed"]],
-  ["top", "Show the busiest clients", ["watches_refused", "waiting_refused"]],
+  ["top", "Show the busiest clients", ["watches_refused", "waiting_refused", "thread_saturated"]],
   ["sessions", "Show the sessions", ["files_low"]],
 ];
 
@@ -34,6 +37,7 @@ export function toneOf(finding: Finding): Tone {
 }
 
 function serverLink({ name }: Finding, isAdmin: boolean): Child {
+  if (isAdmin && name === "tree_nearly_full") return link(memoryHref("/"), "Show the memory");
   const [section, label] = serverViews.find(([, , names]) => names.includes(name)) ?? [];
   return section && (isAdmin || section === "tree") && link(href(section), label);
 }

@@ -1,4 +1,4 @@
-// The busiest clients and mounts of this member.
+// The busiest clients, paths and mounts of this member, or of all members.
 import type { Child } from "troupe/console";
 import { json } from "../api";
 import { ui } from "../toolkit/index";
@@ -12,11 +12,21 @@ interface Rates {
   bytes_out_per_second: number;
 }
 
-interface Client extends Rates {
-  protocol: string;
+interface Caller {
+  protocol?: string;
   session?: string;
   address?: string;
   user?: string;
+}
+
+interface Client extends Rates, Caller {}
+
+interface Path {
+  path: string;
+  below: boolean;
+  reads_per_second: number;
+  writes_per_second: number;
+  clients: (Caller & { requests_per_second: number })[];
 }
 
 interface Mount extends Rates {
@@ -31,10 +41,24 @@ interface Top {
   unresponsive: string[];
   clients: Client[];
   mounts: Mount[];
+  /** Only for privileged callers. */
+  paths?: Path[];
 }
 
-const { format } = ui;
+interface TopOfMembers {
+  members: Top[];
+  missing: { member: number; reason: string }[];
+}
+
+type Column<Row> = [string, (row: Row) => Child, "right"?];
+
+const { h, format } = ui;
 const maxClients = 20;
+const maxPaths = 10;
+const absences: Record<string, string> = {
+  not_connected: "is not connected",
+  older_release: "runs a release before 0.7.0; open its own console",
+};
 
 function rateColumns(requests: string): [string, (row: Rates) => Child, "right"][] {
   return [
@@ -44,44 +68,86 @@ function rateColumns(requests: string): [string, (row: Rates) => Child, "right"]
   ];
 }
 
-function sessionCell({ session }: Client, privileged: boolean): Child {
+function sessionCell({ session }: Caller, privileged: boolean): Child {
   if (!session) return muted("no session");
   const id = mono(format.hex(session));
   return privileged ? ui.link(sessionHref(session), id) : id;
 }
 
-function draw(top: Top, byBytes: boolean): Child {
+function topHref(visit: Visit, changes: Record<string, string>): string {
+  const query = Object.entries({ ...Object.fromEntries(visit.query), ...changes });
+  const text = new URLSearchParams(query.filter(([, value]) => value)).toString();
+  return href("top") + (text && "?" + text);
+}
+
+const requestsOf = (row: Path): number => row.reads_per_second + row.writes_per_second;
+
+const pathColumns: Column<Path>[] = [
+  ["Path", ({ path, below }) =>
+    ui.link(treeHref(path), mono(below ? path.replace(/\/?$/, "/*") : path))],
+  ["Reads/s", row => format.count(row.reads_per_second), "right"],
+  ["Writes/s", row => format.count(row.writes_per_second), "right"],
+  ["Busiest clients", row => row.clients.map(client => h("div", { class: "row" },
+    `${Math.round(100 * client.requests_per_second / requestsOf(row))} %`,
+    sessionCell(client, true), mono(client.address), client.user))],
+];
+
+function draw(visit: Visit, { members, missing }: TopOfMembers): Child {
+  const byBytes = visit.query.get("sort") === "bytes";
   const weight = (row: Rates): number =>
     (byBytes ? row.bytes_in_per_second + row.bytes_out_per_second : row.requests_per_second);
-  const ranked = <Row extends Rates>(rows: Row[]): Row[] =>
-    [...rows].sort((a, b) => weight(b) - weight(a));
+  const table = <Row>(columns: Column<Row>[], rowsOf: (top: Top) => Row[],
+                      rank: (row: Row) => number, limit: number, empty: string): Child => {
+    const rows = members.flatMap(top => rowsOf(top).map(row => ({ ...row, member: top.member })));
+    const memberColumn: Column<{ member: number }>[] =
+      visit.query.has("members") ? [["Member", ({ member }) => String(member)]] : [];
+    return ui.table<Row & { member: number }>([...memberColumn, ...columns],
+      rows.sort((a, b) => rank(b) - rank(a)).slice(0, limit), empty);
+  };
+  const gaps = [
+    ...missing.map(({ member, reason }) =>
+      `member ${member} ${absences[reason] ?? "did not answer in time"}`),
+    ...members.filter(top => top.unresponsive.length > 0)
+      .map(top => `no answer from ${top.unresponsive.join(", ")} of member ${top.member}`),
+  ].map(gap => ui.notice("warn", `Incomplete: ${gap}.`));
+  if (members.length === 0) return gaps;
+  const [{ window_ms: windowMs, privileged }] = members;
+  const subject = (members.length > 1 ? "members " : "member ") +
+    members.map(top => top.member).join(", ");
   return [
-    top.unresponsive.length > 0 &&
-      ui.notice("warn", `Incomplete: no answer from ${top.unresponsive.join(", ")}.`),
-    ui.card(`Clients of member ${top.member}, averaged over ${format.duration(top.window_ms)}`,
-      ui.table<Client>([
-        ["Session", client => sessionCell(client, top.privileged)],
-        ["Protocol", ({ protocol }) => ui.badge(protocolNames[protocol] ?? protocol)],
+    gaps,
+    ui.card(`Clients of ${subject}, averaged over ${format.duration(windowMs)}`,
+      table<Client>([
+        ["Session", client => sessionCell(client, privileged)],
+        ["Protocol", ({ protocol = "" }) => ui.badge(protocolNames[protocol] ?? protocol)],
         ["Address", ({ address }) => (address ? mono(address) : muted("–"))],
         ["User", ({ user }) => user ?? muted("–")],
         ...rateColumns("Requests/s"),
-      ], ranked(top.clients).slice(0, maxClients), "No recent traffic."),
-      byBytes ? ui.link(href("top"), "Sort by requests")
-        : ui.link(`${href("top")}?sort=bytes`, "Sort by bytes")),
-    ui.card("Mounts", ui.table<Mount>([
+      ], top => top.clients, weight, maxClients, "No recent traffic."),
+      ui.link(topHref(visit, { sort: byBytes ? "" : "bytes" }),
+        byBytes ? "Sort by requests" : "Sort by bytes")),
+    privileged && ui.card("Paths, estimated from a sample",
+      table(pathColumns, top => top.paths ?? [], requestsOf, maxPaths, "No recent requests.")),
+    ui.card("Mounts", table<Mount>([
       ["Mount", ({ mount }) => ui.link(treeHref(mount), mono(mount))],
       ...rateColumns("Calls/s"),
       ["Stored", ({ stored_bytes }) =>
         (stored_bytes === undefined ? muted("–") : format.bytes(stored_bytes)), "right"],
-    ], ranked(top.mounts), "No recipe is mounted.")),
+    ], top => top.mounts, weight, Infinity, "No recipe is mounted.")),
   ];
 }
 
 export function topView(visit: Visit): Child {
+  const ofAll = visit.query.has("members");
+  const options = { signal: visit.signal };
+  const load = async (): Promise<TopOfMembers> => (ofAll
+    ? json<TopOfMembers>("/v1/members/top", options)
+    : { members: [await json<Top>("/v1/top", options)], missing: [] });
   return [
-    ui.header("Top clients", { subtitle: "Rates cover only the clients of this member. " +
-      "Open another member's console to see its clients." }),
-    visit.live(() => json<Top>("/v1/top", { signal: visit.signal }),
-      top => draw(top, visit.query.get("sort") === "bytes")),
+    ui.header("Top clients", { subtitle: "Each member counts the requests of its own clients." }),
+    ui.tabs([["This member", topHref(visit, { members: "" })],
+             ["All members", topHref(visit, { members: "all" })]],
+    ofAll ? "All members" : "This member"),
+    visit.live(load, top => draw(visit, top)),
   ];
 }

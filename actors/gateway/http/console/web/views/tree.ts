@@ -8,6 +8,7 @@ import { errorNotice, mono, muted } from "../toolkit/widgets";
 import { Visit, sessionHref, treeHref } from "../visit";
 import { asIndentedJson, asText, hexDump } from "./bytes";
 import type { Grant } from "./access_actions";
+import { memoryCard, memoryHref } from "./memory";
 import { AclEntry, childPath, createChild, deleteNode, editData } from "./tree_actions";
 
 const { h, format } = ui;
@@ -134,7 +135,7 @@ function grantsCard(visit: Visit, path: string): Child {
       granted.endsWith("*") ? open(granted) : ui.link(treeHref(granted), granted))))));
 }
 
-export function treeView(visit: Visit): Child {
+export function treeView(visit: Visit, isAdmin: boolean): Child {
   const names = visit.route;
   const path = "/" + names.join("/");
   treeRoute(path); // Throws for a path that no request can name.
@@ -142,7 +143,10 @@ export function treeView(visit: Visit): Child {
     [names[depth - 1] ?? "Tree", treeHref(names.slice(0, depth).join("/"))]);
   const problem = h("div", { hidden: true });
   const subtrees = h("div", { hidden: true });
+  const showsMemory = isAdmin && visit.query.has("memory");
   const actions = h("div", { class: "row" },
+    isAdmin && !showsMemory &&
+      ui.button("Show memory", () => { location.hash = memoryHref(path); }),
     ui.button("New child", () => createChild(path), "primary"),
     !builtInPaths.includes(path) && ui.button("Delete", () => deleteNode(path), "danger"));
   // One message replaces all panels of a znode that is missing or unreadable.
@@ -174,6 +178,6 @@ export function treeView(visit: Visit): Child {
       ui.card("Stat", visit.live(loadStat, drawStat)), aclCard(visit, path)));
   return [
     ui.header(names[names.length - 1] ?? "Tree", { trail, subtitle: mono(path), actions }),
-    problem, subtrees, panels,
+    showsMemory && memoryCard(visit, path), problem, subtrees, panels,
   ];
 }
