@@ -58,11 +58,20 @@ def groups():
     group = calls_on(group=NAME)
     member = calls_on(group=NAME, member="one", incarnation=Result("join", "incarnation"))
     grant = {"partition": 0, "token": Result("assignment", "owned", 0, "token")}
-    return [group("configure", partitions=1, settle_ms=0), group("join", member="one", data=SECRET),
+    durable = calls_on(group=f"{NAME}-durable")
+    return [durable("join", member="host", fixed_partitions=1, durable=True),
+            durable("assignment", member="host", incarnation=Result("join", "incarnation")),
+            durable("save_state", key=SECRET, token=grant["token"], state=SECRET,
+                    wake_after_ms=86_400_000),
+            durable("load_state", key=SECRET), durable("take_alarms", grants=[grant]),
+            durable("list_states"),
+            group("configure", partitions=1, settle_ms=0), group("join", member="one", data=SECRET),
             member("assignment"), group("verify", **grant), group("views"), group("describe"),
-            Call("list", {}, lists=True)], [
-            member("release", grants=[grant]), member("leave"), group("join", member="two"),
-            group("remove", member="two"), group("delete")]
+            member("report", entities=1, stuck_keys=[SECRET]), Call("list", {}, lists=True)], [
+            member("mark_leaving"), member("release", grants=[grant]), member("leave"),
+            group("join", member="two"), group("remove", member="two"), group("delete"),
+            durable("delete_state", key=SECRET), durable("remove", member="host"),
+            durable("delete", with_states=True)]
 
 
 def locks():
@@ -138,8 +147,11 @@ def tasks():
             job("list_runs"), Call("list_jobs", {}, lists=True),
             Call("list_workers", {}, lists=True), Call("run_once", {"name": NAME, "slot": 1})], [
             worker("report", reports=[report | {"state": "succeeded", "output": SECRET}]),
+            Call("await_runs", {"waiter": "w", "reset": True,
+                                "add": [{"job": NAME, "run": Result("start_run", "run")}]},
+                 lists=True),  # A forbidden run looks like a missing one.
             run("rerun", task="t"), Call("check_job", {"job": definition}),
-            job("control", action="pause_job"),
+            job("rerun_failed"), job("control", action="pause_job"),
             job("backfill", from_ms=1_600_000_000_000, until_ms=1_610_000_000_000, max_active=1),
             Call("control", {"action": "pause_all"}, admin=True),
             Call("control", {"action": "resume_all"}, admin=True),
