@@ -4,6 +4,7 @@ import collections
 import json
 import os
 import pathlib
+import re
 import subprocess
 import time
 from collections.abc import Callable
@@ -32,6 +33,7 @@ PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else No
 HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
 PROGRAM_LEVEL = 7  # The feature level of this tree.
 SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
+RUN_INDEX = re.compile(r"(?P<job>.*/tasks/triggers/[^/]+)/(started|failed|keys)(/[^/]+)?")
 Test = TypeVar("Test")
 
 
@@ -175,10 +177,15 @@ def dump_tree(server):
 
 
 def assert_same_tree(case, actual, frozen):
-    """Compares two results of `dump_tree`."""
-    case.assertEqual(list(actual), list(frozen))
+    """Compares two results of `dump_tree`, apart from the indexes that level 7 gives a job."""
+    indexes = {path: found for path in actual
+               if path not in frozen and (found := RUN_INDEX.fullmatch(path))}
+    parents = {found["job"] for found in indexes.values()}
+    case.assertEqual([path for path in actual if path not in indexes], list(frozen))
     for path, node in frozen.items():
-        case.assertEqual(actual[path], node, path)
+        fields = ("cversion", "numChildren", "pzxid") if path in parents else ()
+        stat = node["stat"] | {field: actual[path]["stat"][field] for field in fields}
+        case.assertEqual(actual[path], node | {"stat": stat}, path)
 
 
 def finish_task(worker, name, result=b"", state="succeeded"):

@@ -192,6 +192,8 @@ void for_each_record(F f) {
   delayed.deferred = 19;
   delayed.backlog = {1, 2, 3, 4, 5, "9acme", true, {6, 7, true}, 8, 9, 10};
   f("trigger-7", delayed);
+  delayed.backlog.repaired_last = true;
+  f("trigger-8", delayed);
   f("backlog-run-1",
     backlog_run{"", backlog_state::held, 1, true, 2, 3, 4, "acme", "input", "ops", "a:1", true});
   f("backlog-chunk-1", index_entries{{"a", ""}, {"b", "k-1"}});

@@ -28,7 +28,17 @@ class StoredState(unittest.TestCase):
         return self.enterContext(server)
 
     def test_every_znode_has_its_data_acl_and_stat(self):
-        assert_same_tree(self, dump_tree(self.open_copy()), expected("tree"))
+        server = self.open_copy({"broadcast.max_level": "6"})
+        self.assertEqual(dump_tree(server), expected("tree"))
+
+    def test_level_7_adds_only_the_indexes_of_the_runs(self):
+        server = self.open_copy()
+        client = server.connect()
+        for entry in ("paused/started/0000000100000033.20250601T120000Z",
+                      "render/started/0000000300000025.k-waiting",
+                      "report/failed/0000000300000013.k-failed", "report/keys/k-archived"):
+            wait_until(lambda entry=entry: client.exists(f"/tasks/triggers/{entry}"), entry)
+        assert_same_tree(self, dump_tree(server), expected("tree"))
 
     def test_json_output_keeps_every_field(self):
         server = self.open_copy()
