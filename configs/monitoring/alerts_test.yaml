@@ -437,7 +437,7 @@ tests:
       - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="empty"}'
         values: Inf Inf Inf Inf Inf
     promql_expr_test:
-      - expr: count by (instance) (ALERTS{alertstate="firing", finding="observer_stale"})
+      - expr: count by (instance) (ALERTS{alertstate="firing", alertname="TroupeObserverStale"})
         eval_time: 4m
         exp_samples:
           - { labels: '{instance="cut"}', value: 1 }

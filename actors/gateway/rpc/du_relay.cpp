@@ -51,7 +51,8 @@ void du_relay::request(const std::string& path, std::uint32_t limit, server_id m
     return done({0, error_code::unimplemented, "this server's tree cannot measure subtrees"});
   if (!is_valid_path(path)) {
     return done({0, error_code::bad_arguments,
-                 "the path must start with /, and must have no empty name, `.` or `..`"});
+                 "the path must start with /, and must have no empty name, no name . or .., and "
+                 "no character that ZooKeeper forbids, such as a control character"});
   }
   if (is_at_or_below(path, access_path)) {
     return done(

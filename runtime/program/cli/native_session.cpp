@@ -111,10 +111,11 @@ public:
       throw not_admitted(rejection_text(wish, why));
     const auto failure = "no session at " + all_of(wish.servers) + ": " + why;
     if (!awaited.empty()) {
-      const char* const advice = is_trial(facts)
-                                     ? ". See docs/start/migration.md#if-the-trial-does-not-serve"
-                                     : ". Start any members that are down and try again, or see "
-                                       "docs/operate/troubleshooting.md";
+      const char* advice = ". Start any members that are down and try again, or see "
+                           "docs/operate/troubleshooting.md";
+      if (awaited.find("removed from the ensemble") != std::string::npos)
+        advice = ". Name another member with --server HOST:PORT or TROUPE_SERVER";
+      if (is_trial(facts)) advice = ". See docs/start/migration.md#if-the-trial-does-not-serve";
       throw not_serving(failure + ". It waits for " + awaited + advice, std::move(facts));
     }
     if (why.find("; ") != std::string::npos) throw not_connected(failure);  // It has advice.

@@ -134,13 +134,15 @@ class Reconfig(unittest.TestCase):
         """The member's /health, doctor and log give the reason, and suggest no recovery."""
         http = self.ensemble.http(number)
         wait_until(lambda: http.answers() and reason in http.get("/health")[2], reason)
-        doctor = subprocess.run(
+        doctor, listing = (subprocess.run(
             [servers.troupe_program(), "--server",
              f"127.0.0.1:{self.ensemble.native_ports[number]}", "--auth", f"digest:{LOGIN}",
-             "doctor"], capture_output=True, text=True, timeout=60, check=False)
-        for text in (doctor.stdout, json.dumps(http.json("/health", 503)["findings"])):
+             *words], capture_output=True, text=True, timeout=60, check=False)
+            for words in (["doctor"], ["--timeout", "2s", "ls", "/"]))
+        for text in (doctor.stdout, listing.stderr,
+                     json.dumps(http.json("/health", 503)["findings"])):
             self.assertIn(reason, text)
-            self.assertNotRegex(text, "start the|#no-leader|has no link")
+            self.assertNotRegex(text, "start the|Start any|#no-leader|has no link")
         log = self.ensemble.log_path(number)
         wait_until(lambda: re.search(f"no_leader .*{reason}", log.read_text()), "the log's reason")
 

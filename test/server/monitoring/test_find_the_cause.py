@@ -62,7 +62,9 @@ class ThreeMembers(unittest.TestCase):
         self.assertEqual((int(found), path, int(session, 16)),
                          (member, "/flag", poller.session_id % 2**64))
         self.assertNotIn("/flag", self.troupe("top", "--paths"))
-        self.assertRegex(self.troupe("top", "--all"), rf"(?m)^{member} +{session} +zookeeper ")
+        shown = self.troupe("top", "--all")
+        self.assertRegex(shown, rf"(?m)^{member} +{session} +zookeeper ")
+        self.assertNotIn("/troupe/locks", shown)
 
         self.ensemble.send(other, signal.SIGSTOP)
         self.assertIn(f"member {other} did not answer in time", self.troupe("top", "--all"))

@@ -162,7 +162,7 @@ class Copies(CopyCase):
             self.assertIn("is empty", self.execute("troupe", *command, code=1))
             for part in (whole[:10], whole[:64], whole[:-16], whole[:-1], whole + whole):
                 error = self.execute("troupe", *command, stdin=part, code=code)
-                self.assertIn("standard input", error)
+                self.assertRegex(error, "standard input.* First check that the command")
                 self.assertNotIn("/proc/", error)
             self.assertEqual(set(self.home.iterdir()), before)
             self.execute("troupe", *command, stdin=whole)

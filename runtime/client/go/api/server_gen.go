@@ -29,6 +29,11 @@ func (c Server) ExplainAccess(ctx context.Context, p ExplainAccessParams) (Expla
 	return Send[Explanation](ctx, c.Caller, Call{Method: "GET", Target: "/v1/auth/explain"}, p)
 }
 
+// Du: Counts the znodes, bytes and watches below each large child. Administrative.
+func (c Server) Du(ctx context.Context, p DuParams) (SubtreeUsage, error) {
+	return Send[SubtreeUsage](ctx, c.Caller, Call{Method: "GET", Target: "/v1/du/{path}"}, p)
+}
+
 // Identity: Returns the caller's identities and grants, and whether it is an administrator.
 func (c Server) Identity(ctx context.Context) (CallerType, error) {
 	return Send[CallerType](ctx, c.Caller, Call{Method: "GET", Target: "/v1/identity"}, nil)
@@ -42,6 +47,11 @@ func (c Server) ListMembers(ctx context.Context) (Members, error) {
 // MemberReports: Returns what each member runs, and how the members differ. Administrative.
 func (c Server) MemberReports(ctx context.Context) (MemberReports, error) {
 	return Send[MemberReports](ctx, c.Caller, Call{Method: "GET", Target: "/v1/members/reports"}, nil)
+}
+
+// TopOfMembers: Lists the busiest clients, mounts and paths of every member. Administrative.
+func (c Server) TopOfMembers(ctx context.Context) (TopOfMembers, error) {
+	return Send[TopOfMembers](ctx, c.Caller, Call{Method: "GET", Target: "/v1/members/top"}, nil)
 }
 
 // TransferLeader: Starts to hand the leadership to another voter. Administrative.
@@ -119,7 +129,7 @@ func (c Server) RevokeToken(ctx context.Context, p RevokeTokenParams) error {
 	return Do(ctx, c.Caller, Call{Method: "DELETE", Target: "/v1/tokens/{token}"}, p)
 }
 
-// Top: Lists the busiest clients and mounts of this member. Administrative.
+// Top: Lists the busiest clients, mounts and paths of this member. Administrative.
 func (c Server) Top(ctx context.Context) (Top, error) {
 	return Send[Top](ctx, c.Caller, Call{Method: "GET", Target: "/v1/top"}, nil)
 }
@@ -211,6 +221,38 @@ type DecidingGrant struct {
 	User        string   `json:"user"`
 }
 
+type DuParams struct {
+	// The znode's path without its leading slash.
+	Path string `json:"path"`
+	// Maximum number of entries in a page, up to 1000.
+	Limit *int64 `json:"limit,omitempty"`
+}
+
+type SubtreeUsage struct {
+	Bytes    int64          `json:"bytes"`
+	Children []ChildUsage   `json:"children"`
+	Member   int64          `json:"member"`
+	Others   *OtherChildren `json:"others"`
+	Path     string         `json:"path"`
+	Watches  int64          `json:"watches"`
+	Znodes   int64          `json:"znodes"`
+}
+
+type ChildUsage struct {
+	Bytes         int64  `json:"bytes"`
+	Name          string `json:"name"`
+	NameTruncated bool   `json:"name_truncated"`
+	Watches       int64  `json:"watches"`
+	Znodes        int64  `json:"znodes"`
+}
+
+type OtherChildren struct {
+	Bytes    int64 `json:"bytes"`
+	Children int64 `json:"children"`
+	Watches  int64 `json:"watches"`
+	Znodes   int64 `json:"znodes"`
+}
+
 type CallerType struct {
 	Admin      bool       `json:"admin"`
 	Grants     []Grant    `json:"grants"`
@@ -288,6 +330,62 @@ type ReportedComponent struct {
 	SchemaHash string         `json:"schema_hash"`
 	Status     map[string]any `json:"status"`
 	Type       string         `json:"type"`
+}
+
+type TopOfMembers struct {
+	Member  int64           `json:"member"`
+	Members []Top           `json:"members"`
+	Missing []MissingMember `json:"missing"`
+}
+
+type Top struct {
+	Clients      []TopClient `json:"clients"`
+	Member       int64       `json:"member"`
+	Mounts       []TopMount  `json:"mounts"`
+	Paths        []TopPath   `json:"paths"`
+	Privileged   bool        `json:"privileged"`
+	Unresponsive []string    `json:"unresponsive"`
+	WindowMs     int64       `json:"window_ms"`
+}
+
+type TopClient struct {
+	Address           string  `json:"address"`
+	BytesInPerSecond  int64   `json:"bytes_in_per_second"`
+	BytesOutPerSecond int64   `json:"bytes_out_per_second"`
+	Protocol          string  `json:"protocol"`
+	RequestsPerSecond float64 `json:"requests_per_second"`
+	Session           string  `json:"session"`
+	User              string  `json:"user"`
+}
+
+type TopMount struct {
+	BytesInPerSecond  int64   `json:"bytes_in_per_second"`
+	BytesOutPerSecond int64   `json:"bytes_out_per_second"`
+	Component         string  `json:"component"`
+	Mount             string  `json:"mount"`
+	RequestsPerSecond float64 `json:"requests_per_second"`
+	StoredBytes       int64   `json:"stored_bytes"`
+}
+
+type TopPath struct {
+	Below           bool            `json:"below"`
+	Clients         []TopPathClient `json:"clients"`
+	Path            string          `json:"path"`
+	ReadsPerSecond  float64         `json:"reads_per_second"`
+	WritesPerSecond float64         `json:"writes_per_second"`
+}
+
+type TopPathClient struct {
+	Address           string  `json:"address"`
+	Protocol          string  `json:"protocol"`
+	RequestsPerSecond float64 `json:"requests_per_second"`
+	Session           string  `json:"session"`
+	User              string  `json:"user"`
+}
+
+type MissingMember struct {
+	Member int64  `json:"member"`
+	Reason string `json:"reason"`
 }
 
 type Transfer struct {
@@ -412,34 +510,6 @@ type RevokeTokenParams struct {
 	Token string `json:"token"`
 	// Hands the token's rules to its user, so that they go on.
 	KeepRules *bool `json:"keep_rules,omitempty"`
-}
-
-type Top struct {
-	Clients      []TopClient `json:"clients"`
-	Member       int64       `json:"member"`
-	Mounts       []TopMount  `json:"mounts"`
-	Privileged   bool        `json:"privileged"`
-	Unresponsive []string    `json:"unresponsive"`
-	WindowMs     int64       `json:"window_ms"`
-}
-
-type TopClient struct {
-	Address           string  `json:"address"`
-	BytesInPerSecond  int64   `json:"bytes_in_per_second"`
-	BytesOutPerSecond int64   `json:"bytes_out_per_second"`
-	Protocol          string  `json:"protocol"`
-	RequestsPerSecond float64 `json:"requests_per_second"`
-	Session           string  `json:"session"`
-	User              string  `json:"user"`
-}
-
-type TopMount struct {
-	BytesInPerSecond  int64   `json:"bytes_in_per_second"`
-	BytesOutPerSecond int64   `json:"bytes_out_per_second"`
-	Component         string  `json:"component"`
-	Mount             string  `json:"mount"`
-	RequestsPerSecond float64 `json:"requests_per_second"`
-	StoredBytes       int64   `json:"stored_bytes"`
 }
 
 type Txn struct {

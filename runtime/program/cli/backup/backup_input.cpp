@@ -43,8 +43,10 @@ void backup_input::store_standard_input() {
 }
 
 failure backup_input::with_name(failure error) const {
-  if (const auto position = error.message.find(path_); stored_ && position != std::string::npos)
+  if (const auto position = error.message.find(path_); stored_ && position != std::string::npos) {
     error.message.replace(position, path_.size(), "standard input");
+    error.message += ". First check that the command which writes the backup has succeeded";
+  }
   return error;
 }
 

@@ -39,6 +39,8 @@ std::string_view rclone_error_cause(std::string_view messages) {
        {"unable to authenticate", refused},
        {"NoSuchBucket", "the bucket does not exist"},
        {"x509:", "the remote's certificate is not trusted"},
+       {"LoadCustomCABundleError",
+        "this rclone cannot use AWS_CA_BUNDLE; set RCLONE_CA_CERT instead"},
        {"no such host", "the remote's host name is unknown"},
        {"connection refused", unreachable},
        {"network is unreachable", unreachable},

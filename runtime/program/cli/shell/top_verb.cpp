@@ -94,13 +94,17 @@ top_cells path_cells(const backup::json& row) {
 void print_top_table(std::ostream& text, const backup::json& reports, const top_options& options,
                      const std::string& key, top_cells columns,
                      top_cells (*cells_of)(const backup::json&)) {
-  auto rows = backup::json::array();
-  for (const auto& report : reports)
-    for (const auto& row : report.at(key))
-      rows.emplace_back(row)["member"] = report.at("member");
   const bool has_mounts = key == "mounts";
+  auto rows = backup::json::array();
+  for (const auto& report : reports) {
+    for (const auto& row : report.at(key)) {
+      // Every member has every mount, so the idle ones would fill the table.
+      if (has_mounts && options.all && requests_of(row) == 0) continue;
+      rows.emplace_back(row)["member"] = report.at("member");
+    }
+  }
   if (has_mounts && rows.empty()) return;
-  rank_rows(rows, options.sort, has_mounts && !options.all ? rows.size() : options.limit);
+  rank_rows(rows, options.sort, has_mounts ? rows.size() : options.limit);
   std::vector<top_cells> table;
   for (const auto& row : rows) {
     auto& cells = table.emplace_back(cells_of(row));

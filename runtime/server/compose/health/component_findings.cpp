@@ -49,9 +49,9 @@ void check_backups(judgement& judged) {
   if (amount_in(judged.tree, "backup_copy_failed") > 0) {
     judged.add("backup_copy_failed", severity::warning,
                "the last attempt to copy a backup to its remote has failed",
-               "read the error of `troupe backup rotate`, as with `journalctl -u troupe-backup`. "
-               "If you have ended the copies on purpose, run `troupe delete "
-               "/zookeeper/backup-copy-failed`");
+               "read the error of `troupe backup rotate`, as with `journalctl -u troupe-backup`, "
+               "and repeat it with --copy-only. If you have ended the copies on purpose, run "
+               "`troupe delete /zookeeper/backup-copy-failed`");
   }
   const auto age_ms = amount_in(judged.tree, "backup_age_ms");
   const auto max_age_ms = amount_in(judged.tree, "backup_max_age_ms");

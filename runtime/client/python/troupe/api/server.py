@@ -36,6 +36,15 @@ class Server(_api.Calls[_api.CallerT]):
             "user": user, "permission": permission, "path": path})
 
     @_api.method
+    def du(self, *, path: str, limit: int | None = None) -> _api.Request[SubtreeUsage]:
+        """Counts the znodes, bytes and watches below each large child. Administrative.
+
+        path: The znode's path without its leading slash.
+        limit: Maximum number of entries in a page, up to 1000.
+        """
+        return _api.route("GET", "/v1/du/{path}", SubtreeUsage, {"path": path, "limit": limit})
+
+    @_api.method
     def identity(self) -> _api.Request[CallerType]:
         """Returns the caller's identities and grants, and whether it is an administrator."""
         return _api.route("GET", "/v1/identity", CallerType, {})
@@ -49,6 +58,11 @@ class Server(_api.Calls[_api.CallerT]):
     def member_reports(self) -> _api.Request[MemberReports]:
         """Returns what each member runs, and how the members differ. Administrative."""
         return _api.route("GET", "/v1/members/reports", MemberReports, {})
+
+    @_api.method
+    def top_of_members(self) -> _api.Request[TopOfMembers]:
+        """Lists the busiest clients, mounts and paths of every member. Administrative."""
+        return _api.route("GET", "/v1/members/top", TopOfMembers, {})
 
     @_api.method
     def transfer_leader(self, *, id: int | None = None) -> _api.Request[Transfer]:
@@ -160,7 +174,7 @@ class Server(_api.Calls[_api.CallerT]):
 
     @_api.method
     def top(self) -> _api.Request[Top]:
-        """Lists the busiest clients and mounts of this member. Administrative."""
+        """Lists the busiest clients, mounts and paths of this member. Administrative."""
         return _api.route("GET", "/v1/top", Top, {})
 
     @_api.method
@@ -282,6 +296,37 @@ class DecidingGrant:
 
 
 @dataclass(frozen=True, kw_only=True)
+class SubtreeUsage:
+    bytes_: int
+    children: list[ChildUsage]
+    member: int
+    others: OtherChildren | None
+    path: str
+    watches: int
+    znodes: int
+    JSON_NAMES = {"bytes_": "bytes"}
+
+
+@dataclass(frozen=True, kw_only=True)
+class ChildUsage:
+    bytes_: int
+    name: str
+    name_truncated: bool
+    watches: int
+    znodes: int
+    JSON_NAMES = {"bytes_": "bytes"}
+
+
+@dataclass(frozen=True, kw_only=True)
+class OtherChildren:
+    bytes_: int
+    children: int
+    watches: int
+    znodes: int
+    JSON_NAMES = {"bytes_": "bytes"}
+
+
+@dataclass(frozen=True, kw_only=True)
 class CallerType:
     admin: bool
     grants: list[Grant]
@@ -372,6 +417,69 @@ class ReportedComponent:
 
 
 @dataclass(frozen=True, kw_only=True)
+class TopOfMembers:
+    member: int
+    members: list[Top]
+    missing: list[MissingMember]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Top:
+    clients: list[TopClient]
+    member: int
+    mounts: list[TopMount]
+    paths: list[TopPath]
+    privileged: bool
+    unresponsive: list[str]
+    window_ms: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class TopClient:
+    address: str
+    bytes_in_per_second: int
+    bytes_out_per_second: int
+    protocol: str
+    requests_per_second: float
+    session: str
+    user: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class TopMount:
+    bytes_in_per_second: int
+    bytes_out_per_second: int
+    component: str
+    mount: str
+    requests_per_second: float
+    stored_bytes: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class TopPath:
+    below: bool
+    clients: list[TopPathClient]
+    path: str
+    reads_per_second: float
+    writes_per_second: float
+
+
+@dataclass(frozen=True, kw_only=True)
+class TopPathClient:
+    address: str
+    protocol: str
+    requests_per_second: float
+    session: str
+    user: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class MissingMember:
+    member: int
+    reason: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class Transfer:
     id: int | None = None
 
@@ -456,37 +564,6 @@ class EndedSession:
     id: str
     time_ms: int
     user: str
-
-
-@dataclass(frozen=True, kw_only=True)
-class Top:
-    clients: list[TopClient]
-    member: int
-    mounts: list[TopMount]
-    privileged: bool
-    unresponsive: list[str]
-    window_ms: int
-
-
-@dataclass(frozen=True, kw_only=True)
-class TopClient:
-    address: str
-    bytes_in_per_second: int
-    bytes_out_per_second: int
-    protocol: str
-    requests_per_second: float
-    session: str
-    user: str
-
-
-@dataclass(frozen=True, kw_only=True)
-class TopMount:
-    bytes_in_per_second: int
-    bytes_out_per_second: int
-    component: str
-    mount: str
-    requests_per_second: float
-    stored_bytes: int
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -26,6 +26,11 @@ public final class Server {
         Explanation.class);
   }
 
+  /** Counts the znodes, bytes and watches below each large child. Administrative. */
+  public SubtreeUsage du(DuParams params) {
+    return new Route("GET", "/v1/du/{path}", false, false).send(caller, params, SubtreeUsage.class);
+  }
+
   /** Returns the caller's identities and grants, and whether it is an administrator. */
   public CallerType identity() {
     return new Route("GET", "/v1/identity", false, false).send(caller, new Empty(),
@@ -41,6 +46,12 @@ public final class Server {
   public MemberReports memberReports() {
     return new Route("GET", "/v1/members/reports", false, false).send(caller, new Empty(),
         MemberReports.class);
+  }
+
+  /** Lists the busiest clients, mounts and paths of every member. Administrative. */
+  public TopOfMembers topOfMembers() {
+    return new Route("GET", "/v1/members/top", false, false).send(caller, new Empty(),
+        TopOfMembers.class);
   }
 
   /** Starts to hand the leadership to another voter. Administrative. */
@@ -123,7 +134,7 @@ public final class Server {
     new Route("DELETE", "/v1/tokens/{token}", false, false).send(caller, params, Empty.class);
   }
 
-  /** Lists the busiest clients and mounts of this member. Administrative. */
+  /** Lists the busiest clients, mounts and paths of this member. Administrative. */
   public Top top() {
     return new Route("GET", "/v1/top", false, false).send(caller, new Empty(), Top.class);
   }
@@ -204,6 +215,23 @@ public final class Server {
 
   public record DecidingGrant(String path, List<String> permissions, String role, String user) {}
 
+  public static final class DuParams {
+    private String path;
+    private Long limit;
+    /** Required. The znode's path without its leading slash. */
+    public DuParams path(String value) { path = value; return this; }
+    /** Maximum number of entries in a page, up to 1000. */
+    public DuParams limit(long value) { limit = value; return this; }
+  }
+
+  public record SubtreeUsage(long bytes, List<ChildUsage> children, long member,
+      OtherChildren others, String path, long watches, long znodes) {}
+
+  public record ChildUsage(long bytes, String name, boolean nameTruncated, long watches,
+      long znodes) {}
+
+  public record OtherChildren(long bytes, long children, long watches, long znodes) {}
+
   public record CallerType(boolean admin, List<Grant> grants, boolean hasAdmins,
       List<Identity> identities) {}
 
@@ -232,6 +260,25 @@ public final class Server {
   public record ReportedComponent(boolean answered, String mount, String name, JsonNode options,
       String plugin, boolean ready, long restarts, String role, String schemaHash, JsonNode status,
       String type) {}
+
+  public record TopOfMembers(long member, List<Top> members, List<MissingMember> missing) {}
+
+  public record Top(List<TopClient> clients, long member, List<TopMount> mounts,
+      List<TopPath> paths, boolean privileged, List<String> unresponsive, long windowMs) {}
+
+  public record TopClient(String address, long bytesInPerSecond, long bytesOutPerSecond,
+      String protocol, double requestsPerSecond, String session, String user) {}
+
+  public record TopMount(long bytesInPerSecond, long bytesOutPerSecond, String component,
+      String mount, double requestsPerSecond, long storedBytes) {}
+
+  public record TopPath(boolean below, List<TopPathClient> clients, String path,
+      double readsPerSecond, double writesPerSecond) {}
+
+  public record TopPathClient(String address, String protocol, double requestsPerSecond,
+      String session, String user) {}
+
+  public record MissingMember(long member, String reason) {}
 
   public static final class Transfer {
     private Long id;
@@ -332,15 +379,6 @@ public final class Server {
     /** Hands the token's rules to its user, so that they go on. */
     public RevokeTokenParams keepRules(boolean value) { keepRules = value; return this; }
   }
-
-  public record Top(List<TopClient> clients, long member, List<TopMount> mounts, boolean privileged,
-      List<String> unresponsive, long windowMs) {}
-
-  public record TopClient(String address, long bytesInPerSecond, long bytesOutPerSecond,
-      String protocol, double requestsPerSecond, String session, String user) {}
-
-  public record TopMount(long bytesInPerSecond, long bytesOutPerSecond, String component,
-      String mount, double requestsPerSecond, long storedBytes) {}
 
   public static final class Txn {
     private List<Operation> operations;
