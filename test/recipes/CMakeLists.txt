@@ -28,6 +28,7 @@ if(TARGET plugin_scheduler)
     add_dependencies(growth_tests program_and_plugins)
   endif()
   troupe_process_test(recipes:growth growth/test_real_members.py 1200 TIER long)
+  troupe_process_test(recipes:heap growth/test_heap.py 900 TIER long)
   troupe_process_test(recipes:room growth/test_room.py 400)
 endif()
 
