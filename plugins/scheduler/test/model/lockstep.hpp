@@ -276,6 +276,7 @@ public:
       if (path == server.common.paths.inbox(by.worker)) return true;  // The worker's stall ends.
       return kind <= worker_report::give_up &&  // `check` follows a backlog that moves on.
              (!state.models.at(name.job).backlog.runs.empty() ||
+              !state.models.at(name.job).failed_to_repair.empty() ||
               path.starts_with(server.common.paths.folder("triggers")) ||
               path.starts_with(server.common.paths.folder("timers")));
     };
@@ -344,9 +345,12 @@ public:
 
   /// Continues an operation that did not fit one transaction. Returns false if there is none.
   bool continue_batches(const run_name& name) {
-    if (server.has_node(server.common.paths.bulk(name.job, name.run))) {
-      note("next batch");
-      decide([&](book& with) { continue_bulk(with, name.job, name.run); });
+    // The run's end may have made a place for a repair of `rerun --failed`, in the same batch.
+    for (const auto& entry : state.stored[name.job]) {
+      const auto run = entry.first;
+      if (!server.has_node(server.common.paths.bulk(name.job, run))) continue;
+      note("next batch of " + run);
+      decide([&](book& with) { continue_bulk(with, name.job, run); });
       return true;
     }
     const auto behind = tasks_where([](const auto& task) { return task.behind; }, true);
