@@ -1,19 +1,21 @@
 #include "runtime/base/adapter/exception_text.hpp"
 
-#include <caf/config.hpp>
-
-#if CAF_MAJOR_VERSION == 0
-
 #include <exception>
 #include <string>
 #include <utility>
 
 #include <caf/actor_cast.hpp>
+#include <caf/config.hpp>
 #include <caf/mailbox_element.hpp>
-#include <caf/make_message.hpp>
 #include <caf/scheduled_actor.hpp>
 #include <caf/sec.hpp>
 #include <caf/system_messages.hpp>
+#if CAF_MAJOR_VERSION == 0
+#include <caf/make_message.hpp>
+#else
+#include <caf/action.hpp>
+#include <caf/anon_mail.hpp>
+#endif
 
 namespace troupe::adapter {
 namespace {
@@ -40,6 +42,8 @@ caf::error error_with_text(const std::exception_ptr& thrown) {
   }
   return caf::make_error(caf::sec::runtime_error, std::move(text));
 }
+
+#if CAF_MAJOR_VERSION == 0
 
 /// Only an actor's own thread may set its handlers. This message does that when the actor reads
 /// it. Its content is a timeout that was never set, which every actor drops.
@@ -75,19 +79,33 @@ private:
   caf::message timeout_ = caf::make_message(caf::timeout_msg{caf::receive_atom::value, 0});
 };
 
+void install_handler(caf::scheduled_actor& receiver, bool may_print) {
+  caf::abstract_actor& target = receiver;
+  target.enqueue(caf::mailbox_element_ptr{new handler_installer{receiver, may_print}}, nullptr);
+}
+
+#else
+
+/// The default handler keeps the text, but also prints it. An actor runs an action on its own
+/// thread.
+void install_handler(caf::scheduled_actor& receiver, bool may_print) {
+  if (may_print) return;
+  const auto install = [&receiver] {
+    if (exception_handler_access::is_default(exception_handler_access::of(receiver)))
+      receiver.set_exception_handler(error_with_text);
+  };
+  caf::anon_mail(caf::make_action(install)).send(caf::actor_cast<caf::actor>(&receiver));
+}
+
+#endif
+
 }  // namespace
 
 void keep_exception_text(const caf::actor& actor, bool may_print) {
   auto* const target = caf::actor_cast<caf::abstract_actor*>(actor);
   // A blocking actor and a proxy have no exception handler.
   if (auto* const receiver = dynamic_cast<caf::scheduled_actor*>(target))
-    target->enqueue(caf::mailbox_element_ptr{new handler_installer{*receiver, may_print}}, nullptr);
+    install_handler(*receiver, may_print);
 }
 
 }  // namespace troupe::adapter
-
-#else
-
-void troupe::adapter::keep_exception_text(const caf::actor&, bool) {}
-
-#endif

@@ -26,6 +26,9 @@ namespace troupe::test {
 
 /// A test that passes never waits this long.
 inline constexpr std::chrono::seconds pattern_deadline{60};
+/// The reason of a job whose worker throws while it holds the job's promise.
+inline constexpr const char* late_exception_reason =
+    CAF_MAJOR_VERSION == 0 ? "no row 7" : "broken_promise";
 
 /// Carries values from actors to the test's thread.
 template <class T>

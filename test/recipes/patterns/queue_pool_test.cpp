@@ -99,7 +99,7 @@ TEST_CASE("queue pool: an error or the end of a worker returns the message", "[e
 TEST_CASE("queue pool: the text of a worker's exception is the message's reason", "[embed]") {
   queue_pool_world world{1, {.retry_delay = milliseconds{0}}};
   caf::anon_send(world.started->pop().worker, std::int32_t{7});
-  CHECK_THAT(world.started->pop().job.reason, Catch::Contains("no row 7"));
+  CHECK_THAT(world.started->pop().job.reason, Catch::Contains(late_exception_reason));
 }
 
 TEST_CASE("queue pool: a slow worker keeps its message until the receipt is stale", "[embed]") {

@@ -133,7 +133,7 @@ TEST_CASE("task pool: a log is readable while its attempt runs, and complete at 
 TEST_CASE("task pool: the text of an actor's exception is the attempt's error", "[embed]") {
   task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
   caf::anon_send(world.started->pop().worker, std::int32_t{7});
-  CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("no row 7"));
+  CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains(late_exception_reason));
 }
 
 TEST_CASE("task pool: an actor gets variables and secrets, and its output is masked", "[embed]") {
@@ -178,6 +178,7 @@ TEST_CASE("task pool: a secret is masked in an error with several values", "[emb
   CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("<***>"));
 }
 
+#if CAF_MAJOR_VERSION == 0
 TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]") {
   task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
   // CAF sends redirected output to the local group of this name.
@@ -190,6 +191,19 @@ TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]
   caf::aout(reader) << "end\n" << std::flush;
   reader->receive([](const std::string&, const std::string& line) { CHECK(line == "end\n"); });
 }
+#else
+TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]") {
+  std::atomic<bool> has_printed = false;
+  task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
+  const auto print = [](void* flag, caf::term, const char*, std::size_t) {
+    *static_cast<std::atomic<bool>*>(flag) = true;
+  };
+  world.app.system.redirect_text_output(&has_printed, print, nullptr);
+  caf::anon_send(world.started->pop().worker, std::int32_t{7});
+  world.await_state("sum", "dead");
+  CHECK_FALSE(has_printed);
+}
+#endif
 
 TEST_CASE("task pool: a session actor can register with a text record", "[embed]") {
   task_pool_world world{{{.name = "sum"}}};
@@ -232,7 +246,8 @@ TEST_CASE("task pool: an answer of another type fails its task once", "[embed]")
                         [&system = world.app.system, worker] { return system.spawn(worker); }));
   const auto details = world.await_state("charge", "dead");
   CHECK(details.attempt == 1);
-  CHECK_THAT(details.error, Catch::EndsWith("it has returned std::string"));
+  CHECK_THAT(details.error, Catch::EndsWith(CAF_MAJOR_VERSION == 0 ? "it has returned std::string"
+                                                                   : "or another type"));
 }
 
 TEST_CASE("task pool: it withdraws its slots although handlers block all of CAF's threads",
