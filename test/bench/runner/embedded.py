@@ -87,6 +87,7 @@ def stateless_entities(folder: pathlib.Path, requests: int, count: int) -> Figur
 
 def entities(folder: pathlib.Path, _timing: Timing | None, _kinds: list[str],
              requests: int = 10_000, count: int = 100_000) -> Figures:
+    """Requests to remote entities, saves of their states, and handovers."""
     return [*stateless_entities(folder, requests, count),
             *durable_entities(folder, requests, count)]
 

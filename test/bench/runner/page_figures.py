@@ -117,8 +117,8 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         ("scheduler", "the same across a leader change",
          "{the same across a leader change, maximum} ms")]),
     "celery": (("empty tasks in Python", "Troupe", "Celery on Redis"), [
-        ("celery", "round trip of one task", "{round trip, troupe} ms",
-         "{round trip, celery ~ round trip, troupe} ms"),
+        ("celery", "round trip of one task in ms", "{round trip, troupe}",
+         "{round trip, celery ~ round trip, troupe}"),
         *(("celery", f"tasks per s with {load}", f"{{{load}, troupe}}",
            f"{{{load}, celery ~ {load}, troupe}}") for load in ("one slot", "eight slots")),
         *(("celery", f"processor time of the {party} per task, with eight slots",
