@@ -24,7 +24,7 @@ MAX_RATIO = 2
 POLL_MS = 30_000
 MAX_ROUND_S = 15  # A round must end before the idle workers' polls do.
 MAX_TASKS = 7000  # A job keeps at most 8,000 runs outside its history.
-WORKER = "active"  # It sorts before the idle workers, so it wins the tie for each task.
+WORKER = "active"  # It states a lower load than the idle workers, so it gets each task.
 
 
 def processor_seconds(pid: int) -> float:
@@ -37,7 +37,7 @@ def processor_seconds(pid: int) -> float:
 
 def registered(api: Api, worker: str) -> Api:
     session: Api = api.session(TIMEOUT_MS)
-    session.call("tasks", "register", worker=worker, slots=1).ok()
+    session.call("tasks", "register", worker=worker, slots=1, load=int(worker != WORKER)).ok()
     return session
 
 
