@@ -148,7 +148,7 @@ command_disaster_test() {
   make_debian_root "$release" "$system"
   logged "$system.log" in_debian_root "$system" apt-get update
   logged "$system.log" in_debian_root "$system" DEBIAN_FRONTEND=noninteractive apt-get satisfy \
-    --yes --no-install-recommends systemd-sysv dbus libnss-systemd sudo \
+    --yes --no-install-recommends systemd-sysv dbus libnss-systemd rclone sudo \
     "$(dpkg-deb --field "${package[0]}" Depends)"
   as_root "${with_harness[@]:?}" "$root/test/release/docs/test_service_accounts.py" "$packages" \
     "$system"

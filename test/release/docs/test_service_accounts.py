@@ -131,6 +131,16 @@ class ServiceAccounts(unittest.TestCase):
         self.ssh("dpkg --remove troupe", "! systemctl is-active troupe-worker@postgres")
         self.assert_shared_memory()
 
+    def test_the_backup_service_copies_with_a_configuration_that_only_root_can_read(self) -> None:
+        self.install()
+        self.ssh("install -d -m 700 /etc/troupe/admin", "cd /etc/troupe/admin", "umask 077",
+                 "rclone config create --config rclone.conf far alias remote=/srv/open",
+                 "echo 'COPY_TO=\"far:my copies\"' >backup.env")
+        self.edit("troupe-backup", f"{LOCAL_BACKUP}ReadWritePaths=/srv/open\n"
+                                   "LoadCredential=rclone.conf:/etc/troupe/admin/rclone.conf\n")
+        self.restart("troupe-backup")
+        self.ssh("cmp /var/lib/troupe-backup/*.backup '/srv/open/my copies/'*.backup")
+
     def test_files_and_backups_survive_the_upgrade_and_the_way_back(self) -> None:
         self.install_previous()
         self.edit("troupe-backup", LOCAL_BACKUP)
