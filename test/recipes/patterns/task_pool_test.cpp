@@ -178,32 +178,32 @@ TEST_CASE("task pool: a secret is masked in an error with several values", "[emb
   CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("<***>"));
 }
 
-#if CAF_MAJOR_VERSION == 0
+/// Each version of CAF has its own way to redirect its output.
+void check_no_output(auto& system, auto& reader, const auto& action) {
+  if constexpr (requires { system.groups(); }) {
+    const std::string sink = ":printed";  // The name of a local group.
+    reader->join(system.groups().get_local(sink));
+    caf::actor_ostream::redirect_all(system, sink);
+    action();
+    caf::aout(reader) << "end\n" << std::flush;
+    reader->receive([](const std::string&, const std::string& line) { CHECK(line == "end\n"); });
+  } else {
+    static std::atomic<bool> has_printed = false;
+    const auto print = [](void*, auto, const char*, std::size_t) { has_printed = true; };
+    system.redirect_text_output(nullptr, print, nullptr);
+    action();
+    CHECK_FALSE(has_printed);
+  }
+}
+
 TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]") {
   task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
-  // CAF sends redirected output to the local group of this name.
-  const std::string sink = ":printed";
   caf::scoped_actor reader{world.app.system};
-  reader->join(world.app.system.groups().get_local(sink));
-  caf::actor_ostream::redirect_all(world.app.system, sink);
-  caf::anon_send(world.started->pop().worker, std::int32_t{7});
-  world.await_state("sum", "dead");
-  caf::aout(reader) << "end\n" << std::flush;
-  reader->receive([](const std::string&, const std::string& line) { CHECK(line == "end\n"); });
+  check_no_output(world.app.system, reader, [&world] {
+    caf::anon_send(world.started->pop().worker, std::int32_t{7});
+    world.await_state("sum", "dead");
+  });
 }
-#else
-TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]") {
-  std::atomic<bool> has_printed = false;
-  task_pool_world world{{{.name = "sum", .max_attempts = 1}}};
-  const auto print = [](void* flag, caf::term, const char*, std::size_t) {
-    *static_cast<std::atomic<bool>*>(flag) = true;
-  };
-  world.app.system.redirect_text_output(&has_printed, print, nullptr);
-  caf::anon_send(world.started->pop().worker, std::int32_t{7});
-  world.await_state("sum", "dead");
-  CHECK_FALSE(has_printed);
-}
-#endif
 
 TEST_CASE("task pool: a session actor can register with a text record", "[embed]") {
   task_pool_world world{{{.name = "sum"}}};
