@@ -343,9 +343,9 @@ def test_neighbours(folder):
 def test_peer_delay(folder):
     """Each request waits for the relays. The simulation checks the exact counts."""
     counts = round_trips(folder, Tiny(), ["troupe"], round_trip_s=0.02)
-    expect(len(counts) == 16 and all(one["value"] >= 1 for one in counts), f"counts: {counts}")
+    expect(len(counts) == 18 and all(one["value"] >= 1 for one in counts), f"counts: {counts}")
     times = peer_delay(folder, Tiny(), ["troupe"])
-    expect(len(times) == 16 and all(one["value"] >= 2 for one in times), f"times: {times}")
+    expect(len(times) == 18 and all(one["value"] >= 2 for one in times), f"times: {times}")
 
 
 def test_failover(folder):
