@@ -32,7 +32,7 @@ observer_staleness::observer_staleness(const sdk::component_context& context)
       gauge_(context.metrics->gauge(
           "troupe_broadcast_observer_staleness_seconds",
           "On an observer: the time since its disk last had every committed write; +Inf if it "
-          "knows no such time. NaN on a voter.")) {
+          "knows no such time. 0 on a voter, and NaN while the server loads its data.")) {
   gauge_.set(std::numeric_limits<double>::quiet_NaN());
 }
 
@@ -81,7 +81,7 @@ void observer_staleness::tick(const zab::member& core) {
 
 void observer_staleness::report(const zab::member& core,
                                 std::vector<std::pair<std::string, std::string>>& facts) {
-  if (!observes(core)) return gauge_.set(std::numeric_limits<double>::quiet_NaN());
+  if (!observes(core)) return gauge_.set(0.0);
   freshness_.advance(core.serves(), core.log().durable());
   const auto current_at = freshness_.current_at();
   if (!current_at) {

@@ -429,7 +429,7 @@ tests:
     interval: 1m
     input_series:
       - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="voter"}'
-        values: NaN NaN NaN NaN NaN
+        values: 0x4
       - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="restarted"}'
         values: 0.3 0.3 0.3 40 45
       - series: 'troupe_broadcast_observer_staleness_seconds{job="troupe", instance="cut"}'

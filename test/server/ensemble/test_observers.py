@@ -50,7 +50,7 @@ class Staleness(DoctorCase):
         self.assertIn("does not know", self.findings()["observer_stale"])
         self.start_voters()
         self.await_confirmation()  # Nothing is written.
-        self.assertTrue(math.isnan(self.staleness(1)))
+        self.assertEqual(self.staleness(1), 0)
 
         (note,) = wait_until(lambda: list(pathlib.Path(self.members.folder).rglob("last-current")),
                              "the stored time")
