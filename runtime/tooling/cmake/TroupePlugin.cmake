@@ -370,9 +370,13 @@ function(_troupe_add_cases program prefix label)
     list(APPEND properties TIMEOUT 3600)
   endif()
   if(TROUPE_SANITIZE AND NOT TROUPE_SANITIZE STREQUAL "thread" AND label STREQUAL "unit")
-    add_test(NAME "${prefix}all" COMMAND ${program} "~[long]~[.]"
+    set(entry "${prefix}all")
+    if(TEST "${entry}") # Several programs can share a prefix.
+      string(APPEND entry " of ${program}")
+    endif()
+    add_test(NAME "${entry}" COMMAND ${program} "~[long]~[.]"
              WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-    set_tests_properties("${prefix}all" PROPERTIES ${properties} COST 100)
+    set_tests_properties("${entry}" PROPERTIES ${properties} COST 100)
     return()
   endif()
   if(label STREQUAL "simulation") # the long ones first, or one processor has nothing to do at the end

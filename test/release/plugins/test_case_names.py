@@ -53,6 +53,16 @@ class CaseNames(unittest.TestCase):
         self.assertEqual([entry["name"] for entry in tagged],
                          [f"plugin:{name}" for name in NAMES[1::2]])
 
+    def test_sanitized_programs_with_one_prefix_get_an_entry_each(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "CMakeLists.txt").write_text(
+            PROJECT + 'add_executable(more cases.cpp)\n_troupe_add_cases(more "plugin:" unit)\n')
+        (self.folder / "cases.cpp").touch()
+        self.output_of("cmake", "-G", "Ninja", "-DTROUPE_SANITIZE=address",
+                       "-DTROUPE_TEST_ENVIRONMENT=NAME=value", ".")
+        entries = json.loads(self.output_of("ctest", "--show-only=json-v1"))["tests"]
+        self.assertEqual([entry["name"] for entry in entries], ["plugin:all", "plugin:all of more"])
+
 
 if __name__ == "__main__":
     main()
