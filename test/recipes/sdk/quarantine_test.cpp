@@ -215,6 +215,7 @@ TEST_CASE("quarantine: timers are parked, and fire after a resume", "[quarantine
     CHECK(world.faults.size() == 1);
     is_repaired = true;
     world.resume();
+    world.run(1s);
     CHECK(world.alarms() == 302);
   });
 }
