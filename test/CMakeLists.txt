@@ -154,6 +154,8 @@ add_subdirectory(lint)
 if(TARGET troupe)
   # Helpers that unit tests and simulations share; Debian's Catch2 brings the main function.
   file(GLOB_RECURSE support_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp")
+  # The libraries have these already. A second copy would call itself instead of the original.
+  list(FILTER support_sources EXCLUDE REGEX "/tsan_[^/]*$")
   add_library(test_common INTERFACE)
   target_include_directories(test_common INTERFACE "${PROJECT_SOURCE_DIR}")
   target_link_libraries(test_common INTERFACE Troupe::troupe Catch2::Catch2WithMain rapidcheck)
