@@ -183,7 +183,7 @@ def test_scheduler(folder):
     figures += task_crowd(folder, Tiny(), ["troupe"], 20)
     figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
     figures += celery(folder, Tiny(), ["troupe"]) + process_workers(folder, Tiny(), [], 1000)
-    expect_page_rows(figures, "scheduler", "task-crowd")
+    expect_page_rows(figures, "scheduler", "task-crowd", "celery", "process-workers")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 
@@ -326,6 +326,7 @@ def test_envelope(folder):
     expect_page_rows(figures, "close-ephemerals", "undo", "distant-join")
     figures += backlog_costs(folder, Tiny(), ["troupe"], 2_000)
     figures += du(folder, Tiny(), ["troupe"], 5_000)
+    expect_page_rows(figures, "du")
     figures += task_logs(folder, Tiny(), ["troupe"], 200_000, 1)
     expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
 

@@ -29,6 +29,11 @@ def large_state(label: str, figure: str, unit: str) -> Row:
             *(f"{{{figure}, {znodes:,} znodes}} {unit}" for znodes in (10**6, 10**7)))
 
 
+def backlog_row(label: str, figure: str, unit: str) -> Row:
+    return ("backlog", label, *(f"{{{figure}, 1,000,000 runs of {tenants:,} tenants}} {unit}"
+                                for tenants in (3, 100_000)))
+
+
 def consumer_rows(workload: str) -> list[Row]:
     return [(workload, name, *(f"{{{name}, {column}}}" for column in PREFETCH_COLUMNS))
             for name in CONSUMERS]
@@ -124,6 +129,35 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         *(("celery", f"processor time of the {party} per task, with eight slots",
            *(f"{{eight slots, {kind}, processor time of the {party}}} ms"
              for kind in ("troupe", "celery"))) for party in ("submitter", "server", "worker"))]),
+    "process workers": (("a Python worker with processes", "result"), [
+        ("process-workers", "rate of computing tasks with two processes, against one",
+         "{computing tasks in two processes / computing tasks in one process}"),
+        ("process-workers", "processor time of an empty task, with processes and with threads",
+         "{processor time of an empty task in a child} and "
+         "{processor time of an empty task in a thread} ms")]),
+    "backlog": (("a backlog of a million runs", "3 tenants", "100,000 tenants"), [
+        backlog_row("memory per run", "memory per run", "B"),
+        *(backlog_row(f"processor time of a {call}, against 10,000 runs",
+                      f"{call}, times that at 10,000 runs", "times")
+          for call in ("start", "cancellation", "list"))]),
+    "entities": (RESULT, [
+        *(("entities", f"requests per s with {count} in flight, to an entity and to a plain actor",
+           f"{{entity, {count} in flight}} and {{plain actor, {count} in flight}}")
+          for count in (1, 64)),
+        ("entities", "memory of an entity beyond its actor, among 100,000",
+         "{an entity beyond its actor} B"),
+        ("entities", "saves per s of 64 entities, and their writes with a `guard`",
+         "{saves, 64 entities} and {guarded writes, 64 entities}"),
+        ("entities", "a handover with 100 stored entities", "{handover, 100 stored entities} ms"),
+        ("entities", "with 100,000 entities and 10,000 alarms",
+         "{handover, 100,000 stored entities} ms")]),
+    "du": (("a quiet client's p99 in ms", *OPERATIONS), [
+        ("du", "alone", *(f"{{{operation}, p99 alone}}" for operation in OPERATIONS)),
+        ("du", "during repeated `du`, of {one du} s each",
+         *(f"{{{operation}, p99 during du}}" for operation in OPERATIONS))]),
+    "sampling": (("read", "pipelined, ZooKeeper's protocol", "HTTP"), [
+        ("path-instructions", "added by the sampling for `top --paths`",
+         "{read, added by sampling} %", "{HTTP read, added by sampling} %")]),
     "task costs": (RESULT, [
         ("task-crowd", "processor time per lone run, beside 10 idle workers and unmatched jobs",
          "{task in a small crowd} µs"),
