@@ -21,8 +21,9 @@ public:
     add_worker(library_model::kind::postpones, 1 + random_.below(3));
     for (int i = 0; i < 120; ++i) {
       for (auto count = random_.chance(1, 12) ? random_.below(16) : 0; count > 0; --count) {
-        submit(std::string(random_.below(3), 't'), 4 * random_.below(3),
-               random_.chance(1, 4) ? 1 + random_.below(30'000) : 0);
+        const std::string tenant(random_.below(3), 't');
+        const auto priority = 4 * random_.below(3);
+        submit(tenant, priority, random_.chance(1, 4) ? 1 + random_.below(30'000) : 0);
       }
       if (random_.chance(1, 8)) disturb();
       step();

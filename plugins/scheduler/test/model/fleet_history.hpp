@@ -67,8 +67,10 @@ private:
     using enum library_model::kind;
     workers_.emplace_back(server_, effects, "reliable", never_hangs, 1);
     for (auto count = random_.below(4); count > 0; --count) {
-      workers_.emplace_back(server_, effects, "w" + std::to_string(count),
-                            random_.chance(1, 2) ? old : current, random_.chance(1, 2) ? 1 : 2);
+      // Compilers evaluate arguments in different orders, which would change a seed's history.
+      const auto library = random_.chance(1, 2) ? old : current;
+      workers_.emplace_back(server_, effects, "w" + std::to_string(count), library,
+                            random_.chance(1, 2) ? 1 : 2);
     }
   }
 
