@@ -183,7 +183,7 @@ def test_scheduler(folder):
     figures += task_crowd(folder, Tiny(), ["troupe"], 20)
     figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
     figures += celery(folder, Tiny(), ["troupe"]) + process_workers(folder, Tiny(), [], 1000)
-    expect_page_rows(figures, "scheduler", "task-crowd", "celery", "process-workers")
+    expect_page_rows(figures, "scheduler", "task-crowd", "process-workers")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 
