@@ -52,6 +52,13 @@ def rival_rows(workload: str, rival: str) -> list[Row]:
             for load in ("read-64", "write-64")]
 
 
+def fixed_rate_rows(load: str, label: str, rival: str) -> list[Row]:
+    return [("fixed-rate", f"{name} in ms at {label}", f"{{{load}, {figure}, Troupe}}",
+             *(f"{{{load}, {figure}, {rival} ~ {load}, {figure}, Troupe}}"
+               if column == rival else "" for column in ("ZooKeeper", "etcd")))
+            for name, figure in (("median", "p50"), ("p99", "p99"))]
+
+
 TABLES: dict[str, tuple[Row, list[Row]]] = {
     "large states": (("", "1 million znodes", "10 million znodes"), [
         large_state("memory per znode", "memory per znode", "B"),
@@ -72,7 +79,8 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         ("encryption", "with compression", "{compressed writes / plain writes}")]),
     "http": (("requests per s over HTTP", "Troupe", "etcd"), rival_rows("http", "etcd")),
     "delayed lock": (("lock cycle at a follower, with 2 ms between members", "ms"), [
-        ("peer-delay", label, f"{{lock cycle at a follower, {client}}}")
+        ("peer-delay", label, f"{{lock cycle at a follower, {client} ~ "
+                              "lock cycle at a follower, Python on Troupe}")
         for label, client in (("Troupe's Python library", "Python on Troupe"),
                               *((client, client) for client in (
                                   "kazoo on Troupe", "kazoo on ZooKeeper",
@@ -80,10 +88,9 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
     "failover": (("three members", "Troupe", "ZooKeeper", "etcd"), [
         ("failover", "pause in writes after the leader is killed",
          *(f"{{pause in writes, {server}}} s" for server in ("Troupe", "ZooKeeper", "etcd"))),
-        *(("fixed-rate", f"p99 at {rate} writes a second", f"{{{rate}/s, p99, Troupe}} ms",
-           f"{{{rate}/s, p99, ZooKeeper}} ms", "") for rate in ("1,000", "5,000")),
-        ("fixed-rate", "p99 at 1,000 writes a second over HTTP",
-         "{1,000/s over HTTP, p99, Troupe} ms", "", "{1,000/s over HTTP, p99, etcd} ms")]),
+        *fixed_rate_rows("1,000/s", "1,000 writes a second", "ZooKeeper"),
+        *fixed_rate_rows("5,000/s", "5,000 writes a second", "ZooKeeper"),
+        *fixed_rate_rows("1,000/s over HTTP", "1,000 writes a second over HTTP", "etcd")]),
     "operations": (RESULT, [
         ("memory-million", "ZooKeeper's memory for a million znodes, with uncollected garbage",
          "{ZooKeeper} MB"),
@@ -262,7 +269,7 @@ def isolation(results: Results) -> str:
                      [value(results, name, f"{operation} p99") for operation in OPERATIONS])
                     for name in NEIGHBOURS), key=lambda load: -max(load[1]))
     others = [max(column) for column in zip(*(p99s for _, p99s in loads[SLOWEST_LOADS:]))]
-    rows = [(label, *(f"{p99:,.0f}" for p99 in p99s))
+    rows = [(label, *(f"{p99:,.0f}" if p99 >= 1 else f"{p99:.1f}" for p99 in p99s))
             for label, p99s in (*loads[:SLOWEST_LOADS], ("any other load, at most", others))]
     elections, errors = (sum(value(results, name, figure) for name in NEIGHBOURS) for figure in (
         "elections and exited members", "quiet client refused, overrun or disconnected"))
