@@ -81,7 +81,10 @@ class Waits(JobCase):
                 slow = await asyncio.gather(*(job.start(delay=3600) for _ in range(1200)))
                 self.assertEqual(b"".join(self.relay.requests).count(b"GET /v1/recipes "), 1)
                 waits = [asyncio.create_task(run.wait()) for run in slow]
+                # Two concurrent calls add these runs. An end from each proves their arrival.
                 await (await job.start()).wait()
+                await slow[500].cancel()
+                self.assertEqual(await waits.pop(500), "cancelled")
                 self.calls()
                 self.assertEqual(await (await job.start("quick")).result(), b"quick")
                 await slow[-1].cancel()
