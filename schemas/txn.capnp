@@ -29,6 +29,7 @@ enum MemberSupport {
   level5 @5;
   level6 @6;
   level7 @7;
+  level8 @8;
 }
 
 enum TxnKind {

@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(shows VERSION 1.0.0 LANGUAGES CXX)
 
 if(NOT COMMAND troupe_add_plugin)
-  find_package(Troupe 0.7 REQUIRED)
+  find_package(Troupe 0.8 REQUIRED)
 endif()
 
 troupe_add_plugin(shows SOURCES shows.cpp SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" shows.capnp)

@@ -20,10 +20,11 @@ enum class feature_level : std::uint8_t {
   v0_5 = 5,
   v0_6 = 6,
   v0_7 = 7,
+  v0_8 = 8,
 };
 
 /// The level of this program.
-inline constexpr feature_level program_level = feature_level::v0_7;
+inline constexpr feature_level program_level = feature_level::v0_8;
 
 /// The reason for which a member offers less than `program_level`.
 enum class level_limit : std::uint8_t { none, older_release, max_level, allow_downgrade };
