@@ -43,7 +43,8 @@ struct serving_changed {
   /// Until when `serving` may be believed; null: until the next message. The broadcast moves it on
   /// while it runs. A process that stood still finds its clients' requests before its broadcast
   /// finds that the ensemble has gone on, and any answer would tell them that their sessions live.
-  /// Once this time has passed, a message follows that the server does not serve. Any thread.
+  /// It also ends with the member's proof of a quorum. Once this time has passed, a message
+  /// follows: either the server does not serve, or the message `is_renewal`. Any thread.
   std::shared_ptr<const std::atomic<monotonic_time>> valid_until = {};
   /// For so long a member of this ensemble may go on serving after the others have lost it.
   nanoseconds unnoticed{0};
@@ -51,6 +52,9 @@ struct serving_changed {
   bool history_in_doubt = false;
   /// Null unless this server follows a ZooKeeper ensemble.
   std::shared_ptr<const trial_progress> trial = {};
+  /// `valid_until` had passed and lies in the future again, so a gateway must take the requests
+  /// that have waited. Nothing else has changed since the previous message.
+  bool is_renewal = false;
 
   /// Whether what clients have sent until `now` may be answered.
   [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {
@@ -133,6 +137,11 @@ struct learner {
   std::uint64_t lag = 0;       ///< transactions of the leader that it does not have durably
   milliseconds silence{0};     ///< since it was heard of
   milliseconds synced_for{0};  ///< since it said first whom its clients are
+  /// The time since the leader sent the newest ping that the learner has answered. The leader may
+  /// lack the session heartbeats that the learner has received since then.
+  milliseconds ping_age{0};
+  /// Differs after each restart of the learner's process. Zero if it is unknown.
+  std::uint64_t incarnation = 0;
 };
 
 /// The server in its ensemble, as it knows it.

@@ -54,6 +54,7 @@ struct link_down {
 };
 
 /// Messages in the order sent, each exactly once, from the first one after the link came up.
+/// `send::is_urgent` is the only exception to that order.
 struct received {
   server_id from;
   std::uint64_t link = 0;
@@ -111,6 +112,9 @@ struct send {
   /// The chunks of `tails[i]`, if it exists, continue `messages[i]`; the receiver gets one message.
   /// Several messages can thus share large chunks. Only if `link_up::takes_tails`.
   std::vector<std::vector<blob>> tails = {};
+  /// The messages may overtake unsent messages that are not urgent, so that a large transfer does
+  /// not delay them. They are small, and have no `tails`. A component may ignore this field.
+  bool is_urgent = false;
 };
 
 /// The trait by which a component declares that it fills `membership::list` and follows
