@@ -140,8 +140,16 @@ struct learner {
   /// The time since the leader sent the newest ping that the learner has answered. The leader may
   /// lack the session heartbeats that the learner has received since then.
   milliseconds ping_age{0};
-  /// Differs after each restart of the learner's process. Zero if it is unknown.
-  std::uint64_t incarnation = 0;
+};
+
+/// A server that may have answered clients under this leader, even if it is no learner now. The
+/// times are those of the leader's clock.
+struct session_host {
+  server_id server;  ///< Zero stands for the servers that a reconfiguration has removed.
+  /// The server answers no client later than `serving_changed::unnoticed` after this time.
+  monotonic_time heard_at;
+  /// The server has restarted, and may have forgotten session heartbeats up to this time.
+  monotonic_time forgotten_until;
 };
 
 /// The server in its ensemble, as it knows it.
@@ -169,6 +177,7 @@ struct inspection {
   /// No write can commit until more members are back, even if this server still serves reads.
   bool lacks_quorum = false;
   std::string waiting_for = {};  ///< Why the server does not serve, for operators. Else empty.
+  std::vector<session_host> session_hosts = {};  ///< Only the leader has them.
 };
 using asker = handle<inspection>;
 
