@@ -25,7 +25,7 @@ kj::Promise<void> sim_direction::write(const char* bytes, std::size_t size) {
     const auto piece =
         random_.chance(1, 4) ? 1 + static_cast<std::size_t>(random_.below(rest)) : rest;
     const auto spread = options_.longest_delay - options_.shortest_delay;
-    const auto delay = added_delay_ + options_.shortest_delay +
+    const auto delay = added_delay_ + queueing_delay() + options_.shortest_delay +
                        nanoseconds{random_.below(static_cast<std::uint64_t>(spread.count()) + 1)};
     auto arrival = clock_.now() + delay.count() * kj::NANOSECONDS;
     if (!flying_.empty()) arrival = std::max(arrival, flying_.back().arrival);
@@ -38,6 +38,12 @@ kj::Promise<void> sim_direction::write(const char* bytes, std::size_t size) {
   auto wait = kj::newPromiseAndFulfiller<void>();
   waiting_writers_.push_back(kj::mv(wait.fulfiller));
   return kj::mv(wait.promise);
+}
+
+nanoseconds sim_direction::queueing_delay() const {
+  const auto age = static_cast<double>((clock_.now() - congested_since_) / kj::NANOSECONDS);
+  return std::min(congestion_.max_delay,
+                  nanoseconds{static_cast<std::int64_t>(age * congestion_.growth)});
 }
 
 kj::Promise<std::size_t> sim_direction::read(char* into, std::size_t least, std::size_t most) {
@@ -62,6 +68,14 @@ void sim_direction::break_off() {
   finish();
   broken_ = true;
   if (!writer_stopped_) tell_of_break();
+}
+
+void sim_direction::reset() {
+  break_off();
+  flying_.assign(1, {clock_.now(), {}, true});
+  flying_bytes_ = 0;
+  timer_.reset();
+  schedule();
 }
 
 void sim_direction::stop_writer(bool stopped) {

@@ -25,6 +25,8 @@ public:
   /// Nothing more is taken from the writer; what is on its way arrives, and then the reader sees a
   /// broken connection.
   void break_off();
+  /// Like `break_off`, but the bytes that are on their way are lost.
+  void reset();
   /// Nothing arrives until it is released; what is on its way waits, and nobody is told.
   void hold(bool held);
   /// The process that writes stands still: it does not learn that the connection breaks until it
@@ -32,6 +34,11 @@ public:
   void stop_writer(bool stopped);
   /// Bytes that are written from now on take this much longer than the network's options say.
   void set_added_delay(nanoseconds delay) { added_delay_ = delay; }
+  /// Adds a delay that has been growing since `began`.
+  void set_congestion(sim_congestion congestion, kj::TimePoint began) {
+    congestion_ = congestion;
+    congested_since_ = began;
+  }
   /// Fulfilled when writing makes no sense any more.
   kj::Promise<void> when_broken();
 
@@ -41,6 +48,7 @@ private:
     std::string bytes;
     bool last = false;
   };
+  [[nodiscard]] nanoseconds queueing_delay() const;
   void schedule();
   void arrive();
   void serve_reader();
@@ -52,6 +60,8 @@ private:
   prng random_;
   const sim_network_options& options_;
   nanoseconds added_delay_{0};
+  sim_congestion congestion_;
+  kj::TimePoint congested_since_ = kj::origin<kj::TimePoint>();
 
   std::deque<flight> flying_;
   std::size_t flying_bytes_ = 0;

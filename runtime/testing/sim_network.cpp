@@ -217,6 +217,13 @@ void sim_network::hold_connections() {
       for (auto& direction : connection->directions)
         direction.set_added_delay(found->second);
     }
+    for (const int end : {0, 1}) {
+      const auto queue = queues_.find({connection->ends[end], connection->ends[1 - end]});
+      if (queue == queues_.end())
+        connection->directions[end].set_congestion({}, clock_.now());
+      else
+        connection->directions[end].set_congestion(queue->second.first, queue->second.second);
+    }
   }
 }
 
@@ -243,6 +250,17 @@ void sim_network::delay(const std::string& one, const std::string& other, nanose
   hold_connections();
 }
 
+void sim_network::congest(const std::string& from, const std::string& to,
+                          sim_congestion congestion) {
+  queues_.insert_or_assign({from, to}, std::pair{congestion, clock_.now()});
+  hold_connections();
+}
+
+void sim_network::decongest(const std::string& from, const std::string& to) {
+  queues_.erase({from, to});
+  hold_connections();
+}
+
 void sim_network::pause(const std::string& name) {
   paused_.insert(name);
   if (const auto found = hosts_.find(name); found != hosts_.end()) found->second->pause();
@@ -260,6 +278,16 @@ void sim_network::rename(const std::string& name, const std::string& host) { nam
 std::string sim_network::host_of(const std::string& name) const {
   const auto found = names_.find(name);
   return found == names_.end() ? name : found->second;
+}
+
+void sim_network::break_between(const std::string& one, const std::string& other) {
+  for (const auto& weak : connections_) {
+    const auto connection = weak.lock();
+    if (!connection) continue;
+    if (std::minmax(connection->ends[0], connection->ends[1]) != std::minmax(one, other)) continue;
+    for (auto& direction : connection->directions)
+      direction.reset();
+  }
 }
 
 bool sim_network::break_one() {

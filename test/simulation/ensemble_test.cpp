@@ -48,6 +48,7 @@ TEST_CASE("simulation: ensembles serve their clients, whatever happens to them")
   // A run in which nothing happens would find nothing.
   CHECK(totals.counts["acknowledged writes"] * 4 > totals.counts["writes"]);
   CHECK(totals.counts["linearizable reads"] > totals.seeds);
+  CHECK((totals.seeds < 20 || totals.counts["locks taken over"] > 0));
   CHECK((totals.seeds < 100 || totals.counts["reconfigurations"] * 4 > totals.seeds));
   CHECK((totals.seeds < 100 || totals.counts["members that replaced a damaged history"] > 0));
 }

@@ -12,6 +12,8 @@ safety_report check_safety(const composition& servers, std::uint64_t seed) {
   auto options = test::options_of_seed(seed);
   options.components = servers.components;
   options.plugins = servers.plugins;
+  options.has_slow_links =
+      seed % 3 == 0 && (servers.checks_slow_links || test::has_builtin_sessions(options, types));
   if ((seed % 8 == 2 || seed % 8 == 7) && test::can_reconfigure(options, types)) {
     options.shape = test::ensemble_shape::three_and_two_observers;
     options.reconfigures = true;

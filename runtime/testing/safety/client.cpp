@@ -87,6 +87,7 @@ void sim_client::connect() {
 }
 
 void sim_client::connected_to(kj::Own<kj::AsyncIoStream> stream) {
+  if (abandoned_) return;
   link_ = std::make_unique<client_link>(*this, kj::mv(stream));
   link_->begin_reading();
   handshaken_ = false;

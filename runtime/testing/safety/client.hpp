@@ -51,6 +51,8 @@ public:
     std::function<void(session_id, monotonic_time heard, milliseconds timeout)> on_expired = {};
     /// Whether a leader has decided that the session expires, which may not be committed yet.
     std::function<bool(session_id)> is_given_up;
+    /// Receives the sending time of each answered request, ping or handshake, with the timeout.
+    std::function<void(monotonic_time sent, milliseconds timeout)> on_answered = {};
   };
   using on_answer = std::function<void(const answer&)>;
 

@@ -74,6 +74,7 @@ void sim_client::take_handshake(wire_reader in) {
   granted_ = timeout;
   heard_ = dialled_;
   connected_ = true;
+  if (how_.on_answered) how_.on_answered(dialled_, granted_);
 }
 
 void sim_client::session_is_gone() {
@@ -125,6 +126,7 @@ void sim_client::check_watch(const std::string& path, bool there, zxid mzxid, co
 /// What a partition held up for the whole timeout may arrive between the decision that the session
 /// expires and its commit, and is answered. It was not there to be heard in time.
 void sim_client::answered(monotonic_time sent) {
+  if (how_.on_answered) how_.on_answered(sent, granted_);
   const bool too_late = world_.now() - heard_ >= granted_;
   if (too_late && how_.is_given_up && how_.is_given_up(session_)) return;
   heard_ = std::max(heard_, sent);

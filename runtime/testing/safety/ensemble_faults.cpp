@@ -81,6 +81,7 @@ void ensemble_faults::end_due() {
 }
 
 void ensemble_faults::end_all() {
+  is_ending_ = true;
   while (!active_.empty()) {
     const auto undo = std::move(active_.back().undo);
     active_.pop_back();
@@ -300,6 +301,51 @@ void ensemble_faults::leader_without_clients() {
   const auto* const leader = leading();
   if (!leader) return void(chosen_happened_ = false);
   cut_off(leader->server->host(), all_.client_hosts);
+}
+
+void ensemble_faults::begin_congestion(const std::vector<std::string>& holders) {
+  auto& random = world_.random();
+  auto& member = leader_or_somebody();
+  const auto host = member.server->host();
+  std::vector<std::string> peers;
+  for (const auto& other : all_.members)
+    if (other.id != member.id) peers.push_back(other.server->host());
+  const auto all_peers = peers;
+  // With five voters, a leader can lose its quorum and keep a follower.
+  if (random.chance(1, 3)) peers.erase(peers.begin() + std::ptrdiff_t(random.below(peers.size())));
+  const auto direction = random.below(3);
+  std::vector<std::pair<std::string, std::string>> links;
+  for (const auto& peer : peers) {
+    if (direction != 0) links.emplace_back(peer, host);
+    if (direction != 1) links.emplace_back(host, peer);
+  }
+  // Messages keep arriving within `sync_limit`, so no member finds another one silent.
+  const testing::sim_congestion congestion{0.5 + static_cast<double>(random.below(6)) / 2,
+                                           1ms * static_cast<std::int64_t>(random.below(5000))};
+  for (const auto& [from, to] : links)
+    world_.network().congest(from, to, congestion);
+  const auto holder = holders.at(static_cast<std::size_t>(&member - all_.members.data()));
+  ++counts_[leading() == &member ? "growing delay at the leader" : "growing delay"];
+  for_a_while(random.chance(1, 2) ? 1500 : 5000, [=, this, &member] {
+    for (const auto& [from, to] : links)
+      world_.network().decongest(from, to);
+    if (is_ending_) return;
+    const auto sequel = world_.random().below(4);
+    if (sequel == 0) return;
+    if (sequel == 1) {
+      cut_off(host, peers);
+      return;
+    }
+    // The holder keeps trusting its session, but no member can renew it.
+    auto members = all_peers;
+    members.push_back(host);
+    cut_off(holder, members);
+    for (const auto& peer : all_peers)
+      world_.network().break_between(host, peer);
+    if (sequel == 2) return;
+    crash(member);
+    start_later(member, 200);
+  });
 }
 
 void ensemble_faults::moved_host() {

@@ -25,6 +25,10 @@ public:
 
   /// Something happens.
   void begin_one();
+  /// The delay grows into a member, out of it, or both ways. Then the link recovers or is cut, or
+  /// the member loses power. The host `holders[i]` may then lose the members too, if the member
+  /// has the index `i`.
+  void begin_congestion(const std::vector<std::string>& holders);
   /// What is due to end, ends.
   void end_due();
   /// Everything heals.
@@ -104,6 +108,7 @@ private:
   std::vector<happening> active_;
   std::map<std::string, std::size_t> counts_;
   bool chosen_happened_ = false;
+  bool is_ending_ = false;  ///< The end of a fault begins no other fault.
 };
 
 }  // namespace troupe::test::inline safety

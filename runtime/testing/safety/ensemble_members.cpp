@@ -1,6 +1,7 @@
 #include "runtime/testing/safety/ensemble_members.hpp"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "actors/storage/core/file_names.hpp"
@@ -117,6 +118,13 @@ std::optional<storage::epoch_facts> epochs_of(const ensemble_member& who) {
 
 namespace {
 
+/// Whether every component that gives `role` has the type `type`.
+bool has_only(const compose::plan& plan, std::string_view role, std::string_view type) {
+  return std::ranges::all_of(plan.components, [&](const compose::planned_component& component) {
+    return component.type->gives.name != role || component.type->name == type;
+  });
+}
+
 ensemble_shape shape_of_seed(std::uint64_t seed) {
   switch (seed % 8) {
   case 1:
@@ -138,11 +146,13 @@ ensemble_options options_of_seed(std::uint64_t seed) {
 
 bool can_reconfigure(const ensemble_options& options, const sdk::catalog& types) {
   const auto plan = plan_of(0, options, types);
-  return std::ranges::all_of(plan.components, [](const compose::planned_component& component) {
-    const auto& type = *component.type;
-    return (type.gives.name != "broadcast" || type.name == "broadcast.zab") &&
-           (type.gives.name != "peer" || type.name == "peer.tcp");
-  });
+  return has_only(plan, "broadcast", "broadcast.zab") && has_only(plan, "peer", "peer.tcp");
+}
+
+bool has_builtin_sessions(const ensemble_options& options, const sdk::catalog& types) {
+  const auto plan = plan_of(0, options, types);
+  return has_only(plan, "broadcast", "broadcast.zab") &&
+         has_only(plan, "session", "session.replicated");
 }
 
 bool ensemble::promised(const ensemble_member& who, std::uint32_t epoch) {

@@ -32,10 +32,13 @@ struct ensemble_options {
   bool reconfigures = false;  ///< Operators change the members.
   std::string components = {};  ///< As in `testing::composition`.
   std::string plugins = {};
+  bool has_slow_links = false;  ///< Delays grow on the links, and clients contend for locks.
 };
 ensemble_options options_of_seed(std::uint64_t seed);
 /// Whether the members have the built-in broadcast and peer links, and no proxy of those.
 bool can_reconfigure(const ensemble_options& options, const sdk::catalog& types);
+/// Whether the members have the built-in broadcast and sessions, and no proxy of those.
+bool has_builtin_sessions(const ensemble_options& options, const sdk::catalog& types);
 
 /// One machine of the ensemble.
 struct ensemble_member {

@@ -40,6 +40,7 @@ ensemble_world::ensemble_world(std::uint64_t seed, const ensemble_options& optio
   }
   watch_members();
   make_clients();
+  if (options.has_slow_links) make_contest();
 }
 
 /// A proxy follows its target in a plan, so the last tree is the one that the broadcast uses.
@@ -105,6 +106,21 @@ void ensemble_world::make_clients() {
   }
 }
 
+void ensemble_world::make_contest() {
+  std::vector<std::string> servers;
+  for (const auto& member : ensemble_.members)
+    servers.push_back(member.name);
+  contest_ = std::make_unique<lock_contest>(simulation_, history_, servers, int{client_count});
+}
+
+void ensemble_world::begin_fault() {
+  if (!contest_ || simulation_.random().chance(1, 2)) return faults_.begin_one();
+  std::vector<std::string> holders;
+  for (std::size_t i = 0; i < ensemble_.members.size(); ++i)
+    holders.push_back(contest_->holder_host(i));
+  faults_.begin_congestion(holders);
+}
+
 bool ensemble_world::wait_for(const std::function<bool()>& what, nanoseconds limit) {
   return simulation_.run_until(what, limit);
 }
@@ -130,16 +146,18 @@ void ensemble_world::pass(nanoseconds length) {
 
 testing::safety_report ensemble_world::run() {
   constexpr int steps = 14;
-  constexpr std::size_t most_at_once = 4;
+  // Under many faults, the clients would seldom hold their locks.
+  const std::size_t most_at_once = contest_ ? 2 : 4;
+  const std::uint64_t max_pause_ns = contest_ ? 1'500'000'000 : 600'000'000;
   auto& random = simulation_.random();
   for (auto& one : ensemble_.members)
     faults_.start(one);
   // Mostly there is something to lose before something happens.
   if (!random.chance(1, 5)) wait_for([this] { return watch_.elections() > 0; }, 10s);
   for (int i = 0; i < steps; ++i) {
-    pass(nanoseconds{random.below(600'000'000)});
+    pass(nanoseconds{random.below(max_pause_ns)});
     for (auto left = random.below(3); left > 0 && faults_.active() < most_at_once; --left)
-      faults_.begin_one();
+      begin_fault();
   }
   return report(finish());
 }
@@ -153,6 +171,7 @@ std::vector<std::string> ensemble_world::finish() {
   // A fault that was met at the last moment, also by a slow disk or a stalled worker.
   pass(1500ms);
   faults_.end_all();
+  if (contest_) contest_->abandon();
   if (!wait_for([this] { return all_ready(); }, healing_limit)) {
     history_.violation("not all members come back" + describe_all());
     return history_.check();
@@ -234,6 +253,7 @@ testing::safety_report ensemble_world::report(std::vector<std::string> violation
   totals.counts["acknowledged writes"] += history_.acknowledged();
   totals.counts["linearizable reads"] += history_.registers().reads();
   totals.counts["elections"] += watch_.elections();
+  totals.counts["locks taken over"] += contest_ ? contest_->takeovers() : 0;
   totals.counts["reconfigurations"] += voters_.size() - 1;
   for (const auto& one : ensemble_.members)
     if (one.server->disk().dump().find("/damaged-") != std::string::npos)

@@ -16,6 +16,7 @@
 #include "runtime/testing/safety/ensemble_faults.hpp"
 #include "runtime/testing/safety/ensemble_members.hpp"
 #include "runtime/testing/safety/ensemble_watch.hpp"
+#include "runtime/testing/safety/lock_contest.hpp"
 #include "runtime/testing/safety/member_operator.hpp"
 #include "runtime/testing/safety/workload.hpp"
 
@@ -36,6 +37,8 @@ private:
   [[nodiscard]] testing::safety_report report(std::vector<std::string> violations) const;
   void watch_tree(compose::plan& plan);
   void make_clients();
+  void make_contest();
+  void begin_fault();
   void watch_members();
   /// Ends the changes, and has every removed member added again.
   void readmit_all();
@@ -59,6 +62,7 @@ private:
   ensemble ensemble_;
   ensemble_faults faults_;
   std::vector<std::unique_ptr<busy_client>> clients_;
+  std::unique_ptr<lock_contest> contest_;  ///< Null unless the links are slow.
 };
 
 }  // namespace troupe::test::inline safety

@@ -23,6 +23,9 @@ struct composition {
   std::function<void(sdk::catalog&)> add = {};
   /// Libraries, as in `sim_ensemble_options`.
   std::string plugins = {};
+  /// `check_safety` lets delays grow, and checks that a lock never has two holders. It always does
+  /// so with the built-in broadcast and sessions. Set this field if a plugin replaces one of them.
+  bool checks_slow_links = false;
 };
 
 struct safety_report {

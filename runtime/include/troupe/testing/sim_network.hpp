@@ -26,6 +26,12 @@ struct sim_network_options {
   std::size_t window_bytes = 256 * 1024;  ///< unread bytes per direction before a writer waits
 };
 
+/// A queue that fills: the later that bytes are sent, the longer they take.
+struct sim_congestion {
+  double growth = 1;  ///< The delay rises by this many seconds in each second.
+  nanoseconds max_delay{0};
+};
+
 /// All hosts and the connections between them. Bytes of one direction arrive in order, cut
 /// anywhere, each piece after a delay drawn from the seed. Single-threaded.
 class sim_network {
@@ -62,11 +68,18 @@ public:
   /// From now on, bytes between the two hosts take `one_way` longer in each direction.
   void delay(const std::string& one, const std::string& other, nanoseconds one_way);
 
+  /// From now on, the delay from `from` to `to` grows. The other direction is unaffected.
+  void congest(const std::string& from, const std::string& to, sim_congestion congestion);
+  /// Ends `congest`. Bytes that are on their way keep their delay.
+  void decongest(const std::string& from, const std::string& to);
+
   /// From now on `name` means `host` for those who connect to it, until the next time.
   void rename(const std::string& name, const std::string& host);
 
   /// Breaks one connection at random; false if there is none.
   bool break_one();
+  /// Resets all connections between the two hosts. Bytes that are on their way are lost.
+  void break_between(const std::string& one, const std::string& other);
 
 private:
   friend struct sim_connection;
@@ -85,6 +98,8 @@ private:
   std::vector<std::weak_ptr<sim_connection>> connections_;
   std::set<std::pair<std::string, std::string>> cuts_;
   std::map<std::pair<std::string, std::string>, nanoseconds> delays_;  ///< Keys are sorted.
+  /// The congested directions, with the time at which each congestion began.
+  std::map<std::pair<std::string, std::string>, std::pair<sim_congestion, kj::TimePoint>> queues_;
   std::set<std::string> paused_;
   std::map<std::string, std::string> names_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiting_for_heal_;
