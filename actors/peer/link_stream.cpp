@@ -1,5 +1,8 @@
 #include "actors/peer/link_stream.hpp"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -10,10 +13,19 @@ namespace {
 using status = sdk::byte_stream::status;
 using phase = connection::phase;
 
-/// Bytes given to the socket at once: some sockets copy what they are given.
-constexpr std::size_t most_written_bytes = 1024 * 1024;
+/// Bytes given to the socket at once: some sockets copy what they are given. The kernel keeps about
+/// as many unsent bytes, because an urgent message cannot overtake those.
+constexpr std::size_t most_written_bytes = 256 * 1024;
 /// How long the end of a conversation may take.
 constexpr std::chrono::milliseconds farewell_time{500};
+
+kj::Own<kj::AsyncIoStream> with_short_send_queue(kj::Own<kj::AsyncIoStream> socket) {
+  const int limit = most_written_bytes;
+  // A simulated socket has no options. Without this one, a link only delays pings for longer.
+  static_cast<void>(kj::runCatchingExceptions(
+      [&] { socket->setsockopt(IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit); }));
+  return socket;
+}
 
 }  // namespace
 
@@ -21,7 +33,7 @@ link_stream::link_stream(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> soc
                          std::unique_ptr<connection> state, std::shared_ptr<peer::intake> untaken,
                          stream_owner& owner)
     : state_(std::move(state)), intake_(std::move(untaken)), owner_(owner),
-      socket_(sdk::make_byte_stream(ports, kj::mv(socket),
+      socket_(sdk::make_byte_stream(ports, with_short_send_queue(kj::mv(socket)),
                                     static_cast<sdk::byte_stream_events&>(*this))) {}
 
 link_stream::~link_stream() { intake_->close(); }
@@ -84,7 +96,7 @@ void link_stream::read() {
 
 void link_stream::write() {
   while (!done() && !waits_to_write_ && !state_->output().empty()) {
-    const auto bytes = state_->output().substr(0, most_written_bytes);
+    const auto bytes = state_->offer(most_written_bytes);
     const auto wrote = socket_->write(bytes);
     if (wrote.what == status::done) {
       state_->sent(wrote.bytes);

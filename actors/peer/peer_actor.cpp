@@ -317,7 +317,10 @@ void peer_actor::send(const role::peer::send& m) {
   auto* const to = find(m.to, m.channel);
   if (!to || !to->link || to->link->state().number() != m.link) return;
   auto& stream = *to->link;
-  stream.state().send(m.messages, now(), m.tails);
+  if (m.is_urgent)
+    stream.state().send_urgent(m.messages, now());
+  else
+    stream.state().send(m.messages, now(), m.tails);
   changed(stream);
 }
 

@@ -99,20 +99,37 @@ void connection::send(std::span<const blob> messages, monotonic_time now,
   if (!messages.empty()) alive_.said(now);
 }
 
+void connection::send_urgent(std::span<const blob> messages, monotonic_time now) {
+  for (const auto& message : messages) {
+    if (phase_ != phase::up || !admit_message(message.size())) return;
+    const auto header = frame_header(frame_kind::message, message.size());
+    output_.append_urgent({header.data(), header.size()}, message.view());
+    alive_.said(now);
+    bound_output(message.size());
+  }
+}
+
+bool connection::admit_message(std::size_t size) {
+  if (size <= most_bytes()) {
+    ++counts_.messages_out;
+    return true;
+  }
+  fail("a message has " + std::to_string(size) + " bytes, but version " +
+       std::to_string(handshake_.version()) + " of the peer protocol allows only " +
+       std::to_string(most_bytes()));
+  return false;
+}
+
 void connection::put_message(const blob& head, std::span<const blob> tail) {
   auto size = head.size();
   for (const auto& chunk : tail)
     size += chunk.size();
-  if (size > most_bytes()) {
-    return fail("a message has " + std::to_string(size) + " bytes, but version " +
-                std::to_string(handshake_.version()) + " of the peer protocol allows only " +
-                std::to_string(most_bytes()));
-  }
+  if (!admit_message(size)) return;
   put_header(frame_kind::message, size);
   output_.append(head);
   for (const auto& chunk : tail)
     output_.append(chunk);
-  ++counts_.messages_out;
+  output_.end_frame();
   bound_output(size);
 }
 

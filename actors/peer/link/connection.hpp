@@ -74,6 +74,8 @@ public:
   /// for `tails`.
   void send(std::span<const blob> messages, monotonic_time now,
             std::span<const std::vector<blob>> tails = {});
+  /// Like `send`, for `role::peer::send::is_urgent`.
+  void send_urgent(std::span<const blob> messages, monotonic_time now);
   /// Sends a report, or without one a request. Does nothing if the other end takes no reports.
   void send_report(const std::optional<member_report>& report);
   /// Does nothing if the other end takes no reports.
@@ -89,6 +91,8 @@ public:
 
   /// The next contiguous bytes to send; empty only if nothing waits.
   [[nodiscard]] std::string_view output() const noexcept { return output_.front(); }
+  /// See `output_queue::offer`.
+  [[nodiscard]] std::string_view offer(std::size_t max_bytes) { return output_.offer(max_bytes); }
   [[nodiscard]] std::size_t unsent_bytes() const noexcept { return output_.size(); }
   void sent(std::size_t bytes);
 
@@ -119,6 +123,8 @@ private:
   void greet(frame_kind kind, std::string_view payload);
   void put(frame_kind kind, std::string_view payload);
   void put_header(frame_kind kind, std::size_t payload_bytes);
+  /// Ends the link, and returns false, if the other end takes no message of this size.
+  [[nodiscard]] bool admit_message(std::size_t size);
   void put_message(const blob& head, std::span<const blob> tail);
   /// Ends the link if too many bytes wait after a payload of this size.
   void bound_output(std::size_t appended);
