@@ -30,7 +30,10 @@ void clock_exchange::receive(const zab::member& core, server_id from,
   }
   if (!reading || !reading->elapsed || core.leader_id() != from) return;
   const auto own = time_->elapsed(local_);
-  const auto correction = filter_.correction(local_.now(), *reading->elapsed - own);
+  const auto ahead = *reading->elapsed - own;
+  const auto correction = std::holds_alternative<zab::new_leader>(incoming.body)
+                              ? filter_.restart(ahead)
+                              : filter_.correction(local_.now(), ahead);
   if (correction != milliseconds{0}) time_->set(local_, own + correction);
 }
 

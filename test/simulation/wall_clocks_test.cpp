@@ -17,8 +17,10 @@ constexpr milliseconds one_year = 24h * 365;
 
 class clocked_ensemble {
 public:
-  clocked_ensemble(std::uint64_t seed, std::uint32_t members)
-      : all(seed, {.members = members, .tree_options = "extended_types: true, reap_interval: 1s"}) {
+  clocked_ensemble(std::uint64_t seed, std::uint32_t members, const std::string& components = {})
+      : all(seed, {.members = members,
+                   .components = components,
+                   .tree_options = "extended_types: true, reap_interval: 1s"}) {
     REQUIRE(all.start());
     REQUIRE(writer().create("/date") == error_code::ok);
   }
@@ -132,6 +134,29 @@ TEST_CASE("wall clocks: after a restart of all servers, a fast leader ends no TT
   ensemble.all.run_for(3s);
   CHECK(ensemble.has_ttl_znode());
   CHECK(ensemble.has_date_of(fast % 3 + 1));
+}
+
+TEST_CASE("wall clocks: a deadline from a leader whose link has lagged is not early", "[clock]") {
+  clocked_ensemble ensemble{5, 3, "  broadcast: { type: broadcast.zab, sync_limit: 4s }\n"};
+  auto& all = ensemble.all;
+  const auto first = all.leader().value();
+  // Of two followers with the same history, the one with the higher id is elected.
+  const std::uint32_t lagging = first == 3 ? 2 : 3;
+  auto& network = all.world().network();
+  network.congest(all.server(first).host(), all.server(lagging).host(), {1, 3s});
+  all.run_for(20s);
+  network.break_between(all.server(first).host(), all.server(lagging).host());
+  all.crash(first);
+  network.decongest(all.server(first).host(), all.server(lagging).host());
+  REQUIRE(all.run_until([&] { return all.leader() == lagging; }));
+  const auto created = ensemble.uptime();
+  ensemble.create_with_ttl(8s);
+  all.crash(lagging);
+  all.restart(first);
+  ensemble.run_until(created + 7900ms);
+  CHECK(ensemble.has_ttl_znode());
+  ensemble.run_until(created + 10s);
+  CHECK_FALSE(ensemble.has_ttl_znode());
 }
 
 TEST_CASE("wall clocks: random steps and restarts change no duration", "[clock]") {

@@ -18,6 +18,13 @@ public:
 
   /// `ahead` is the ping's time minus this server's. Returns the amount to add to the latter.
   [[nodiscard]] milliseconds correction(monotonic_time now, milliseconds ahead);
+  /// Like `correction`, but a new leader's time holds at once, even an earlier one. That leader may
+  /// lag behind its predecessor. If this server led next with its own time, it would end that
+  /// leader's deadlines early.
+  [[nodiscard]] milliseconds restart(milliseconds ahead) noexcept {
+    behind_since_.reset();
+    return ahead;
+  }
 
 private:
   std::optional<monotonic_time> behind_since_;
