@@ -54,6 +54,14 @@ struct ZabMessage {
   clock @32 :ClockReading;     # Of join, newLeader, ping and pong, from 0.4.0 on.
   loading @35 :Bool;           # Of pong: the sender has loaded more of a snapshot since its last one.
   declinesLead @36 :Bool;      # Of pong: the sender has recently been unable to lead.
+  proof @39 :QuorumProof;      # Of leaderAccepted, ping and pong, from 0.8.0 on.
+}
+
+# A learner sets only learnerTime. The leader returns the newest one in its pings.
+struct QuorumProof {
+  learnerTime @0 :Int64;       # Nanoseconds of the learner's monotonic clock, when it sent a message.
+  remaining @1 :UInt64;        # Nanoseconds for which the leader's proof lasts.
+  last @2 :UInt64;             # The leader's last zxid. The ping may have overtaken transactions.
 }
 
 struct WatchQuery {
@@ -92,6 +100,7 @@ struct Join {
   maxLevel @10 :UInt8;         # The sender's option max_level, or 0.
   takesStream @11 :Bool;       # The sender takes compressed chunks, and 64 unacknowledged ones.
   backsFounder @12 :Bool;      # The sender has stored NewEpoch.founding, and has claimed no epoch.
+  hasRestarted @13 :Bool;      # The sender's process has not served yet. False before 0.8.0.
 }
 
 struct MembershipRecord {

@@ -88,6 +88,11 @@ sdk::declarations declare_zab(const sdk::option_values& options, server_id /*sel
                       "docs/extend/core-roles.md describes"},
                      role::peer::reconfig_trait});
   }
+  std::vector<sdk::option_warning> warnings;
+  if (options.duration("ping_interval") > options.duration("sync_limit") / 4) {
+    warnings.push_back({{"ping_interval", "the leader pings every quarter of sync_limit instead",
+                         "make ping_interval at most a quarter of sync_limit"}});
+  }
   return {.roles = std::move(roles),
           .conflicts = {{sdk::trait::volatile_storage,
                          {{},
@@ -95,7 +100,8 @@ sdk::declarations declare_zab(const sdk::option_values& options, server_id /*sel
                           "the ensemble stops or loses its data when a majority restarts",
                           "use a durable storage component, such as storage.wal, unless the "
                           "data may be lost"}}},
-          .exclusive_wires = {{"tree"}, {"storage"}, {"election"}, {"peer"}}};
+          .exclusive_wires = {{"tree"}, {"storage"}, {"election"}, {"peer"}},
+          .warnings = std::move(warnings)};
 }
 
 }  // namespace
@@ -159,11 +165,13 @@ std::vector<sdk::option_spec> zab_options() {
           .between(10ms, 1h),
       spec::duration("sync_limit", "How long a leader and a follower or observer wait for each "
                                    "other's messages before they disconnect. A leader without a "
-                                   "quorum for this long steps down.")
+                                   "quorum for this long steps down. A member takes no requests "
+                                   "while round trips take longer than about this time.")
           .must_agree()
           .by_default(2s)
           .between(10ms, 1h),
-      spec::duration("ping_interval", "How often the leader pings its followers and observers.")
+      spec::duration("ping_interval", "How often the leader pings its followers and observers. It "
+                                      "pings at least four times in each sync_limit.")
           .by_default(200ms)
           .between(1ms, 1min),
       spec::duration(

@@ -72,6 +72,13 @@ sections:
       action: Stop the server, or add it.
     snapshot_received:
       meaning: This member lagged beyond the leader's log and received a snapshot.
+    quorum_unproven:
+      meaning: >-
+        This member takes no requests, because no recent round trip
+        [proves that it belongs to a quorum](../concepts/guarantees.md#slow-links).
+      action: Look for a congested link between the members, or raise `sync_limit`.
+    quorum_proven:
+      meaning: This member takes requests again, `after_ms` after `quorum_unproven`.
     stood_still:
       meaning: This member stalled for `for_ms` and must find its leader again.
       action: Look for pauses and swapping, or raise `sync_limit`.

@@ -71,8 +71,8 @@ std::string member_status::waiting_for(const zab::overview& overview) const {
 }
 
 role::broadcast::inspection member_status::inspect(std::uint64_t token, const zab::member* core,
-                                                   const serving_state& serving,
-                                                   monotonic_time now) const {
+                                                   const serving_state& serving, monotonic_time now,
+                                                   bool lacks_proof) const {
   role::broadcast::inspection view;
   view.token = token;
   view.ensemble = true;
@@ -86,6 +86,11 @@ role::broadcast::inspection member_status::inspect(std::uint64_t token, const za
   }
   const auto overview = core->look_around();
   if (!serving.announced()) view.waiting_for = waiting_for(overview);
+  if (serving.announced() && lacks_proof) {
+    view.waiting_for = std::string{"a timely answer from "} +
+                       (serving.leads() ? "a quorum" : "a leader that has a quorum") +
+                       ", because the links between the members are slow or down";
+  }
   view.phase = overview.phase;
   view.leader = overview.leader;
   view.epoch = overview.epoch;
@@ -101,8 +106,11 @@ role::broadcast::inspection member_status::inspect(std::uint64_t token, const za
   for (const auto& learner : overview.learners) {
     view.learners.push_back({learner.server, learner.votes, learner.synced,
                              std::string{learner.stage}, learner.durable, learner.lag,
-                             whole_ms(learner.silence), whole_ms(learner.synced_for)});
+                             whole_ms(learner.silence), whole_ms(learner.synced_for),
+                             std::chrono::ceil<milliseconds>(learner.ping_age)});
   }
+  for (const auto& host : overview.hosts)
+    view.session_hosts.push_back({host.server, host.heard_at, host.forgotten_until});
   return view;
 }
 

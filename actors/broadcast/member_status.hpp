@@ -31,7 +31,8 @@ public:
 
   [[nodiscard]] role::broadcast::inspection inspect(std::uint64_t token, const zab::member* core,
                                                     const serving_state& serving,
-                                                    monotonic_time now) const;
+                                                    monotonic_time now,
+                                                    bool lacks_proof = false) const;
   /// `view` is the result of `inspect`.
   [[nodiscard]] entries report(const role::broadcast::inspection& view, const zab::member* core,
                                const serving_state& serving, const zab::ensemble_tag& tag,

@@ -23,8 +23,9 @@ bool peer_outbox::is_current(server_id peer, std::uint64_t link) const {
   return current != links_.end() && current->second == link;
 }
 
-void peer_outbox::add(server_id to, zab::message&& message) {
-  auto& [messages, tails] = queued_[to];
+void peer_outbox::add(server_id to, zab::message&& message, bool is_urgent) {
+  auto& [messages, tails, urgent] = queued_[to];
+  if (is_urgent) return urgent.push_back(codec::encode(message));
   if (!std::holds_alternative<zab::entries>(message.body))
     return codec::encode_in_parts(std::move(message), max_message_bytes_, messages);
   if (!takes_tails_) return messages.push_back(codec::encode(message));

@@ -26,14 +26,19 @@ public:
   [[nodiscard]] bool is_current(server_id peer, std::uint64_t link) const;
   [[nodiscard]] const std::map<server_id, std::uint64_t>& links() const noexcept { return links_; }
 
-  void add(server_id to, zab::message&& message);
-  /// Ends the step: calls `send` once per linked server with messages, and drops the others.
+  void add(server_id to, zab::message&& message, bool is_urgent = false);
+  /// Ends the step: calls `send` for each linked server with messages, and drops the others.
   template <class Send>
   void flush(Send send) {
     for (auto& [to, batch] : std::exchange(queued_, {})) {
-      if (const auto link = links_.find(to); link != links_.end()) {
-        send(role::peer::send{role::peer::channel::broadcast, to, link->second,
-                              std::move(batch.messages), std::move(batch.tails)});
+      const auto link = links_.find(to);
+      if (link == links_.end()) continue;
+      constexpr auto channel = role::peer::channel::broadcast;
+      if (!batch.urgent.empty())
+        send(role::peer::send{channel, to, link->second, std::move(batch.urgent), {}, true});
+      if (!batch.messages.empty()) {
+        send(role::peer::send{channel, to, link->second, std::move(batch.messages),
+                              std::move(batch.tails)});
       }
     }
   }
@@ -42,6 +47,7 @@ private:
   struct queued_batch {
     std::vector<blob> messages;
     std::vector<std::vector<blob>> tails;  ///< As in `role::peer::send`.
+    std::vector<blob> urgent;              ///< These leave first.
   };
 
   const std::size_t max_message_bytes_;

@@ -41,7 +41,7 @@ server_mode serving_state::mode(const zab::member* core) const {
 
 role::broadcast::serving_changed serving_state::announcement(const zab::member* core,
                                                              std::uint32_t start,
-                                                             const pause_detector& pauses) const {
+                                                             const serving_deadline& limit) const {
   return {.serving = announced_,
           .mode = mode(core),
           .leading = announced_ && leads_,
@@ -49,8 +49,8 @@ role::broadcast::serving_changed serving_state::announcement(const zab::member* 
           .server = self_,
           .start = start,
           .writable = announced_,
-          .valid_until = pauses.serves_until(),
-          .unnoticed = pauses.max_unnoticed(),
+          .valid_until = limit.serves_until(),
+          .unnoticed = max_unnoticed_,
           .history_in_doubt = history_in_doubt_};
 }
 

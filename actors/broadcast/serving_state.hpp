@@ -8,8 +8,8 @@
 #include <troupe/roles/broadcast.hpp>
 
 #include "actors/broadcast/core/zab/member.hpp"
-#include "actors/broadcast/pause_detector.hpp"
 #include "actors/broadcast/peer_outbox.hpp"
+#include "actors/broadcast/serving_deadline.hpp"
 
 namespace troupe::broadcast {
 
@@ -18,7 +18,9 @@ namespace troupe::broadcast {
 /// barrier for that.
 class serving_state {
 public:
-  explicit serving_state(server_id self) : self_(self) {}
+  /// See `serving_changed::unnoticed` for `max_unnoticed`.
+  serving_state(server_id self, nanoseconds max_unnoticed)
+      : self_(self), max_unnoticed_(max_unnoticed) {}
 
   /// The core serves. The caller sends a barrier to the tree.
   void begin(bool leads, monotonic_time now);
@@ -47,10 +49,11 @@ public:
   /// The gateways' view. `core` is null until the history is recovered.
   [[nodiscard]] role::broadcast::server_mode mode(const zab::member* core) const;
   [[nodiscard]] role::broadcast::serving_changed
-  announcement(const zab::member* core, std::uint32_t start, const pause_detector& pauses) const;
+  announcement(const zab::member* core, std::uint32_t start, const serving_deadline& limit) const;
 
 private:
   const server_id self_;
+  const nanoseconds max_unnoticed_;
   bool serves_ = false;
   bool leads_ = false;      ///< Implies `serves_`.
   bool announced_ = false;  ///< The gateways know that the member serves. Implies `serves_`.

@@ -32,17 +32,15 @@ zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
 template <class Event>
 void zab_actor::step(Event event) {
   if (phase_ != phase::running) return;
-  pauses_.step(ports_.clock.now());
-  core_->at(pauses_.last_step());
+  deadline_.step(ports_.clock.now());
+  core_->at(deadline_.last_step());
   event();
   carry_out_effects();
   if (leaving_ && phase_ == phase::running && (!core_->leads() || lacks_quorum())) leave();
 }
 
 caf::behavior zab_actor::make_behavior() {
-  set_down_handler([this](const caf::down_msg& m) {
-    std::erase_if(listeners_, [&](const auto& l) { return l.pointer()->address() == m.source; });
-  });
+  set_down_handler([this](const caf::down_msg& m) { listeners_.remove(m.source); });
   return handlers<role::component::actor, api::actor, storage::log_client, storage::history_client,
                   role::tree::sequencer, role::peer::client, role::election::client,
                   role::watches::relay,
@@ -161,7 +159,7 @@ void zab_actor::start_core_if_ready() {
     core_->link_up(peer);
   if (log_.discards()) core_->space_changed(false);
   step([&] { core_->start(); });
-  tick_timer_ = tick_after(tick_interval());
+  tick_timer_ = tick_after(settings_.tick_interval());
   report_ready();
 }
 
@@ -195,21 +193,22 @@ void zab_actor::tick() {
   step([&] {
     // Resigning waits for a tick, so that the proposals of a slow tree reach the log first.
     // Otherwise a fixed leader would prepare the same writes again and again.
-    if (pauses_.paused()) core_->resign("its process was paused for too long");
+    if (deadline_.paused()) core_->resign("its process was paused for too long");
     core_->tick();
-    recipes_.tick(*core_, member_requests_.is_preparing(), pauses_.last_step());
+    recipes_.tick(*core_, member_requests_.is_preparing(), deadline_.last_step());
     identity_->review(*core_);
   });
   if (phase_ != phase::running) return;
+  deadline_.log_lapse();
   clocks_.tick(*core_);
   watches_.tick(*core_);
   // Storage makes one change of the history at a time.
   if (!snapshots_.replaces_history()) store_if(log_.begin_refill(core_->log().last()));
   // A member that catches up receives more than its disk takes, and serves only when all is logged.
   if (auto error = log_.overflow(core_->log()); error && core_->serves()) fail(*std::move(error));
-  if (auto due = serving_.leads() ? levels_.take_due(*core_, pauses_.last_step()) : std::nullopt)
+  if (auto due = serving_.leads() ? levels_.take_due(*core_, deadline_.last_step()) : std::nullopt)
     prepare(*std::move(due));
-  tick_timer_ = tick_after(tick_interval());
+  tick_timer_ = tick_after(settings_.tick_interval());
 }
 
 void zab_actor::carry_out_effects() {
@@ -229,6 +228,8 @@ void zab_actor::carry_out_effects() {
   follow_members();
   const bool began = serving_.take_began();
   if (began) writes_.leader_found(core_->log());
+  // The leader waits for each learner's first report of its sessions.
+  if (began && !sessions_) self<api::actor>().send(api::touch{});
   if (began || (serving_.serves() && writes_.may_send())) send_unsent();
   // Writes that wait for a larger batch must not wait for the next regular tick.
   const auto due = core_->proposes_by();
@@ -241,8 +242,8 @@ void zab_actor::carry_out(zab::any_effect& any) {
       [this](effect::send& e) {
         e.message.ensemble = identity_->tag();
         clocks_.stamp(e.message);
-        recipes_.stamp(e.message, pauses_.last_step());
-        outbox_.add(e.to, std::move(e.message));
+        recipes_.stamp(e.message, deadline_.last_step());
+        outbox_.add(e.to, std::move(e.message), e.is_urgent);
       },
       [this](effect::append& e) { store_if(log_.append(e, ports_.clock.now())); },
       [this](effect::truncate& e) { storage_.send(log_.truncate(e.after)); },
@@ -286,7 +287,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       // Otherwise two would elect a leader that must wait for the third, which does not know it.
       [this](effect::look& e) {
         if (leaving_) return;
-        if (!e.eligible) recipes_.withdrew(pauses_.last_step());
+        if (!e.eligible) recipes_.withdrew(deadline_.last_step());
         election_.send(
             role::election::look{e.current_epoch, e.last, e.eligible, e.votes, e.founder});
       },
@@ -296,6 +297,9 @@ void zab_actor::carry_out(zab::any_effect& any) {
           log::info("following", {{"leader", e.leader.value}, {"epoch", e.epoch}});
       },
       [this](effect::serving& e) { set_serving(e); },
+      [this](effect::proven& e) {
+        if (deadline_.prove(e.until, ports_.clock)) listeners_.renew();
+      },
       [this](effect::diverged& e) {
         fail("this server's history contradicts that of its ensemble: " + e.reason +
              ". Keep its data directory as evidence, and start it with an empty one; the leader "
@@ -317,14 +321,14 @@ void zab_actor::lead(std::uint32_t epoch) {
 void zab_actor::set_serving(effect::serving now) {
   if (!now.serves) {
     serving_.end();
-    pauses_.stop_watching();
+    deadline_.stop_watching();
     writes_.leader_lost();
     return announce();
   }
   serving_.begin(now.leads, ports_.clock.now());
   // The ensemble cannot have continued without a server that is a quorum by itself.
   if (core_->members().is_dynamic() || !settings_.voters.is_quorum(std::vector{server_}))
-    pauses_.watch(now.leads);
+    deadline_.watch(now.leads, now.proof_until);
   tree_.send(role::tree::load{storage::recovery::committed{}});  // The barrier.
 }
 
@@ -443,7 +447,7 @@ void zab_actor::send_unsent(std::vector<write_request> untracked) {
 
 void zab_actor::prepare(std::vector<write_request> requests) {
   role::tree::prepare batch{std::move(requests)};
-  member_requests_.rule(batch, joins_.next_batch(), *core_, pauses_.last_step());
+  member_requests_.rule(batch, joins_.next_batch(), *core_, deadline_.last_step());
   send_to_tree(std::move(batch));
 }
 
@@ -467,22 +471,15 @@ void zab_actor::prepared(role::tree::prepared& message) {
 }
 
 void zab_actor::attach(const api::listener& listener) {
-  listeners_.push_back(listener);
+  listeners_.add(listener);
   monitor(caf::actor_cast<caf::actor>(listener.pointer()));
   listener.send(announcement());
-}
-
-void zab_actor::announce(bool replaced) {
-  auto message = announcement();
-  message.replaced = replaced;
-  for (const auto& listener : listeners_)
-    listener.send(message);
 }
 
 api::inspection zab_actor::inspect(std::uint64_t token) {
   const auto now = ports_.clock.now();
   if (core_) core_->at(now);
-  auto view = status_.inspect(token, core_if_started(), serving_, now);
+  auto view = status_.inspect(token, core_if_started(), serving_, now, deadline_.lacks_proof(now));
   view.lacks_quorum = lacks_quorum();
   return view;
 }

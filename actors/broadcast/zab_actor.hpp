@@ -21,9 +21,10 @@
 #include "actors/broadcast/member_links.hpp"
 #include "actors/broadcast/member_requests.hpp"
 #include "actors/broadcast/member_status.hpp"
-#include "actors/broadcast/pause_detector.hpp"
 #include "actors/broadcast/peer_outbox.hpp"
 #include "actors/broadcast/recipe_handover.hpp"
+#include "actors/broadcast/serving_deadline.hpp"
+#include "actors/broadcast/serving_listeners.hpp"
 #include "actors/broadcast/serving_state.hpp"
 #include "actors/broadcast/snapshot_transfers.hpp"
 #include "actors/broadcast/watch_relay.hpp"
@@ -61,7 +62,6 @@ private:
   [[nodiscard]] bool lacks_quorum() const {
     return core_ && serving_.lacks_quorum(*core_, outbox_);
   }
-  [[nodiscard]] nanoseconds tick_interval() const noexcept { return settings_.ping_interval / 4; }
   template <class Message>
   void store_if(std::optional<Message>&& message) {
     if (message) storage_.send(*std::move(message));
@@ -97,9 +97,9 @@ private:
 
   void attach(const role::broadcast::listener& listener);
   [[nodiscard]] role::broadcast::serving_changed announcement() const {
-    return serving_.announcement(core_if_started(), recovery_.end().start_number, pauses_);
+    return serving_.announcement(core_if_started(), recovery_.end().start_number, deadline_);
   }
-  void announce(bool replaced = false);
+  void announce(bool replaced = false) { listeners_.announce(announcement(), replaced); }
   [[nodiscard]] role::broadcast::inspection inspect(std::uint64_t token);
   void report_status(std::uint64_t token);
   [[nodiscard]] const zab::member* core_if_started() const { return core_ ? &*core_ : nullptr; }
@@ -108,7 +108,7 @@ private:
   const role::tree::actor tree_;
   const role::election::actor election_;
   const role::peer::actor peers_;
-  std::vector<role::broadcast::listener> listeners_;
+  serving_listeners listeners_;
   role::broadcast::touch_listener sessions_;
   sdk::ports& ports_;
   const server_id server_;
@@ -129,8 +129,8 @@ private:
   local_writes writes_{server_, 2 * settings_.message_bytes};
   join_queue joins_;
   level_poll levels_;
-  serving_state serving_{server_};
-  pause_detector pauses_{settings_.sync_limit, tick_interval()};
+  serving_state serving_{server_, settings_.max_unnoticed()};
+  serving_deadline deadline_{settings_.sync_limit, settings_.tick_interval()};
   member_status status_{server_, settings_.lease > nanoseconds{0}};
   zab_metrics metrics_;
   clock_exchange clocks_;

@@ -33,8 +33,8 @@ sdk::component_type replicated_type() {
           .reloadable(),
       option_spec::duration(
           "tick", "Precision of session expiry. A session never expires early, and normally at "
-                  "most one tick late, or three ticks if its client is connected to a member "
-                  "other than the leader. Elections and stalls delay expiry further.")
+                  "most one tick late, or three ticks if its client has used a member other than "
+                  "the leader. Elections, stalls and slow links delay expiry further.")
           .by_default(500ms)
           .between(1ms, 1min)};
   type.check = [](const sdk::option_values& options) {

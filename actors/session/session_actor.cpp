@@ -83,14 +83,12 @@ void session_actor::start() {
 
 void session_actor::serving_changed(const role::broadcast::serving_changed& message) {
   using role::broadcast::server_mode;
+  if (message.is_renewal) return;
   const bool begins = message.leading && !leading_;
   unnoticed_ = std::max<nanoseconds>(shortest_, message.unnoticed);
-  if (serving_ && !message.serving) {
-    // What was told lately may have been lost with the leader. And if this one led, and was cut
-    // off, the next leader may have begun before. The next word counts again.
-    const auto lately = deadlines_.heard_since(clock_.now() - unnoticed_);
-    heard_.insert(heard_.end(), lately.begin(), lately.end());
-  }
+  if (serving_ && !message.serving) repeat_unconfirmed();
+  if (!serving_ && message.serving) serves_since_ = clock_.now();
+  valid_until_ = message.valid_until;
   serving_ = message.serving;
   leading_ = message.leading;
   writable_ = message.writable;
@@ -108,6 +106,20 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
   else if (serving_)
     tell_new_leader();
   schedule();
+}
+
+/// Recent heartbeats may have been lost with the link. And if this server led, the next leader may
+/// have begun before them. The next report has them again.
+///
+/// A proof shows that the leader has had all reports up to `unnoticed_` before its end. After a
+/// shorter time of serving, even the first report may be lost, with the heartbeats that it repeated.
+void session_actor::repeat_unconfirmed() {
+  auto end = clock_.now();
+  if (valid_until_) end = std::min(end, valid_until_->load(std::memory_order_relaxed));
+  const auto confirmed = end - unnoticed_ - tick_;
+  if (!unconfirmed_since_ || confirmed >= serves_since_) unconfirmed_since_ = confirmed;
+  const auto recent = deadlines_.heard_since(*unconfirmed_since_);
+  heard_.insert(heard_.end(), recent.begin(), recent.end());
 }
 
 void session_actor::sessions_changed(const role::tree::session_changes& message) {

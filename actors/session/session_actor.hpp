@@ -1,8 +1,10 @@
 /// The volatile side of sessions.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <map>
+#include <memory>
 #include <set>
 #include <optional>
 #include <string>
@@ -75,6 +77,7 @@ private:
   void tell_leader_later();
   void tell_leader();
   void tell_new_leader();
+  void repeat_unconfirmed();
 
   // session_expiry.cpp
   void schedule();
@@ -97,6 +100,10 @@ private:
   milliseconds longest_;
   /// For so long a member that is cut off may go on answering its clients.
   nanoseconds unnoticed_{0};
+  std::shared_ptr<const std::atomic<monotonic_time>> valid_until_;  ///< As in `serving_changed`.
+  monotonic_time serves_since_;
+  /// A leader may lack the heartbeats that this server has received since this time.
+  std::optional<monotonic_time> unconfirmed_since_;
 
   id_generator ids_;
   deadlines deadlines_;

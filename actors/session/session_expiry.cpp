@@ -37,6 +37,9 @@ void session_actor::expire_due() {
   // longer than a short tick, and if all of them counted as pauses, no session would ever end.
   const auto late = clock_.now() - timer_due_;
   if (late > std::max<nanoseconds>(tick_, shortest_ / 8)) return held_up(late);
+  // While the leader has no proof of a quorum, no member answers heartbeats.
+  if (valid_until_ && timer_due_ > valid_until_->load(std::memory_order_relaxed))
+    return deadlines_.postpone(timer_due_, tick_);
   if (ensemble_) return ask_who_is_heard();
   close_all(deadlines_.expire(timer_due_));
 }
@@ -68,9 +71,17 @@ void session_actor::listen(const role::broadcast::inspection& around) {
   for (const auto* const all : {&around.voters, &around.observers})
     for (const auto& [server, address] : *all)
       if (server != server_) hearsay_.has(server);
-  for (const auto& one : around.learners)
-    if (one.synced && one.synced_for >= tick_)
-      hearsay_.told(one.server, asked_ - one.silence - tick_ / 2);
+  for (const auto& host : around.session_hosts) {
+    hearsay_.heard(host.server, host.heard_at);
+    if (const auto previous = hearsay_.forgot(host.server, host.forgotten_until))
+      deadlines_.extend_forgotten(host.server, *previous, host.forgotten_until);
+  }
+  for (const auto& one : around.learners) {
+    if (!one.synced || one.synced_for < tick_) continue;
+    // A plugin's broadcast may report neither hosts nor the age of pings.
+    if (around.session_hosts.empty()) hearsay_.heard(one.server, asked_ - one.silence);
+    hearsay_.told(one.server, asked_ - std::max(one.silence, one.ping_age) - tick_ / 2);
+  }
 }
 
 /// Judged as of the question. What clients sent since then waits behind this answer, or is unread.

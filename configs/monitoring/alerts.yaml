@@ -52,6 +52,15 @@ groups:
           summary: "{{ $labels.instance }} does not serve clients."
           description: Check its links to the other members.
 
+      # A congested link often lets a member serve for moments.
+      - alert: TroupeQuorumUnproven
+        expr: avg_over_time(troupe_health_finding{finding="quorum_unproven"}[2m]) > 0.2
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} takes no requests, because its links are too slow."
+          description: Look for a congested link between the members.
+
       - alert: TroupeVoterMissing
         expr: >-
           troupe_broadcast_synced_followers + 1 < troupe_broadcast_voters

@@ -452,6 +452,8 @@ tests:
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="link_down"}'
         values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="quorum_unproven"}'
+        values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="level_blocked"}'
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="memory_low"}'
@@ -506,6 +508,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="TroupeWritesStalled", finding="writes_stalled"}', value: 1 }
           - { labels: '{alertname="TroupeLinkDown", finding="link_down"}', value: 1 }
+          - { labels: '{alertname="TroupeQuorumUnproven", finding="quorum_unproven"}', value: 1 }
           - { labels: '{alertname="TroupeLevelBlocked", finding="level_blocked"}', value: 1 }
           - { labels: '{alertname="TroupeMemoryLow", finding="memory_low"}', value: 1 }
           - { labels: '{alertname="TroupeClockSkew", finding="clock_skew"}', value: 1 }

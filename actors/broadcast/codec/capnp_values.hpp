@@ -53,4 +53,11 @@ zab::watch_query get(wire::WatchQuery::Reader from);
 void put(wire::WatchAnswer::Builder into, const zab::watch_answer& from);
 zab::watch_answer get(wire::WatchAnswer::Reader from);
 
+void put(wire::ZabMessage::Builder into, const zab::leader_accepted& message);
+void put(wire::ZabMessage::Builder into, const zab::pong& message);
+void put(wire::ZabMessage::Builder into, const zab::ping& message);
+zab::leader_accepted get_leader_accepted(wire::ZabMessage::Reader from);
+zab::pong get_pong(wire::ZabMessage::Reader from);
+zab::ping get_ping(wire::ZabMessage::Reader from);
+
 }  // namespace troupe::broadcast::codec

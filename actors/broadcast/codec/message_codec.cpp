@@ -17,7 +17,6 @@
 
 #include "actors/broadcast/codec/capnp_values.hpp"
 #include "actors/broadcast/core/request_size.hpp"
-#include "actors/broadcast/core/zab/lease.hpp"
 
 namespace troupe::broadcast::codec {
 namespace {
@@ -45,6 +44,7 @@ void put_body(builder into, const zab::join& m) {
   join.setMaxLevel(static_cast<std::uint8_t>(m.offer.max_level));
   join.setTakesStream(m.takes_stream);
   join.setBacksFounder(m.backs_founder);
+  join.setHasRestarted(m.has_restarted);
 }
 void put_body(builder into, const zab::committed_members& m) {
   auto record = into.initCommittedMembers();
@@ -63,10 +63,7 @@ void put_body(builder into, const zab::epoch_promised& m) {
   for (unsigned i = 0; i < m.ends.size(); ++i)
     ends.set(i, m.ends[i].value);
 }
-void put_body(builder into, const zab::leader_accepted& m) {
-  into.setLeaderAccepted(m.epoch);
-  into.setBound(static_cast<std::uint64_t>(m.bound.count()));
-}
+void put_body(builder into, const zab::leader_accepted& m) { put(into, m); }
 void put_body(builder into, const zab::durable& m) { into.setDurable(m.last.value); }
 void put_body(builder into, const zab::tree_digest& m) {
   auto digest = into.initTreeDigest();
@@ -86,12 +83,7 @@ void put_body(builder into, const zab::touched& m) {
   for (unsigned i = 0; i < m.sessions.size(); ++i)
     all.set(i, m.sessions[i].value);
 }
-void put_body(builder into, const zab::pong& m) {
-  into.setPong(m.number);
-  into.setLoading(m.loading);
-  into.setDeclinesLead(m.declines_lead);
-  into.setBound(static_cast<std::uint64_t>(m.bound.count()));
-}
+void put_body(builder into, const zab::pong& m) { put(into, m); }
 void put_body(builder into, const zab::new_epoch& m) {
   auto epoch = into.initNewEpoch();
   epoch.setEpoch(m.epoch);
@@ -133,7 +125,7 @@ void put_body(builder into, const zab::commit& m) {
   for (unsigned i = 0; i < m.verdicts.size(); ++i)
     put(all[i], m.verdicts[i]);
 }
-void put_body(builder into, const zab::ping& m) { into.setPing(m.number); }
+void put_body(builder into, const zab::ping& m) { put(into, m); }
 void put_body(builder into, const zab::leave& m) {
   auto leave = into.initLeave();
   leave.setReason(bytes_of(m.reason));
@@ -218,11 +210,6 @@ zab::sessions_moved get_moved(capnp::List<std::uint64_t>::Reader from) {
   return said;
 }
 
-nanoseconds get_bound(reader from) {
-  constexpr auto longest = static_cast<std::uint64_t>(zab::longest_lease.count());
-  return nanoseconds{std::min(from.getBound(), longest)};
-}
-
 std::optional<zab::ensemble_tag> get_ensemble(reader from) {
   if (!from.getHasEnsembleIds()) return std::nullopt;
   return zab::ensemble_tag{from.getEnsemble(), from.getEnsemble() != 0 && from.getEnsembleStrict()};
@@ -272,7 +259,8 @@ zab::body get_body(reader from) {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
                      join.getMember(),        join.getWantsSnapshot(), join.getShared(),
-                     get_offer(join),         join.getTakesStream(),   join.getBacksFounder()};
+                     get_offer(join),         join.getTakesStream(),   join.getBacksFounder(),
+                     join.getHasRestarted()};
   }
   case wire::ZabMessage::COMMITTED_MEMBERS:
     return zab::committed_members{
@@ -280,11 +268,11 @@ zab::body get_body(reader from) {
   case wire::ZabMessage::EPOCH_PROMISED:
     return get(from.getEpochPromised());
   case wire::ZabMessage::LEADER_ACCEPTED:
-    return zab::leader_accepted{from.getLeaderAccepted(), get_bound(from)};
+    return get_leader_accepted(from);
   case wire::ZabMessage::DURABLE:
     return zab::durable{{from.getDurable()}};
   case wire::ZabMessage::PONG:
-    return zab::pong{from.getPong(), get_bound(from), from.getLoading(), from.getDeclinesLead()};
+    return get_pong(from);
   case wire::ZabMessage::NEW_EPOCH:
     return zab::new_epoch{from.getNewEpoch().getEpoch(), from.getNewEpoch().getFirstStart(),
                           from.getNewEpoch().getFounding()};
@@ -299,7 +287,7 @@ zab::body get_body(reader from) {
   case wire::ZabMessage::COMMIT:
     return get(from.getCommit());
   case wire::ZabMessage::PING:
-    return zab::ping{from.getPing()};
+    return get_ping(from);
   case wire::ZabMessage::LEAVE:
     return zab::leave{text_of(from.getLeave().getReason()),
                       {from.getLeave().getSuccessor()},

@@ -185,6 +185,7 @@ bool local_gateway::all_answered() const {
 }
 
 void local_gateway::serving_changed(const role::broadcast::serving_changed& message) {
+  if (message.is_renewal) return;  // Only heartbeats need the proof, and their clients repeat them.
   send_turn();
   core_.on(message);
   if (!message.serving || !message.leading || message.replaced) refuse_waiting_decisions();

@@ -274,21 +274,25 @@ void gateway_actor::take_policy(role::tree::output& message) {
 }
 
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {
-  if (desk_.server().serving) first_unserved_link_ = links_.next_number();
-  leader_wait_.update(message.serving);
+  note_service(message.serving);
   if (audit_ && message.replaced) audit_->abandon_writes();
   take(message);
   if (!message.serving) session_admin_.assume_moves();
   if (message.replaced) session_admin_.forget_http_clients();
   if (message.serving && message.replaced) api_.abort_all("this member has loaded a snapshot");
   recipes_.applied_is(desk_.applied());
-  recipe_channel_.find_leader();
+  if (!message.is_renewal) recipe_channel_.find_leader();
   for (const auto& [number, one] : links_.all()) {
     // Outcomes may never come, and watches are gone. Clients begin anew, with the same sessions.
     if (message.serving && message.replaced)
       one->end("this server has replaced its tree with a snapshot", false);
     links_.link_changed(*one);  // its calls waited
   }
+}
+
+void gateway_actor::note_service(bool takes_requests) {
+  if (std::exchange(takes_requests_, takes_requests)) first_unserved_link_ = links_.next_number();
+  leader_wait_.update(takes_requests);
 }
 
 void gateway_actor::turn_clients_away() {
@@ -371,6 +375,8 @@ void gateway_actor::tick() {
   timer_.reset();
   const auto now = ports_.clock.now();
   desk_.at(now);
+  // Clients must also leave a member that stays without a proof of a quorum.
+  if (desk_.server().serving) note_service(desk_.serving());
   desk_.tick(links_.under_pressure());
   recipes_.tick();
   api_.tick(now);

@@ -60,6 +60,7 @@ private:
   void take_output(role::tree::output& message);
   void take_policy(role::tree::output& message);
   void turn_clients_away();
+  void note_service(bool takes_requests);
   void ask_why_not_serving();
   void inspected(const role::broadcast::inspection& message);
   void serving_changed(const role::broadcast::serving_changed& message);
@@ -116,6 +117,7 @@ private:
   sdk::leader_wait leader_wait_;
   gateways::quorum_probe quorum_probe_{ports_.timers};
   std::uint64_t first_unserved_link_ = 1;  ///< Links from this one on came after the leader's loss.
+  bool takes_requests_ = false;  ///< As `leader_wait_` was last told.
   bool awaits_reason_ = false;  ///< The broadcast has not answered `ask_why_not_serving` yet.
   bool stopping_ = false;
   monotonic_time stopped_at_;

@@ -148,6 +148,8 @@ caf::behavior gateway_actor::make_behavior() {
       },
       [this](role::session::resumed& m) { take(m); }, [this](role::session::moved& m) { take(m); },
       [this](role::broadcast::serving_changed& m) {
+        // Read-only mode counts from the loss of the leader, not from that of the proof.
+        if (board_.serving()) leader_wait_.update(true);
         leader_wait_.update(m.serving);
         if (audit_ && m.replaced) audit_->abandon_writes();
         take(m);
@@ -346,6 +348,8 @@ void gateway_actor::start_ticking() {
 void gateway_actor::tick() {
   timer_.reset();
   read_clocks();
+  // Clients must also leave a member that stays without a proof of a quorum.
+  if (board_.serving()) leader_wait_.update(board_.has_proof());
   board_.tick();
   tell_left_out();
   const auto stopped_for = ports_.clock.now() - stopped_at_;

@@ -158,7 +158,7 @@ void switchboard::turn_away(std::string_view reason, bool sessions) {
     one->close(reason);
     mark(*one);
   }
-  if (!sessions || !read_only_.enabled()) return;
+  if (!sessions || !read_only_.enabled() || serving()) return;
   read_only_.set_leaderless(true);
   // The answer carries the bounds of session timeouts.
   turn_.session_questions.push_back({settings_.lane, core_.next_number(), 0});

@@ -137,6 +137,7 @@ public:
   [[nodiscard]] std::vector<client_info> clients_in(session_range sessions) const;
   [[nodiscard]] std::size_t size() const noexcept { return connections_.size(); }
   [[nodiscard]] bool serving() const noexcept { return core_.server().serving; }
+  [[nodiscard]] bool has_proof() const noexcept { return core_.server().serves_at(now_); }
   [[nodiscard]] bool read_only() const noexcept { return read_only_.active(); }
   [[nodiscard]] const gateway_counters& totals() const noexcept { return counters_; }
 

@@ -32,7 +32,7 @@ void deadlines::opened(session_id session, milliseconds timeout, monotonic_time 
   auto& record = sessions_[session];
   strike_out(session, record);
   const auto owner = server == server_id{} ? record.owner : session_owner{server, 0};
-  record = {timeout, now, round_up(now + timeout), owner, false, 0};
+  record = {timeout, now, round_up(now + timeout), {}, owner, false, false, 0};
   calendar_[record.next_look].insert(session);
 }
 
@@ -70,6 +70,7 @@ session_owner deadlines::resume(session_id session, session_owner owner, monoton
   record.since = now;
   record.closing = false;
   record.reports = 0;
+  record.has_moved = record.has_moved || record.owner.server != owner.server;
   return std::exchange(record.owner, owner);
 }
 
@@ -95,11 +96,14 @@ std::vector<session_id> deadlines::expire(monotonic_time now, const hearing& hea
 bool deadlines::is_over(session_id session, monotonic_time now, const hearing& heard_until,
                         nanoseconds unnoticed) {
   auto& record = sessions_.find(session)->second;
-  const auto end = record.since + record.timeout;
-  const auto known = heard_until(session, record.owner, now - unnoticed - record.timeout);
+  const auto end = std::max(record.since, record.forgotten_until) + record.timeout;
+  const auto owner = record.has_moved ? session_owner{} : record.owner;
+  const auto known = heard_until(session, owner, now - unnoticed - record.timeout);
   if (!record.closing && known < end) {
     // By then it is known if its server goes on telling, or that one is not waited for any more.
-    look_at(session, record, std::min(now + (end - known), known + unnoticed + record.timeout));
+    const auto due = std::min(now + (end - known), known + unnoticed + record.timeout);
+    // A server that lags is waited for beyond that time.
+    look_at(session, record, std::max(due, now + nanoseconds{1}));
     return false;
   }
   record.closing = true;
@@ -122,6 +126,14 @@ void deadlines::restart_all(monotonic_time now) {
 void deadlines::postpone(monotonic_time t, nanoseconds by) {
   for (auto& [session, record] : sessions_)
     if (record.since <= t) record.since = record.since + by;
+}
+
+void deadlines::extend_forgotten(server_id server, monotonic_time previous, monotonic_time until) {
+  for (auto& [session, record] : sessions_) {
+    const auto owner = record.owner.server;
+    if (record.since > previous && (record.has_moved || owner == server || owner == server_id{}))
+      record.forgotten_until = std::max(record.forgotten_until, until);
+  }
 }
 
 std::vector<session_id> deadlines::heard_since(monotonic_time t) const {

@@ -29,7 +29,12 @@ struct session_record {
   milliseconds timeout{0};   ///< that of the history
   monotonic_time since;      ///< the timeout counts from here: mostly when it was heard of last
   monotonic_time next_look;  ///< where it stands in the calendar
+  /// A restarted server may have had a heartbeat as late as this. It takes the place of `since` if
+  /// it is later.
+  monotonic_time forgotten_until;
   session_owner owner;
+  /// The client may still be at a former owner, if the owner's claim was a delayed one.
+  bool has_moved = false;
   bool closing = false;       ///< its end was asked for
   std::uint32_t reports = 0;  ///< how often `expire` has given it
 };
@@ -88,6 +93,10 @@ public:
   void restart_all(monotonic_time now);
   /// From `t` on nobody was heard for so long. It does not count for those who wait since before.
   void postpone(monotonic_time t, nanoseconds by);
+  /// A restart has erased the heartbeats at `server` up to `until`. The sessions that may have been
+  /// there get a full timeout from then. A session that has been silent since `previous`, the
+  /// `until` of the restart before, gets none, so a crash loop keeps no session alive.
+  void extend_forgotten(server_id server, monotonic_time previous, monotonic_time until);
 
   [[nodiscard]] const session_record* find(session_id session) const;
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }

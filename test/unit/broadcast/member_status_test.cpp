@@ -19,7 +19,7 @@ std::string status_line(const member_status& status, const member* core,
 
 TEST_CASE("member status: the report during the recovery, and of a leader", "[zab_parts]") {
   const member_status status{one, false};
-  serving_state serving{one};
+  serving_state serving{one, {}};
   CHECK(status_line(status, nullptr, serving) ==
         "mode=starting serving=false leading=false unresolved_writes=5 ");
 
@@ -38,7 +38,7 @@ TEST_CASE("member status: committed members replace those of the file, once", "[
   member_status status{one, false};
   const auto voters = quorum_system::majority(std::vector{one});
   status.show({one, voters, {two}, {{one, "a:1"}, {two, "b:1"}}});
-  const auto shown = [&] { return status.inspect(0, nullptr, serving_state{one}, {}); };
+  const auto shown = [&] { return status.inspect(0, nullptr, serving_state{one, {}}, {}); };
   CHECK(shown().observers.at(0).second == "b:1");
 
   roster members{{}, voters};

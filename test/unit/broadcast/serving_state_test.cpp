@@ -8,8 +8,8 @@ namespace troupe::broadcast::zab {
 TEST_CASE("serving state: gateways are notified behind the last barrier", "[zab_parts]") {
   using role::broadcast::server_mode;
   const script voter{one};
-  const pause_detector pauses{2s, 50ms};
-  serving_state serving{one};
+  const serving_deadline pauses{2s, 50ms};
+  serving_state serving{one, 4s};
   CHECK(serving.announcement(nullptr, 0, pauses).mode == server_mode::starting);
   serving.begin(true, {});
   serving.end();

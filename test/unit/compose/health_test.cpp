@@ -75,6 +75,7 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
   const std::vector<verdict_case> cases{
       {{}, "serving"},
       {{{"broadcast", "mode", "starting"}}, "starting, not ready: not_serving"},
+      {{{"broadcast", "waiting_for", "a timely answer"}}, "degraded, not ready: quorum_unproven"},
       {{{"broadcast", "commit_pending_ms", "4999"}}, "serving"},
       {{{"broadcast", "commit_pending_ms", "5000"}}, "degraded: writes_stalled"},
       {{{"broadcast", "learner_synced:2", "false"}}, "serving: voter_missing"},

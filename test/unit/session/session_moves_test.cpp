@@ -360,7 +360,7 @@ TEST_CASE("sessions: of timeouts that change faster than the history, the last o
   CHECK(world.take().back() == "answer 101: resumed, 5000 ms");
   world.pass(4900ms);
   CHECK(world.expired.empty());
-  world.pass(200ms);
+  world.pass(400ms);  // The leader waits for the report of the session's former member.
   CHECK(world.expired == expiries{of_two});
 }
 

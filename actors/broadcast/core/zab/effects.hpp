@@ -42,6 +42,7 @@ namespace effect {
 struct send {
   server_id to;
   zab::message message;
+  bool is_urgent = false;  ///< The message may overtake earlier ones that are not urgent.
 };
 struct append {
   std::vector<encoded_txn> txns;
@@ -139,6 +140,11 @@ struct settled {
 struct serving {
   bool serves = false;
   bool leads = false;
+  std::optional<monotonic_time> proof_until = {};  ///< As `member::proof_until`.
+};
+/// To the gateways, while this server serves: its proof of a quorum now lasts longer.
+struct proven {
+  monotonic_time until;
 };
 /// The histories of two servers contradict each other, or a message does what no correct server
 /// does: this server must not go on with its history as it is.
@@ -163,7 +169,8 @@ using any_effect = std::variant<
     effect::install_begin, effect::install_chunk, effect::install_end, effect::install_abandon,
     effect::deliver, effect::lead, effect::prepare, effect::touch, effect::session_claims,
     effect::session_answers, effect::sessions_moved, effect::stop_leading, effect::look,
-    effect::settled, effect::serving, effect::diverged, effect::note, effect::alarm>;
+    effect::settled, effect::serving, effect::proven, effect::diverged, effect::note,
+    effect::alarm>;
 using effects = std::vector<any_effect>;
 
 /// What was read of a snapshot.

@@ -8,9 +8,9 @@
 
 namespace troupe::broadcast::zab {
 
-follower::follower(common shared, server_id leader, std::uint64_t conversation)
-    : shared_(shared), leader_(leader), conversation_(conversation), began_(shared.now),
-      heard_(shared.now) {}
+follower::follower(common shared, server_id leader, std::uint64_t conversation, bool has_restarted)
+    : shared_(shared), leader_(leader), conversation_(conversation), has_restarted_(has_restarted),
+      began_(shared.now), heard_(shared.now) {}
 
 outcome follower::link_up(server_id peer) {
   if (peer != leader_) return outcome::goes_on;
@@ -31,9 +31,14 @@ outcome follower::received(server_id from, message& message) {
   // Only a server that has its leader's history may conclude that its own requires less.
   // A leader of a higher level than this program's sends nothing but its refusal.
   if (message.required_level <= shared_.fixed.offer.program &&
-      (message.required_level > shared_.required_level || serving()))
+      (message.required_level > shared_.required_level || (serving() && is_in_order(message))))
     shared_.required_level = message.required_level;
   return std::visit([this](auto& one) { return take(one); }, message.body);
+}
+
+bool follower::is_in_order(const message& message) const {
+  const auto* const asked = std::get_if<ping>(&message.body);
+  return asked == nullptr || !asked->proof || asked->last <= shared_.log.last();
 }
 
 outcome follower::tick() {
@@ -80,7 +85,7 @@ void follower::join() {
   const auto& known = shared_.epochs;
   say(zab::join{known.accepted, known.current, shared_.log.durable(),
                 known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
-                known.shared, shared_.fixed.offer, true, known.backs_founder()});
+                known.shared, shared_.fixed.offer, true, known.backs_founder(), has_restarted_});
 }
 
 outcome follower::take(const new_epoch& message) {
@@ -125,7 +130,7 @@ outcome follower::epochs_written() {
   TROUPE_CHECK(shared_.epochs.current == epoch_, "ZAB 2: a learner reports only a stored claim");
   TROUPE_CHECK(shared_.epochs.member, "ZAB 9: a learner counts only with the member flag");
   phase_ = phase::accepted;
-  say(leader_accepted{epoch_, shared_.granted.left_for(leader_, shared_.now)});
+  say(leader_accepted{epoch_, shared_.granted.left_for(leader_, shared_.now), shared_.now});
   say_durable();
   return outcome::goes_on;
 }
@@ -344,7 +349,7 @@ outcome follower::take(commit& message) {
   if (begins) {
     phase_ = phase::broadcast;
     shared_.out.emplace_back(effect::settled{leader_, epoch_});
-    shared_.out.emplace_back(effect::serving{true, false});
+    shared_.out.emplace_back(effect::serving{true, false, proof_until_});
   }
   return outcome::goes_on;
 }
@@ -369,8 +374,19 @@ outcome follower::take(const tree_differs& message) {
 outcome follower::take(const ping& message) {
   const auto bound = serving() ? shared_.fixed.lease : nanoseconds{0};
   if (bound > nanoseconds{0}) shared_.granted.give(leader_, shared_.now + bound);
-  say(pong{message.number, bound, std::exchange(load_advanced_, false)});
+  if (message.proof) take_share(*message.proof);
+  say_urgently(
+      pong{message.number, bound, std::exchange(load_advanced_, false), false, shared_.now});
   return outcome::goes_on;
+}
+
+void follower::take_share(const proof_share& share) {
+  if (!proof_until_) proof_until_.emplace();
+  if (share.remaining <= nanoseconds{0} || share.pong_sent_at > shared_.now) return;
+  const auto end = share.pong_sent_at + std::min(share.remaining, shared_.fixed.proof_length());
+  if (end <= *proof_until_) return;
+  proof_until_ = end;
+  if (serving()) shared_.out.emplace_back(effect::proven{end});
 }
 
 outcome follower::take(session_answers& message) {

@@ -21,11 +21,14 @@ namespace troupe::broadcast::zab {
 /// (ZOOKEEPER-3911, 4643, 4646, 4685, 4785).
 class follower {
 public:
-  follower(common shared, server_id leader, std::uint64_t conversation);
+  /// See `join` for `has_restarted`.
+  follower(common shared, server_id leader, std::uint64_t conversation, bool has_restarted);
 
   [[nodiscard]] server_id leader() const noexcept { return leader_; }
   [[nodiscard]] std::uint32_t epoch() const noexcept { return epoch_; }
   [[nodiscard]] bool serving() const noexcept { return phase_ == phase::broadcast; }
+  /// Nothing under a leader that shares no proof.
+  [[nodiscard]] std::optional<monotonic_time> proof_until() const noexcept { return proof_until_; }
   /// Says how far it has come.
   void describe(overview& to) const;
 
@@ -53,7 +56,9 @@ public:
   [[nodiscard]] bool leader_stays() const noexcept { return leader_stays_; }
   /// Sends writes to the leader. Only while `serving`.
   void forward_to_leader(std::vector<write_request> requests) { say(forward{std::move(requests)}); }
-  void tell_touched(std::vector<session_id> sessions) { say(touched{std::move(sessions)}); }
+  void tell_touched(std::vector<session_id> sessions) {
+    say_urgently(touched{std::move(sessions)});
+  }
   void ask_claims(std::vector<session_claim> claims) { say(session_claims{std::move(claims)}); }
 
 private:
@@ -69,6 +74,8 @@ private:
   /// Of a snapshot.
   enum class installation { none, pieces, completing };
 
+  /// Returns false for a ping that has overtaken transactions.
+  [[nodiscard]] bool is_in_order(const message& message) const;
   void join();
   outcome take(const new_epoch& message);
   void promise(bool again);
@@ -87,6 +94,7 @@ private:
   outcome take(entries& message);
   outcome take(commit& message);
   outcome take(const ping& message);
+  void take_share(const proof_share& share);
   outcome take(const tree_differs& message);
   void say_durable();
 
@@ -102,10 +110,16 @@ private:
 
   outcome give_up(const std::string& reason);
   void say(body&& what) const { shared_.send(leader_, conversation_, std::move(what)); }
+  /// For pongs and heartbeats, which may overtake forwarded writes, but never each other: a pong
+  /// tells the leader that it has all earlier heartbeats.
+  void say_urgently(body&& what) const {
+    shared_.send(leader_, conversation_, std::move(what), serving() && proof_until_.has_value());
+  }
 
   common shared_;
   const server_id leader_;
   const std::uint64_t conversation_;
+  const bool has_restarted_;
   server_id successor_;
   bool leader_stays_ = false;  ///< See `leave`.
   bool distrusts_tree_ = false;
@@ -125,6 +139,7 @@ private:
   bool load_advanced_ = false;  ///< Since the last `pong`.
   zxid said_durable_;
   monotonic_time began_, heard_;
+  std::optional<monotonic_time> proof_until_;
 };
 
 }  // namespace troupe::broadcast::zab

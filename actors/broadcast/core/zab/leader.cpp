@@ -75,6 +75,7 @@ outcome leader::take(learner& from, const history_differs&) {
 
 outcome leader::take(learner& from, const leader_accepted& message) {
   if (!transfers_.accepted(from, message)) return outcome::goes_on;
+  pings_.accepted(from, message);
   if (established()) {
     transfers_.let_serve(from);
     commits_.advance();
@@ -86,10 +87,11 @@ outcome leader::take(learner& from, const leader_accepted& message) {
 
 void leader::start_broadcast() {
   quorum_seen_at_ = shared_.now;
+  pings_.established();
   commits_.start();
   shared_.out.emplace_back(effect::settled{shared_.fixed.self, term_.epoch});
   shared_.out.emplace_back(effect::lead{term_.epoch});
-  shared_.out.emplace_back(effect::serving{true, true});
+  shared_.out.emplace_back(effect::serving{true, true, proof_until()});
   learners_.for_each([this](learner& each) {
     if (each.accepted()) transfers_.let_serve(each);
   });
@@ -275,6 +277,7 @@ void leader::describe(overview& to) const {
              : established()                        ? "broadcast"
                                                     : "synchronization";
   to.holds_lease = pings_.holds_lease();
+  to.hosts = pings_.proof().hosts();
   commits_.describe(to);
   for (const auto& each : learners_.all())
     to.learners.push_back(learners_.describe(each, pings_.is_responsive(each)));

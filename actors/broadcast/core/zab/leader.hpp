@@ -53,6 +53,7 @@ public:
 
   [[nodiscard]] bool established() const noexcept { return term_.established(); }
   [[nodiscard]] std::uint32_t epoch() const noexcept { return term_.epoch; }
+  [[nodiscard]] monotonic_time proof_until() const noexcept { return pings_.proof().until(); }
   [[nodiscard]] bool hands_over() const noexcept { return handover_.is_active(); }
   [[nodiscard]] std::optional<monotonic_time> proposes_by() const { return commits_.proposes_by(); }
   [[nodiscard]] level_status lowest_offer() const { return learners_.lowest_offer(); }

@@ -63,6 +63,7 @@ void member::note_appended(const std::vector<encoded_txn>& txns) {
 void member::follow_members() {
   roster_.committed(log_.committed());
   if (std::exchange(roster_revision_, roster_.revision()) == roster_.revision()) return;
+  roster_changed_at_ = now_;
   if (std::exchange(told_members_, roster_.record().at) != roster_.record().at) {
     for (const auto peer : links_)
       tell_members(peer);
@@ -92,6 +93,7 @@ void member::count_writes() {
 void member::end_role() {
   const bool served = serves(), led = leads();
   note_fruit(served);
+  has_served_ = has_served_ || served;
   if (auto* const one = std::get_if<follower>(&role_)) {
     if (one->installing()) out_.emplace_back(effect::install_abandon{});
     // Who is named would wait for the one that leaves. That one is back soon, perhaps, and then
@@ -237,7 +239,7 @@ void member::start_role(server_id who) {
       received(from, std::move(what));
     return;
   }
-  role_.emplace<follower>(shared_, who, ++conversations_);
+  role_.emplace<follower>(shared_, who, ++conversations_, !has_served_);
   refuse(joins);
   if (links_.contains(who)) with<follower>([&](follower& one) { return one.link_up(who); });
 }
@@ -465,12 +467,10 @@ overview member::look_around() const {
     all.commit_pending = now_ - *commits_flowed_at_;
   if (const auto* const one = std::get_if<leader>(&role_)) one->describe(all);
   if (const auto* const one = std::get_if<follower>(&role_)) one->describe(all);
+  // A removed server got its last proof before this server learned of the removal.
+  if (leads() && roster_.is_dynamic())
+    all.hosts.insert(all.hosts.begin(), {server_id{}, roster_changed_at_, {}});
   return all;
-}
-
-level_status member::lowest_offer() const {
-  const auto* const leading = std::get_if<leader>(&role_);
-  return leading ? leading->lowest_offer() : level_status{};
 }
 
 bool member::leads() const noexcept {
@@ -483,14 +483,15 @@ bool member::serves() const noexcept {
   return leads() || (one && one->serving());
 }
 
-std::optional<server_id> member::leader_id() const noexcept {
-  if (std::holds_alternative<leader>(role_)) return fixed_.self;
-  if (const auto* const one = std::get_if<follower>(&role_)) return one->leader();
+std::optional<monotonic_time> member::proof_until() const noexcept {
+  if (const auto* const role = std::get_if<leader>(&role_)) return role->proof_until();
+  if (const auto* const role = std::get_if<follower>(&role_)) return role->proof_until();
   return std::nullopt;
 }
 
-std::optional<monotonic_time> member::proposes_by() const {
-  if (const auto* const one = std::get_if<leader>(&role_)) return one->proposes_by();
+std::optional<server_id> member::leader_id() const noexcept {
+  if (std::holds_alternative<leader>(role_)) return fixed_.self;
+  if (const auto* const one = std::get_if<follower>(&role_)) return one->leader();
   return std::nullopt;
 }
 

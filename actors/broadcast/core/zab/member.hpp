@@ -98,7 +98,10 @@ public:
   /// For people and monitoring.
   [[nodiscard]] overview look_around() const;
   /// Known only to a leader.
-  [[nodiscard]] level_status lowest_offer() const;
+  [[nodiscard]] level_status lowest_offer() const {
+    const auto* const role = std::get_if<leader>(&role_);
+    return role ? role->lowest_offer() : level_status{};
+  }
 
   [[nodiscard]] feature_level required_level() const noexcept { return required_level_; }
   [[nodiscard]] bool leads() const noexcept;
@@ -108,9 +111,15 @@ public:
   }
   [[nodiscard]] const roster& members() const noexcept { return roster_; }
   [[nodiscard]] bool serves() const noexcept;
+  /// While this server serves: until when it may take clients' requests (see `quorum_proof`).
+  /// Nothing under a leader of a release before 0.8.0.
+  [[nodiscard]] std::optional<monotonic_time> proof_until() const noexcept;
   [[nodiscard]] std::optional<server_id> leader_id() const noexcept;
   /// Writes wait for others, and are to leave at this time at the latest.
-  [[nodiscard]] std::optional<monotonic_time> proposes_by() const;
+  [[nodiscard]] std::optional<monotonic_time> proposes_by() const {
+    const auto* const role = std::get_if<leader>(&role_);
+    return role ? role->proposes_by() : std::nullopt;
+  }
   [[nodiscard]] const history& log() const noexcept { return log_; }
   [[nodiscard]] const epochs& on_disk() const noexcept { return epochs_; }
 
@@ -151,6 +160,7 @@ private:
   grant granted_;
   roster roster_;
   std::uint64_t roster_revision_ = 0;  ///< The one that `follow_members` saw last.
+  monotonic_time roster_changed_at_ = now_;
   zxid told_members_;                  ///< The record that all linked servers have been sent.
   feature_level required_level_ = feature_level::none;
   founding_evidence founding_;
@@ -166,6 +176,7 @@ private:
   std::uint64_t conversations_ = std::uint64_t{fixed_.self.value} << 32U;
   std::uint64_t last_token_ = 0;
   doubt doubts_ = doubt::none;
+  bool has_served_ = false;  ///< In an earlier role of this process.
   unsigned fruitless_ = 0;  ///< roles in a row that ended before this server served
   monotonic_time look_after_;
   std::optional<server_id> successor_;  ///< whom to follow next, or itself, without an election

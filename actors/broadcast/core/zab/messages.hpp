@@ -33,6 +33,7 @@ struct join {
   level_offer offer = {};
   bool takes_stream = false;   ///< It takes compressed chunks, and `max_unacked_chunks` of them.
   bool backs_founder = false;  ///< See `epochs`.
+  bool has_restarted = false;  ///< Its process has not served yet, and knows no earlier heartbeat.
   /// Nobody but the sender may have its history. It is not replaced by another one.
   [[nodiscard]] bool is_a_stranger() const noexcept { return current_epoch > 0 && !shared; }
 };
@@ -55,6 +56,7 @@ struct leader_accepted {
   /// So long the sender must not help this leader to be established (lease.hpp). One that is
   /// established already need not wait.
   nanoseconds bound{0};
+  std::optional<monotonic_time> sent_at = {};  ///< As in `pong`.
 };
 
 /// Everything up to `last` is durable here.
@@ -96,6 +98,8 @@ struct pong {
   nanoseconds bound{0};
   bool loading = false;        ///< The sender has loaded more of a snapshot since its last answer.
   bool declines_lead = false;  ///< The sender has recently been unable to lead. The actor sets it.
+  /// By the sender's clock. The leader only returns it. Releases before 0.8.0 send none.
+  std::optional<monotonic_time> sent_at = {};
 };
 
 // ---------------------------------------------------------------- leader to learner
@@ -152,10 +156,20 @@ struct commit {
   std::vector<verdict> verdicts;
 };
 
+/// Passes the leader's proof of a quorum on to a learner, whose own proof ends at the sum of the
+/// two times. The pong left before this message did, so that proof ends before the leader's.
+struct proof_share {
+  monotonic_time pong_sent_at;  ///< The newest `sent_at` that the leader has from the receiver.
+  nanoseconds remaining{0};     ///< Of the leader's proof. Zero extends nothing.
+};
+
 /// Asks whether the receiver still follows. A quorum of answers proves that nobody else led when
 /// the question was asked.
 struct ping {
   std::uint64_t number = 0;
+  /// Releases before 0.8.0 send none, and get none. Only a ping that has it can overtake others.
+  std::optional<proof_share> proof = {};
+  zxid last = {};  ///< With `proof`: the end of the leader's history.
 };
 
 /// The receiver's tree is another one than a quorum's. It is to join again, for a snapshot.

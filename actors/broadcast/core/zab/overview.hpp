@@ -41,6 +41,14 @@ struct learner_overview {
   bool responsive = false;    ///< It answers pings, and has logged what was committed a ping ago.
   feature_level level = feature_level::none;  ///< Of its program.
   bool may_lead = false;  ///< It has answered a ping, and does not decline to lead.
+  nanoseconds ping_age{0};  ///< Since the sending of the newest ping that it has answered.
+};
+
+/// A server that may have answered clients. See `role::broadcast::session_host`.
+struct host_overview {
+  server_id server;
+  monotonic_time heard_at;
+  monotonic_time forgotten_until;
 };
 
 struct overview {
@@ -59,6 +67,7 @@ struct overview {
   bool has_space = true;
   nanoseconds commit_pending{0};  ///< How long this member has had proposals, but no commit.
   std::vector<server_id> founding_awaits = {};  ///< The absent voters that a founder needs.
+  std::vector<host_overview> hosts = {};        ///< Of an established leader, by id.
 };
 
 /// How many transactions a history with these `ends` has after `from` and up to `to`. In an epoch

@@ -1,6 +1,7 @@
 /// What every part of ZAB's core shares.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <optional>
@@ -53,6 +54,16 @@ struct settings {
   /// whoever comes back.
   std::size_t message_bytes = 4 * 1024 * 1024;
   level_offer offer = {};
+
+  /// A proof of a quorum needs at least four pings in each `sync_limit`.
+  [[nodiscard]] nanoseconds ping_period() const noexcept {
+    return std::min(ping_interval, sync_limit / 4);
+  }
+  [[nodiscard]] nanoseconds tick_interval() const noexcept { return ping_period() / 4; }
+  /// The sessions' extra time: how long a member may answer clients after the others have lost it.
+  [[nodiscard]] nanoseconds max_unnoticed() const noexcept { return 2 * sync_limit; }
+  /// Shorter than `max_unnoticed`, because the members' clocks may drift.
+  [[nodiscard]] nanoseconds proof_length() const noexcept { return usable(max_unnoticed()); }
 };
 
 /// Whether a server believes what it has.
@@ -86,8 +97,9 @@ struct common {
   feature_level& required_level;
   founding_evidence& founding;
 
-  void send(server_id to, std::uint64_t conversation, body&& what) const {
-    out.emplace_back(effect::send{to, message{conversation, std::move(what), {}, required_level}});
+  void send(server_id to, std::uint64_t conversation, body&& what, bool is_urgent = false) const {
+    out.emplace_back(
+        effect::send{to, message{conversation, std::move(what), {}, required_level}, is_urgent});
   }
   void note(std::string event, std::string reason) const {
     out.emplace_back(effect::note{std::move(event), std::move(reason)});

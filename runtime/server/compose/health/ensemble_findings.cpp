@@ -31,14 +31,20 @@ bool check_exclusion(judgement& judged) {
 }
 
 void check_service(judgement& judged) {
+  const auto awaited = text_in(judged.broadcast, "waiting_for");
   if (text_in(judged.broadcast, "mode") == "starting") {
-    const auto awaited = text_in(judged.broadcast, "waiting_for");
     judged.add("not_serving", severity::warning,
                "the server is recovering its data or has no leader" +
                    (awaited.empty() ? "" : ", and waits for " + awaited),
                "if it is still starting, wait. Otherwise run `troupe doctor`. See "
                "docs/operate/troubleshooting.md#no-leader",
                impact::no_leader);
+  } else if (!awaited.empty()) {
+    judged.add("quorum_unproven", severity::warning,
+               "the server takes no requests, and waits for " + awaited,
+               "look for a congested link between the members, or raise sync_limit. See "
+               "docs/operate/troubleshooting.md#slow-links",
+               impact::unready);
   } else if (amount_in(judged.broadcast, "commit_pending_ms") >= stall_ms &&
              can_store(judged.report)) {
     judged.add(

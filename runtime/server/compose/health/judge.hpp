@@ -25,6 +25,7 @@ struct finding_kind {
 /// row in docs/operate/health.md.
 inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"not_serving", "member"},
+    {"quorum_unproven", "member"},
     {"writes_stalled", "quorum"},
     {"voter_missing", "quorum"},
     {"voters", "voters"},

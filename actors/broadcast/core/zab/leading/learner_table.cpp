@@ -1,5 +1,6 @@
 #include "actors/broadcast/core/zab/leading/learner_table.hpp"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
@@ -57,11 +58,13 @@ learner* learner_table::sender_of(server_id server, std::uint64_t conversation) 
 
 std::vector<entries> learner_table::in_messages(std::vector<encoded_txn> txns) const {
   constexpr std::size_t framing_bytes = 24;  // Per transaction.
+  // Half a second on a link of 4 Mbit/s.
+  const auto max_bytes = std::min(shared_.fixed.message_bytes, std::size_t{256} * 1024);
   std::vector<entries> messages;
   std::size_t bytes = 0;
   for (auto& txn : txns) {
     const auto size = framing_bytes + txn.body.size();
-    if (messages.empty() || bytes + size > shared_.fixed.message_bytes) {
+    if (messages.empty() || bytes + size > max_bytes) {
       messages.emplace_back();
       bytes = 0;
     }
@@ -132,7 +135,8 @@ learner_overview learner_table::describe(const learner& subject, bool responsive
           shared_.now - subject.first_touch_at.value_or(shared_.now),
           responsive,
           subject.joined.offer.program,
-          subject.pings.may_lead};
+          subject.pings.may_lead,
+          shared_.now - subject.pings.asked_at};
 }
 
 level_status learner_table::lowest_offer() const {

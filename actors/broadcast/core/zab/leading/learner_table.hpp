@@ -54,10 +54,12 @@ struct transfer_progress {
 
 /// The part of a learner that `ping_rounds` writes.
 struct ping_progress {
-  std::uint64_t first = 0;       ///< The first ping after the learner joined.
-  std::uint64_t answered = 0;    ///< The newest ping that the learner has answered.
-  std::uint64_t lease_ping = 0;  ///< The ping whose answer extends the lease next.
-  monotonic_time lease_ping_at;
+  std::uint64_t first = 0;     ///< The first ping after the learner joined.
+  std::uint64_t answered = 0;  ///< The newest ping that the learner has answered.
+  /// When that ping was sent, or earlier. At first the time of the join, which precedes every
+  /// message that the learner answers with its acceptance.
+  monotonic_time asked_at;
+  std::optional<monotonic_time> pong_sent_at;  ///< The newest time stamp, of the learner's clock.
   monotonic_time granted_until;  ///< The learner helps no other leader before this time.
   bool may_lead = false;         ///< By its last answer.
 };
@@ -111,10 +113,10 @@ public:
     return shared_.members.voters().is_quorum(counted_);
   }
 
-  void send(const learner& to, body&& content) const {
-    shared_.send(to.id, to.conversation, std::move(content));
+  void send(const learner& to, body&& content, bool is_urgent = false) const {
+    shared_.send(to.id, to.conversation, std::move(content), is_urgent);
   }
-  /// Divides transactions into messages of a size that the links accept.
+  /// Divides transactions into messages that are short enough for pings to pass between them.
   [[nodiscard]] std::vector<entries> in_messages(std::vector<encoded_txn> txns) const;
 
   /// Logs the reason, sends it to the learner, and removes the learner.

@@ -39,17 +39,42 @@ std::uint64_t ping_rounds::request_round() {
 
 void ping_rounds::ping_all() {
   pinged_at_ = shared_.now;
-  ++last_;
-  for (auto& each : learners_.all()) {
+  times_.sent(++last_, shared_.now);
+  for (const auto& each : learners_.all()) {
     TROUPE_CHECK(each.pings.answered < last_, "ZAB 10: no answer precedes its ping");
-    // A lease counts from before its ping left, however late the answer comes.
-    if (each.pings.lease_ping <= each.pings.answered) {
-      each.pings.lease_ping = last_;
-      each.pings.lease_ping_at = shared_.now;
-    }
-    learners_.send(each, ping{last_});
+    send_ping(each);
   }
   confirm_if_answered(last_);  // The leader may be a quorum by itself.
+}
+
+/// A ping to an accepted learner depends on no earlier message, so it need not wait behind them.
+void ping_rounds::send_ping(const learner& to) {
+  const auto share = proof_.share_with(to);
+  learners_.send(to, ping{last_, share, shared_.log.last()}, share && to.accepted());
+}
+
+void ping_rounds::share_proof(const learner& to) {
+  if (to.pings.pong_sent_at) send_ping(to);
+}
+
+void ping_rounds::extend_proof() {
+  if (proof_.extend()) shared_.out.emplace_back(effect::proven{proof_.until()});
+}
+
+void ping_rounds::joined(learner& from) {
+  from.pings.first = last_ + 1;
+  from.pings.asked_at = shared_.now;
+  proof_.joined(from);
+}
+
+void ping_rounds::accepted(learner& from, const leader_accepted& message) {
+  from.pings.pong_sent_at = std::max(from.pings.pong_sent_at, message.sent_at);
+  extend_proof();
+}
+
+void ping_rounds::established() {
+  proof_.established();
+  proof_.extend();
 }
 
 void ping_rounds::ping_if_requested() {
@@ -57,7 +82,15 @@ void ping_rounds::ping_if_requested() {
 }
 
 void ping_rounds::tick() {
-  if (shared_.now - pinged_at_ >= shared_.fixed.ping_interval) ping_all();
+  const auto& fixed = shared_.fixed;
+  // The next tick must not be too late for a quarter of `sync_limit`.
+  const auto period = std::min(fixed.ping_period(), fixed.sync_limit / 4 - fixed.tick_interval());
+  extend_proof();
+  if (shared_.now - pinged_at_ >= period) ping_all();
+  auto oldest = last_;
+  for (const auto& each : learners_.all())
+    oldest = std::min(oldest, std::max(each.pings.answered, each.pings.first - 1));
+  times_.forget_before(oldest);
   if (shared_.now - next_probe_.at >= shared_.fixed.ping_interval)
     probe_ = std::exchange(next_probe_, {last_, shared_.log.committed(), shared_.now});
 }
@@ -70,10 +103,18 @@ bool ping_rounds::answered(learner& from, const pong& answer) {
   auto& pings = from.pings;
   pings.may_lead = !answer.declines_lead;
   pings.answered = std::max(pings.answered, answer.number);
-  if (pings.answered >= pings.lease_ping && answer.bound > nanoseconds{0}) {
-    TROUPE_CHECK(pings.lease_ping_at <= shared_.now, "ZAB 10: a lease starts in the past");
+  pings.pong_sent_at = std::max(pings.pong_sent_at, answer.sent_at);
+  // A lease and a proof count from before the ping left, however late the answer comes.
+  const auto sent_at = times_.find(answer.number);
+  if (!sent_at) return true;
+  TROUPE_CHECK(*sent_at <= shared_.now, "ZAB 10: a lease starts in the past");
+  if (answer.bound > nanoseconds{0}) {
     const auto length = usable(std::min(answer.bound, longest_lease));
-    pings.granted_until = std::max(pings.granted_until, pings.lease_ping_at + length);
+    pings.granted_until = std::max(pings.granted_until, *sent_at + length);
+  }
+  if (*sent_at > pings.asked_at) {
+    pings.asked_at = *sent_at;
+    extend_proof();
   }
   return true;
 }

@@ -5,11 +5,13 @@
 #include <functional>
 
 #include "actors/broadcast/core/zab/leading/learner_table.hpp"
+#include "actors/broadcast/core/zab/leading/ping_times.hpp"
+#include "actors/broadcast/core/zab/leading/quorum_proof.hpp"
 #include "actors/broadcast/core/zab/leading/term.hpp"
 
 namespace troupe::broadcast::zab {
 
-/// Owns the numbers of the pings, and the lease.
+/// Owns the numbers and times of the pings, and the lease. It feeds the `quorum_proof`.
 ///
 /// A verdict, or the answer to a sync, is right only if no other server has led meanwhile: a
 /// partitioned leader would answer from stale state. Each therefore waits until a quorum has
@@ -31,6 +33,7 @@ public:
   [[nodiscard]] std::uint64_t last() const noexcept { return last_; }
   [[nodiscard]] std::uint64_t confirmed() const noexcept { return confirmed_; }
   [[nodiscard]] bool holds_lease() const;
+  [[nodiscard]] const quorum_proof& proof() const noexcept { return proof_; }
   /// Whether a sync that `sender` has forwarded needs no ping: the sender is an accepted voter, and
   /// forms a quorum with the leader.
   [[nodiscard]] bool is_confirmed_by(server_id sender) const;
@@ -46,7 +49,12 @@ public:
   void ping_if_requested();
   void tick();
 
-  void joined(learner& from) const noexcept { from.pings.first = last_ + 1; }
+  void joined(learner& from);
+  void accepted(learner& from, const leader_accepted& message);
+  /// Call before the leader serves.
+  void established();
+  /// Repeats the newest ping for a learner that is about to serve, so that it begins with a proof.
+  void share_proof(const learner& to);
   /// Returns false if the learner was dropped.
   [[nodiscard]] bool answered(learner& from, const pong& answer);
   void confirm_if_answered(std::uint64_t round);
@@ -59,6 +67,9 @@ private:
     monotonic_time at;
   };
 
+  void send_ping(const learner& to);
+  void extend_proof();
+
   const common& shared_;
   const leader_term& term_;
   learner_table& learners_;
@@ -67,6 +78,8 @@ private:
   std::uint64_t confirmed_ = 0;  ///< The newest ping that a quorum has answered. At most `last_`.
   std::uint64_t requested_ = 0;  ///< The newest ping that is waited for. At most `last_ + 1`.
   monotonic_time pinged_at_;
+  ping_times times_{shared_.fixed.tick_interval()};
+  quorum_proof proof_{shared_, term_, learners_};
   probe probe_, next_probe_;  ///< `probe_` is one to two ping intervals old.
 };
 

@@ -298,6 +298,7 @@ void synchronizer::let_serve(learner& to) {
   // is possible only now that all of it is committed.
   if (to.joined.wants_snapshot && to.promise.report.last != zxid{} && !to.transfer.snapshot_sent)
     return learners_.drop(to, "the learner must join again for a snapshot");
+  pings_.share_proof(to);
   learners_.send(to, commit{shared_.log.committed(), {}});
 }
 
