@@ -1,5 +1,6 @@
 #include "test/simulation/ensemble_bugs.hpp"
 
+#include <deque>
 #include <map>
 #include <memory>
 #include <utility>
@@ -159,7 +160,8 @@ public:
     forward(m);
   }
   void take(role::broadcast::touch& m) {
-    if (touches_) forward(m);
+    if (!touches_) m.sessions.clear();
+    forward(m);
   }
 
 private:
@@ -174,6 +176,59 @@ void serves_always(role::broadcast::serving_changed& said) {
 }
 
 void everybody_expires(role::broadcast::serving_changed& said) { said.leading = said.serving; }
+
+void leader_needs_no_proof(role::broadcast::serving_changed& said) {
+  if (said.leading) said.valid_until = nullptr;
+}
+
+void learner_needs_no_proof(role::broadcast::serving_changed& said) {
+  if (!said.leading) said.valid_until = nullptr;
+}
+
+/// A broadcast whose inspections mislead the session component.
+class misleading_broadcast final : public proxy<misleading_broadcast, role::broadcast::actor> {
+public:
+  using change = void (*)(role::broadcast::inspection&);
+  misleading_broadcast(caf::actor_config& config, sdk::reactor_unit& home,
+                       sdk::component_context& context, caf::strong_actor_ptr inner, change spoil)
+      : proxy(config, home, context, std::move(inner)), spoil_(spoil) {}
+  using proxy::take;
+  void take(role::broadcast::inspect& m) {
+    askers_.push_back(std::exchange(m.to, self<role::broadcast::asker>()));
+    forward(m);
+  }
+  void on_exit() override {
+    askers_.clear();
+    proxy::on_exit();
+  }
+
+private:
+  caf::message_handler more() override {
+    return {[this](role::broadcast::inspection& m) {
+      spoil_(m);
+      askers_.front().send(std::move(m));
+      askers_.pop_front();
+    }};
+  }
+
+  const change spoil_;
+  std::deque<role::broadcast::asker> askers_;
+};
+
+void heartbeats_known_at_arrival(role::broadcast::inspection& view) {
+  for (auto& learner : view.learners)
+    learner.ping_age = {};
+}
+
+void no_extra_time(role::broadcast::inspection& view) {
+  for (auto& host : view.session_hosts)
+    host.heard_at = {};
+}
+
+void restarts_forget_nothing(role::broadcast::inspection& view) {
+  for (auto& host : view.session_hosts)
+    host.forgotten_until = {};
+}
 
 // ---------------------------------------------------------------- broadcast and tree together
 
@@ -326,6 +381,11 @@ bool is_some_set(const tree::request& one) {
   return std::holds_alternative<set_data_op>(one.op) && one.origin.sequence % 4 == 0;
 }
 
+template <class Make>
+ensemble_bug in_the_proof(const char* name, Make make) {
+  return {name, {"two clients hold"}, only("broadcast.zab", make), 1, true};
+}
+
 }  // namespace
 
 const std::vector<ensemble_bug>& ensemble_bugs() {
@@ -367,6 +427,15 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
        only("storage.wal",
             behind_member<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
        558},
+      in_the_proof("leader_needs_no_proof",
+                   behind_member<spoilt_broadcast>(leader_needs_no_proof, true)),
+      in_the_proof("learner_needs_no_proof",
+                   behind_member<spoilt_broadcast>(learner_needs_no_proof, true)),
+      in_the_proof("heartbeats_known_at_arrival",
+                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival)),
+      in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
+      in_the_proof("restarts_forget_nothing",
+                   behind_member<misleading_broadcast>(restarts_forget_nothing)),
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},
        only("tree.znode", behind_member<different_tree>())}};

@@ -100,7 +100,7 @@ void sim_client::connected_to(kj::Own<kj::AsyncIoStream> stream) {
                    .text(password_)
                    .boolean(false)
                    .frame());
-  ping_ = world_.timers().after(how_.timeout / 3, [this] { ping(); });
+  ping_ = world_.timers().after(ping_period(), [this] { ping(); });
 }
 
 void sim_client::drop() {
@@ -126,7 +126,7 @@ void sim_client::reconnect_later() {
 
 void sim_client::ping() {
   if (!link_) return;
-  if (world_.now() - last_packet_ > how_.timeout * 2 / 3) {
+  if (world_.now() - last_packet_ > ping_period() + how_.timeout / 3) {
     drop();
     return;
   }
@@ -134,7 +134,7 @@ void sim_client::ping() {
     pings_.push_back(world_.now());
     link_->write(wire_writer{}.int32(-2).int32(ping_type).frame());
   }
-  ping_ = world_.timers().after(how_.timeout / 3, [this] { ping(); });
+  ping_ = world_.timers().after(ping_period(), [this] { ping(); });
 }
 
 // ----------------------------------------------------------------- requests

@@ -42,6 +42,7 @@ public:
     std::vector<std::string> servers{"server"};  ///< one of them at each connection
     unsigned port = 2181;
     milliseconds timeout{2000};
+    bool pings_late = false;  ///< After three quarters of the timeout, instead of one third.
     bool reads_may_be_old = false;  ///< of a member that follows: only its own past binds a reader
     /// Told when a read was answered that had been sent at `sent` to `server`: a member must not
     /// serve for long what all others know to be old.
@@ -115,6 +116,9 @@ private:
   void drop();
   void reconnect_later();
   void ping();
+  [[nodiscard]] milliseconds ping_period() const {
+    return how_.pings_late ? how_.timeout * 3 / 4 : how_.timeout / 3;
+  }
   void send(request what, const wire_writer& body);
 
   void take_packet(const std::string& bytes);

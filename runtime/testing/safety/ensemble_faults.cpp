@@ -310,7 +310,6 @@ void ensemble_faults::begin_congestion(const std::vector<std::string>& holders) 
   std::vector<std::string> peers;
   for (const auto& other : all_.members)
     if (other.id != member.id) peers.push_back(other.server->host());
-  const auto all_peers = peers;
   // With five voters, a leader can lose its quorum and keep a follower.
   if (random.chance(1, 3)) peers.erase(peers.begin() + std::ptrdiff_t(random.below(peers.size())));
   const auto direction = random.below(3);
@@ -320,8 +319,10 @@ void ensemble_faults::begin_congestion(const std::vector<std::string>& holders) 
     if (direction != 1) links.emplace_back(host, peer);
   }
   // Messages keep arriving within `sync_limit`, so no member finds another one silent.
-  const testing::sim_congestion congestion{0.5 + static_cast<double>(random.below(6)) / 2,
-                                           1ms * static_cast<std::int64_t>(random.below(5000))};
+  const auto growth = 0.5 + static_cast<double>(random.below(6)) / 2;
+  // Under the shorter delays, the member often keeps its proof of a quorum.
+  const auto max_ms = random.chance(1, 2) ? 200 + random.below(500) : random.below(5000);
+  const testing::sim_congestion congestion{growth, milliseconds{max_ms}};
   for (const auto& [from, to] : links)
     world_.network().congest(from, to, congestion);
   const auto holder = holders.at(static_cast<std::size_t>(&member - all_.members.data()));
@@ -329,23 +330,36 @@ void ensemble_faults::begin_congestion(const std::vector<std::string>& holders) 
   for_a_while(random.chance(1, 2) ? 1500 : 5000, [=, this, &member] {
     for (const auto& [from, to] : links)
       world_.network().decongest(from, to);
-    if (is_ending_) return;
-    const auto sequel = world_.random().below(4);
-    if (sequel == 0) return;
-    if (sequel == 1) {
-      cut_off(host, peers);
-      return;
-    }
-    // The holder keeps trusting its session, but no member can renew it.
-    auto members = all_peers;
-    members.push_back(host);
-    cut_off(holder, members);
-    for (const auto& peer : all_peers)
-      world_.network().break_between(host, peer);
-    if (sequel == 2) return;
-    crash(member);
-    start_later(member, 200);
+    if (!is_ending_) end_congestion(member, peers, holder);
   });
+}
+
+void ensemble_faults::end_congestion(ensemble_member& member, const std::vector<std::string>& peers,
+                                     const std::string& holder) {
+  enum sequel : std::uint8_t { recovers, is_cut, is_reset, loses_power, is_muted };
+  const auto next = std::min<std::uint64_t>(world_.random().below(is_muted + 2), is_muted);
+  const auto host = member.server->host();
+  if (next == is_cut) cut_off(host, peers);
+  if (next == is_muted) {
+    // The member still receives the messages that are on their way.
+    for (const auto& peer : peers)
+      world_.network().cut(host, peer);
+    for_a_while(6000, [this, host, peers] {
+      for (const auto& peer : peers)
+        world_.network().heal(host, peer);
+    });
+  }
+  if (next != is_reset && next != loses_power) return;
+  // The holder keeps trusting its session, but no member can renew it.
+  std::vector<std::string> members;
+  for (const auto& each : all_.members) {
+    members.push_back(each.server->host());
+    world_.network().break_between(host, each.server->host());
+  }
+  cut_off(holder, members);
+  if (next == is_reset) return;
+  crash(member);
+  start_later(member, 200);
 }
 
 void ensemble_faults::moved_host() {

@@ -25,9 +25,9 @@ public:
 
   /// Something happens.
   void begin_one();
-  /// The delay grows into a member, out of it, or both ways. Then the link recovers or is cut, or
-  /// the member loses power. The host `holders[i]` may then lose the members too, if the member
-  /// has the index `i`.
+  /// The delay grows into a member, out of it, or both ways. Then the links recover, or are
+  /// cut, muted or reset, or the member loses power. If the member has the index `i`, the host
+  /// `holders[i]` may then lose all members.
   void begin_congestion(const std::vector<std::string>& holders);
   /// What is due to end, ends.
   void end_due();
@@ -86,6 +86,9 @@ private:
   void lost_log_end();
   void started_alone();
   void foreign_directory();
+
+  void end_congestion(ensemble_member& member, const std::vector<std::string>& peers,
+                      const std::string& holder);
 
   ensemble_member& somebody();
   ensemble_member* leading();

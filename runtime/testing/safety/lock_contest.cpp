@@ -25,11 +25,12 @@ lock_contest::lock_contest(testing::simulation& world, history& report,
                            const std::vector<std::string>& servers, int first_number)
     : world_(world), report_(report) {
   auto& random = world.random();
-  const auto add = [&](std::vector<std::string> known, milliseconds timeout) {
+  const auto add = [&](std::vector<std::string> known, milliseconds timeout, bool pings_late) {
     auto added = std::make_unique<contender>();
     added->settings.number = first_number++;
     added->settings.servers = std::move(known);
     added->settings.timeout = timeout;
+    added->settings.pings_late = pings_late;
     added->settings.reads_may_be_old = true;
     begin_session(*added);
     return added;
@@ -37,11 +38,11 @@ lock_contest::lock_contest(testing::simulation& world, history& report,
   for (const auto& server : servers) {
     const bool may_move = random.chance(1, 4);
     const milliseconds timeout{random.chance(1, 2) ? 1000 : 2500};
-    holders_.push_back(add(may_move ? servers : std::vector{server}, timeout));
+    holders_.push_back(add(may_move ? servers : std::vector{server}, timeout, random.chance(1, 3)));
     holders_.back()->lock = "/lock-" + server;
   }
   // With the shortest timeout, the rival soon leaves a member that does not answer.
-  rival_ = add(servers, milliseconds{600});
+  rival_ = add(servers, milliseconds{600}, false);
   take_turn();
 }
 
@@ -85,7 +86,7 @@ void lock_contest::take_turn() {
   };
   for (const auto& holder : holders_) {
     if (is_lost(*holder)) begin_session(*holder);
-    if (holder->is_idle()) hold(*holder);
+    if (holder->is_idle() && !(holder->has_lock && holder->settings.pings_late)) hold(*holder);
   }
   if (is_lost(*rival_) || rival_->has_lock) begin_session(*rival_);
   if (rival_->is_idle()) challenge(*rival_);

@@ -62,6 +62,22 @@ std::string to_text(bug which) {
     return "a sync answers a ping";
   case bug::sync_confirms_earlier:
     return "a sync confirms earlier requests";
+  case bug::proof_from_pong_arrival:
+    return "a leader's proof counts from a pong's arrival";
+  case bug::share_from_ping_arrival:
+    return "a learner's proof counts from a ping's arrival";
+  case bug::share_of_whole_proof:
+    return "a learner gets a whole proof";
+  case bug::proof_ignores_drift:
+    return "a proof has no margin for drift";
+  case bug::heartbeats_known_at_arrival:
+    return "heartbeats count as known at a message's arrival";
+  case bug::pong_overtakes_heartbeats:
+    return "a pong overtakes heartbeats";
+  case bug::extra_time_from_ping:
+    return "the extra time counts from a ping's sending";
+  case bug::restart_unannounced:
+    return "a restart is not announced";
   case bug::clocks_run_away:
     return "clocks run away";
   }

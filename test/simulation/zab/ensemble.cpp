@@ -18,37 +18,6 @@ constexpr std::size_t kept_steps = 400;
 
 }  // namespace
 
-ensemble_counts& ensemble_counts::operator+=(const ensemble_counts& other) {
-  steps += other.steps;
-  crashes += other.crashes;
-  cuts += other.cuts;
-  elections += other.elections;
-  established += other.established;
-  committed += other.committed;
-  truncations += other.truncations;
-  wipes += other.wipes;
-  ranges += other.ranges;
-  snapshots += other.snapshots;
-  installed += other.installed;
-  refusals += other.refusals;
-  handed_over += other.handed_over;
-  differences += other.differences;
-  flips += other.flips;
-  stalls += other.stalls;
-  distrusted += other.distrusted;
-  leased += other.leased;
-  logged_again += other.logged_again;
-  reconfigurations += other.reconfigurations;
-  resumed_foundings += other.resumed_foundings;
-  syncs += other.syncs;
-  unpinged_syncs += other.unpinged_syncs;
-  observer_syncs += other.observer_syncs;
-  joint_syncs += other.joint_syncs;
-  deposed_syncs += other.deposed_syncs;
-  overtaken_syncs += other.overtaken_syncs;
-  return *this;
-}
-
 ensemble::ensemble(std::uint64_t seed, ensemble_options options)
     : random_(seed), options_(options) {
   enable_audits();
@@ -74,6 +43,7 @@ ensemble::ensemble(std::uint64_t seed, ensemble_options options)
   hasty_ = random_.chance(1, 3);
   if (hasty_) settings_.commit_delay = 100ms;
   if (options.leases) choose_leases();
+  if (options.proofs) choose_proofs();
   if (options.reconfigures) allow_reconfiguration();
   if (options.grows) begin_alone(servers_[0]);
   for (auto& one : servers_)
@@ -100,7 +70,7 @@ void ensemble::start(server& one) {
   auto fixed = settings_;
   fixed.self = one.id;
   // Some are patient, so that they lead on when others have long elected another one.
-  fixed.sync_limit = std::chrono::seconds{1 + random_.below(10)};
+  if (!options_.proofs) fixed.sync_limit = std::chrono::seconds{1 + random_.below(10)};
   one.process = process_of(one, fixed);
   if (options_.planted != bug::members_lost_at_start) load_members(one, one.tree);
   forget_what_it_missed(one);
@@ -116,6 +86,7 @@ void ensemble::act(server& one) { act(one, one.process->take_effects()); }
 void ensemble::act(server& one, core::effects&& all) {
   namespace effect = core::effect;
   for (auto& any : all) {
+    if (options_.proofs) check_proof(one, any);
     if (auto* send = std::get_if<effect::send>(&any)) {
       if (const auto* ping = std::get_if<core::ping>(&send->message.body))
         one.last_ping = ping->number;
@@ -123,7 +94,7 @@ void ensemble::act(server& one, core::effects&& all) {
       if (!way.up) continue;
       if (options_.planted == bug::link_swallows && random_.chance(1, 40)) continue;
       note_sent(one, send->message);
-      way.messages.push_back({std::move(send->message), asked_at_.size()});
+      enqueue(way, std::move(*send));
     } else if (const auto* forwarded = std::get_if<effect::prepare>(&any)) {
       take_syncs(one, forwarded->requests);
     } else if (auto* append = std::get_if<effect::append>(&any)) {
@@ -232,8 +203,11 @@ void ensemble::set_link(server_id a, server_id b, bool up) {
 
 void ensemble::deliver_message() {
   std::vector<decltype(links_)::iterator> busy;
-  for (auto one = links_.begin(); one != links_.end(); ++one)
-    if (!one->second.messages.empty() && !(faults_ && one->second.stalls)) busy.push_back(one);
+  for (auto one = links_.begin(); one != links_.end(); ++one) {
+    const auto& way = one->second;
+    if (!way.messages.empty() && !(faults_ && (way.stalls || way.messages.front().due > now_)))
+      busy.push_back(one);
+  }
   if (busy.empty()) return;
   const auto chosen = busy[random_.below(busy.size())];
   deliver_next(chosen->first, chosen->second);
@@ -250,6 +224,7 @@ void ensemble::deliver_next(const std::pair<server_id, server_id>& ends, link& w
   else
     conversations_[{ends.second, ends.first}] = next.conversation;
   falsify(to, next);
+  falsify_proof(ends.first, to, next);
   if (auto* const opening = std::get_if<core::join>(&next.body)) {
     // Release 0.4.0 neither sends nor reads these flags.
     if (ends.first.value == options_.older || to.id.value == options_.older)
@@ -295,7 +270,7 @@ void ensemble::elect() {
   for (auto& one : servers_) {
     // Somebody who leads already, if there is one: the others join it.
     if (well && one.process && one.process->leader_id() == one.id &&
-        (!(options_.leases || options_.syncs) || &one == who.front() ||
+        (!notices_late() || &one == who.front() ||
          links_[{who.front()->id, one.id}].up))
       best = &one;
   }
@@ -328,12 +303,16 @@ void ensemble::elect() {
 }
 
 void ensemble::pass_time(nanoseconds length) {
+  now_ += length;
   for (auto& one : servers_) {
     one.clock = one.clock + length * one.speed / 100;
+    if (one.process) one.process->at(one.clock);
+  }
+  for (auto& one : servers_) {
     if (!one.process) continue;
-    one.process->at(one.clock);
     one.process->tick();
     act(one);
+    if (options_.proofs) exchange_heartbeats(one);
     log_again_if_possible(one);
   }
 }
@@ -365,11 +344,11 @@ void ensemble::random_step() {
   if (options_.leases && faults_ && random_.chance(1, 10)) ask(any());
   if (options_.reconfigures && faults_ && random_.chance(1, 10)) reconfigure(any());
   if (options_.syncs) sync_step();
-  if ((options_.leases || options_.syncs) && random_.chance(1, 200)) hears_now(any(), any().id);
+  if (notices_late() && random_.chance(1, 200)) hears_now(any(), any().id);
   const bool calm = undisturbed_ > 0;
   if (calm) --undisturbed_;
   if (random_.chance(1, hasty_ || calm ? 8 : 50))
-    pass_time(milliseconds{1 + random_.below(calm ? 20 : 400)});
+    pass_time(milliseconds{1 + random_.below(!calm ? 400 : options_.proofs ? 150 : 20)});
 }
 
 void ensemble::run(std::size_t steps) {
@@ -391,6 +370,8 @@ void ensemble::heal() {
     return std::all_of(servers_.begin(), servers_.end(), [this](const server& one) {
       if (options_.reconfigures && !members_.members.contains(one.id)) return true;
       const auto& log = one.process->log();
+      if (options_.proofs && one.process->proof_until().value_or(one.clock) < one.clock)
+        return false;
       return one.process->serves() && log.last() == at(voters_.voters()[0]).process->log().last() &&
              (!options_.fills_disks || log.durable() == log.last()) &&
              std::equal(one.tree.begin(), one.tree.end(), committed_.begin(), committed_.end(),
@@ -448,7 +429,7 @@ void ensemble::check_delivery(server& one, const std::vector<core::proposal>& du
     for (const auto& s : servers_) {
       // A leader that has not heard that a link is down counts what was acknowledged before.
       if (std::any_of(s.disk.begin(), s.disk.end(), is_it) ||
-          ((options_.leases || options_.syncs) && std::any_of(s.lost.begin(), s.lost.end(), is_it)))
+          (notices_late() && std::any_of(s.lost.begin(), s.lost.end(), is_it)))
         have.push_back(s.id);
     }
     const bool old_quorum = voters_.is_quorum(have);

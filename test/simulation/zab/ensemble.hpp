@@ -17,6 +17,7 @@
 #include <troupe/base/prng.hpp>
 
 #include "actors/broadcast/core/zab/member.hpp"
+#include "test/simulation/zab/proof_checks.hpp"
 
 namespace troupe::test::zab {
 
@@ -54,6 +55,14 @@ enum class bug {
   sync_needs_only_old_quorum,    ///< The voters of an uncommitted reconfiguration do not count.
   sync_answers_ping,             ///< A sync counts as its sender's answer to the newest ping.
   sync_confirms_earlier,         ///< A sync that skips the ping releases the syncs before it.
+  proof_from_pong_arrival,       ///< A late pong counts as the answer to the newest ping.
+  share_from_ping_arrival,       ///< A learner's proof counts from the ping's arrival.
+  share_of_whole_proof,          ///< A learner gets a proof's length, instead of its remainder.
+  proof_ignores_drift,           ///< A proof lasts as long as the sessions' extra time.
+  heartbeats_known_at_arrival,   ///< The leader knows heartbeats up to the last message's arrival.
+  pong_overtakes_heartbeats,     ///< Only pongs are urgent.
+  extra_time_from_ping,          ///< The extra time counts from the last answered ping's sending.
+  restart_unannounced,           ///< The leader does not learn of a learner's restart.
 };
 [[nodiscard]] std::string to_text(bug which);
 
@@ -81,6 +90,8 @@ struct ensemble_options {
   bool syncs = false;       ///< Clients sync at all servers, and leaders are deposed unawares.
   /// Each answer to a sync needs a quorum's confirmation, also if the answer is not stale.
   bool checks_confirmations = true;
+  /// Delays grow, urgent messages overtake others, clocks drift, and all proofs are checked.
+  bool proofs = false;
 };
 
 /// How often something happened, for the closing report.
@@ -95,6 +106,9 @@ struct ensemble_counts {
   std::uint64_t joint_syncs = 0;       ///< Prepared during a reconfiguration.
   std::uint64_t deposed_syncs = 0;     ///< Begun after a later leader had committed something.
   std::uint64_t overtaken_syncs = 0;   ///< Begun before that, and answered after it.
+  std::uint64_t proofs = 0;            ///< How often a member's proof has begun or grown.
+  std::uint64_t lapses = 0;            ///< Ticks at which a serving member had no proof.
+  std::uint64_t overtaken = 0;         ///< Messages that an urgent one has overtaken.
   ensemble_counts& operator+=(const ensemble_counts& other);
 };
 
@@ -137,6 +151,8 @@ private:
   struct sent_message {
     core::message content;
     std::size_t asked = 0;  ///< The size of `asked_at_` when it was sent.
+    nanoseconds due{0};     ///< It does not arrive earlier, until the faults end.
+    bool is_urgent = false;
   };
   struct server {
     server_id id;
@@ -169,11 +185,14 @@ private:
     /// For each learner, how many syncs had begun when it sent the newest message received here.
     std::map<server_id, std::size_t> heard_after;
     std::uint64_t last_ping = 0;
+    core::effect::settled leader;  ///< The last one under which it has served.
   };
   struct link {
     bool up = false;
     bool stalls = false;     ///< what is sent arrives later
     bool unnoticed = false;  ///< it is down, and the sender has not heard of it
+    nanoseconds congested_since{0}, max_delay{0};
+    int growth = 0;  ///< Of the delay, in percent of the time that passes.
     std::deque<sent_message> messages;
   };
 
@@ -195,6 +214,9 @@ private:
   std::unique_ptr<core::member> process_of(const server& one, core::settings fixed);
   void ask(server& one);
   /// The end of a link is noticed at one side sooner than at the other.
+  [[nodiscard]] bool notices_late() const {
+    return options_.leases || options_.syncs || options_.proofs;
+  }
   bool hears_later(server_id self, server_id peer);
   void hears_now(server& self, server_id peer);
   void forget_what_it_missed(const server& one);
@@ -247,6 +269,24 @@ private:
   [[nodiscard]] bool wrongly_skips_ping(const server& leader, server_id sender) const;
   void answer_planted_syncs(server& leader);
 
+  // ensemble_proofs.cpp
+  static constexpr milliseconds proof_sync_limit{2000};
+  void choose_proofs();
+  void enqueue(link& way, core::effect::send&& sent);
+  void congest(server& slow);
+  /// Returns false if it has done nothing.
+  bool begin_slow_fault(server& victim);
+  void check_proof(server& machine, const core::any_effect& effect);
+  [[nodiscard]] core::overview view_of_sessions(const server& leader) const;
+  void exchange_heartbeats(server& machine);
+  void falsify_proof(server_id from, const server& to, core::message& message) const;
+  [[nodiscard]] drifting_clock clock_of(const server& machine) const {
+    return {machine.clock, machine.speed, now_};
+  }
+  void report(const std::string& violation) {
+    if (!violation.empty()) violated(violation);
+  }
+
   // ensemble_space.cpp
   void change_space(server& one);
   void run_out_of_space(server& one);
@@ -282,7 +322,10 @@ private:
   std::map<std::pair<server_id, server_id>, link> links_;
   std::map<std::pair<server_id, server_id>, std::uint64_t> conversations_;  ///< for late messages
   std::map<std::uint64_t, monotonic_time> pinged_;  ///< by number and server, by its clock
+  nanoseconds now_{0};  ///< The true time.
+  proof_checks proofs_{2 * proof_sync_limit};
   bool faults_ = true;
+  server_id congested_;  ///< By the last fault.
   server_id late_;       ///< it hears of nothing now
   server_id isolated_;   ///< nobody writes there while nothing else goes wrong
   int undisturbed_ = 0;  ///< for so many steps nothing else goes wrong

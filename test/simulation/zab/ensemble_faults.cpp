@@ -11,6 +11,7 @@ void ensemble::crash(server& one) {
   say("crash " + std::to_string(one.id.value));
   ++counts_.crashes;
   one.process.reset();
+  proofs_.crashed(one.id, now_);
   // What is on its way to the disk is lost from some point on.
   while (!one.requests.empty() && random_.chance(1, 2))
     do_disk(one);
@@ -137,6 +138,7 @@ void ensemble::fault() {
   auto& one = any();
   auto& other = any();
   if (undisturbed_ > 0) return;
+  if (options_.proofs && begin_slow_fault(one)) return;
   if (options_.leases && random_.chance(1, 3)) return isolate(one);
   if (options_.syncs && one.leads != 0 && random_.chance(1, 2)) return depose(one);
   if (options_.fills_disks && random_.chance(1, 4)) return change_space(one);

@@ -47,7 +47,7 @@ void ensemble::ask(server& one) {
 }
 
 bool ensemble::hears_later(server_id self, server_id peer) {
-  if (!options_.leases && !options_.syncs) return false;
+  if (!notices_late()) return false;
   if (late_ != server_id{} ? self != late_ : random_.chance(1, 2)) return false;
   links_[{self, peer}].unnoticed = true;
   return true;
@@ -85,7 +85,7 @@ void ensemble::isolate(server& one) {
     for (const auto& b : servers_)
       if (a.id < b.id && a.id != one.id && b.id != one.id) set_link(a.id, b.id, true);
   late_ = {};
-  undisturbed_ = 1200;
+  undisturbed_ = options_.proofs ? 400 : 1200;
 }
 
 void ensemble::hears_now(server& self, server_id peer) {

@@ -96,7 +96,7 @@ void ensemble::depose(server& leader) {
 void ensemble::cut_unnoticed(server_id deposed, server& other) {
   auto& way = links_[{other.id, deposed}];
   if (!way.up) return;
-  if (random_.chance(1, 2)) begin_sync(other);
+  if (options_.syncs && random_.chance(1, 2)) begin_sync(other);
   auto delayed = std::exchange(way.messages, {});
   late_ = deposed;
   set_link(deposed, other.id, false);
@@ -109,7 +109,7 @@ void ensemble::cut_unnoticed(server_id deposed, server& other) {
 
 bool ensemble::note_arrival(server& receiver, server_id from, const link& way) {
   if (!way.up && !links_[{receiver.id, from}].unnoticed) return false;
-  receiver.heard_after[from] = way.messages.front().asked;
+  receiver.heard_after[from] = std::max(receiver.heard_after[from], way.messages.front().asked);
   if (receiver.leads != 0) note_confirmations(receiver);
   return true;
 }
