@@ -1,25 +1,25 @@
 #!/usr/bin/python3
-"""The current program opens the data of releases 0.2.0 to 0.6.0, and answers as they did."""
+"""The current program opens the data of releases 0.2.0 to 0.7.0, and answers as they did."""
 
 import json
 import shutil
 import subprocess
 import unittest
 
-from support.answers import AGES, GENERATED, MESSAGES, answer, comparable, offered
+from support.answers import AGES, GENERATED, MESSAGES, comparable, offered
 from support.case import main
+from support.frozen_case import AdditionsCase, FrozenCase
 from support.old_runs import STORIES, player_of
 from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, FROZEN_0_6,
-                             Server, assert_same_tree, dump_tree, expected_of, frozen_since,
-                             report_task, task_counts)
+                             FROZEN_0_7, Server, assert_same_tree, dump_tree, expected_of,
+                             frozen_since, report_task, task_counts)
 from support.servers import troupe_program, wait_until
 from support.webhooks import Receiver
 
 WAIT_MS = 20_000
 
 
-class Release020(unittest.TestCase):
-    maxDiff = None
+class Release020(FrozenCase):
     frozen = FROZEN_0_2
 
     def expected(self, name):
@@ -41,15 +41,6 @@ class Release020(unittest.TestCase):
         if source == "encrypted":
             self.server.encrypt()
         self.enterContext(self.server).wait_for_recipes()
-
-    def call(self, component, method, /, **parameters):
-        return self.server.api.call(component, method, **parameters).ok().json
-
-    def replay(self, exchanges, varying=frozenset()):
-        self.assertTrue(exchanges)
-        for request, frozen in exchanges:
-            with self.subTest(request):
-                self.assertEqual(comparable(answer(self.server, request), frozen, varying), frozen)
 
     def replay_reads(self, *words):
         """Replays the HTTP reads whose path has one of the words."""
@@ -230,25 +221,16 @@ class Release050(Release040):
     test_stored_runs_finish_in_the_order_of_their_graphs = None
 
 
-class Additions050(unittest.TestCase):
+class Additions050(AdditionsCase):
     """A restored directory with evicted and waiting runs, a receiver, and idle objects."""
 
-    maxDiff = None
-    context = expected_of(FROZEN_0_5, "additions")
-    call, replay = Release020.call, Release020.replay
+    frozen = FROZEN_0_5
 
-    def open(self, later_s: int = 0, **options: str) -> None:
+    def prepare(self) -> None:
         self.receiver = Receiver()
         self.addCleanup(self.receiver.close)
-        self.server = Server(troupe_program(), FROZEN_0_5 / "additions.yaml",
-                             self.context["time"] + later_s)
         (self.server.folder / "url").write_text(self.receiver.url)
         self.server.fill_in("URL_FILE", self.server.folder / "url")
-        self.server.options |= options
-        self.server.log_in(self.context["token"])
-        shutil.copytree(FROZEN_0_5 / "additions", self.server.data_dir)
-        self.enterContext(self.server).wait_for_recipes()
-        self.session = self.server.api.with_headers(self.context["session"])
 
     def await_event(self, field: str, value: str) -> None:
         wait_until(lambda: any(post.event.get(field) == value for post in self.receiver.posts),
@@ -299,39 +281,10 @@ class Release060(Release050):
     frozen = FROZEN_0_6
 
 
-class Additions060(unittest.TestCase):
+class Additions060(AdditionsCase):
     """Indexed runs, unconfirmed stops, a fixed group, and idle data under quotas."""
 
-    maxDiff = None
-    context = expected_of(FROZEN_0_6, "additions")
-    call, replay = Release020.call, Release020.replay
-
-    def open(self, **options: str) -> None:
-        self.server = Server(troupe_program(), FROZEN_0_6 / "additions.yaml", self.context["time"])
-        self.server.options |= options
-        self.server.log_in(self.context["token"])
-        shutil.copytree(FROZEN_0_6 / "additions", self.server.data_dir)
-        self.enterContext(self.server).wait_for_recipes()
-        self.session = self.server.api.with_headers(self.context["session"])
-
-    def exists(self, path: str) -> bool:
-        return self.server.api.get(f"/tree{path}").status != 404
-
-    def finish_runs(self, job: str, count: int) -> list[str]:
-        """Returns the keys in the order in which a worker with one slot has got them."""
-        def assignments() -> list[dict[str, str]]:
-            return list(worker.call("tasks", "poll", worker=job).ok().json["assignments"])
-
-        worker, keys = self.server.api.session(), []
-        worker.call("tasks", "register", worker=job, jobs=[job], features=["no-commands"]).ok()
-        for _ in range(count):
-            task, = wait_until(assignments, f"a task of {job}")
-            report = {key: task[key] for key in ("name", "attempt", "fence")}
-            worker.call("tasks", "report", worker=job,
-                        reports=[report | {"state": "succeeded"}]).ok()
-            keys.append(task["run"].removeprefix("k-"))
-        self.assertEqual(self.call("tasks", "list_runs", job=job, state="active")["runs"], [])
-        return keys
+    frozen = FROZEN_0_6
 
     def test_answers_are_unchanged(self) -> None:
         self.open()
@@ -381,6 +334,12 @@ class Additions060(unittest.TestCase):
         paths = self.context["idle"]
         self.open(**{f"{path.split('/')[2]}.keep_idle": "1s" for path in paths})
         wait_until(lambda: not any(map(self.exists, paths)), "the removals", 60, 0.1)
+
+
+class Release070(Release050):
+    """The same work at feature level 7. test_stored_level_7.py has that release's additions."""
+
+    frozen = FROZEN_0_7
 
 
 class Comparison(unittest.TestCase):

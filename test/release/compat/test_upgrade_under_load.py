@@ -105,6 +105,30 @@ def keep_level_6(caller: Caller) -> Iterator[None]:
         yield expect(len(runs), count, "the active runs")
 
 
+def keep_level_7(caller: Caller) -> Iterator[None]:
+    """A leader below level 7 refuses a backlog, a key of any text, and a durable group."""
+    caller.call("tasks/define_job", by_program=True, job={
+        "name": "burst", "max_active": 1, "backlog": 100,
+        "tasks": [{"name": "t", "labels": ["absent"]}]})
+    member = {"group": "durable", "member": "ann"}
+    joined = caller.call("groups/join", fixed_partitions=1, durable=True, **member)
+    grants = caller.call("groups/assignment", incarnation=joined["incarnation"], **member)["owned"]
+    entity, version = {"group": "durable", "key": "k", "token": grants[0]["token"]}, 0
+    for step in itertools.count():
+        for key, is_new in ((f"order: {step}", True), ("order: 0", False)):
+            run = caller.call("tasks/start_run", job="burst", key=key, tenant=str(step % 2))
+            expect(run["started"], is_new, f"the start of {key}")
+        runs = caller.call("tasks/list_runs", job="burst", backlog=True)["runs"]
+        expect(len(runs), step, "the runs in the backlog")
+        if step > 0:
+            expect(caller.call("groups/load_state", **entity)["state"], str(step - 1), "the state")
+            alarms = caller.call("groups/take_alarms", group="durable", grants=grants)["alarms"]
+            expect([alarm["alarm"] for alarm in alarms], [version], "the due alarms")
+        version = caller.call("groups/save_state", version=version, state=str(step),
+                              wake_after_ms=0, **entity)["version"]
+        yield
+
+
 def keep_lock(caller):
     path = "/troupe/locks/kept"
     token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
@@ -133,6 +157,8 @@ class UpgradeUnderLoad(unittest.TestCase):
             self.kept.append(keep_level_5(self.caller()))
         if PREVIOUS_LEVEL >= 6:
             self.kept.append(keep_level_6(self.caller()))
+        if PREVIOUS_LEVEL >= 7:
+            self.kept.append(keep_level_7(self.caller()))
         self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
         self.in_session, self.sessionless = self.caller(), self.caller()
         self.sessionless.headers = {}
