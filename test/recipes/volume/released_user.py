@@ -1,9 +1,10 @@
-"""Usage: released_user.py SERVER. An application of release 0.6.0, for test_released_library.py.
+"""Usage: released_user.py SERVER RELEASE. An application of RELEASE, for test_released_library.py.
 
 The job `deliver` has room for 42 runs, and one of them waits for tomorrow.
 """
 
 import concurrent.futures
+import pathlib
 import sys
 import unittest
 
@@ -19,7 +20,6 @@ def deliver(task: troupe.Task) -> bytes:
 
 
 def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
-    check.assertFalse(hasattr(troupe.Job, "define"), "this is a later release of the library")
     job, tasks = client.job("deliver"), client.recipe("tasks")
     runs = {key: job.start(key, key=key, priority=number % 10)
             for number, key in enumerate([*map(str, range(36)), "order:17"])}
@@ -30,7 +30,7 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     check.assertEqual(summary["state"], "active")
     check.assertTrue(summary["waiting"])
     check.assertEqual(len(tasks.list_runs(job="deliver")["runs"]), 2)
-    # For over 25 waits, the library lists the active runs, and that list omits the backlog.
+    # For over 25 waits, the library of 0.6.0 lists the active runs, and that list omits the backlog.
     results = {key: pool.submit(run.result, timeout=60) for key, run in runs.items()}
     check.assertRaises(troupe.RunTimeout, tomorrow.wait, timeout=1.5)
     check.assertEqual([key for key, result in results.items() if result.done()], [])
@@ -51,6 +51,33 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     serving.result()
 
 
+def use_additions_of_0_7(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
+    job, deferred = client.job("quote").define(max_attempts=1), set()
+
+    @job.worker(slots=2)
+    def price(task: troupe.Task) -> dict[str, object]:
+        if task.key not in deferred:
+            deferred.add(task.key)
+            raise troupe.RetryLater(0)
+        return {"city": task.json()["city"], "tenant": task.tenant}
+
+    run, same = (job.start({"city": city}, key="order:17", tenant="acme")
+                 for city in ("Lima", "Oslo"))
+    check.assertEqual((run.is_new, same.is_new), (True, False))
+    serving = pool.submit(price.run)
+    try:
+        check.assertEqual(same.json(timeout=60), {"city": "Lima", "tenant": "acme"})
+    finally:
+        price.stop()
+    serving.result()
+    check.assertEqual(run.status().state, "succeeded")
+
+
 if __name__ == "__main__":
-    with concurrent.futures.ThreadPoolExecutor(50) as threads, troupe.connect(sys.argv[1]) as own:
+    server, release = sys.argv[1:]
+    project = pathlib.Path(troupe.__file__).parents[1] / "pyproject.toml"
+    check.assertIn(f'version = "{release}"', project.read_text(), "this is another library")
+    with concurrent.futures.ThreadPoolExecutor(50) as threads, troupe.connect(server) as own:
         use(own, threads)
+        if release != "0.6.0":
+            use_additions_of_0_7(own, threads)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Python library of release 0.6.0 uses a job with a backlog."""
+"""The Python libraries of releases 0.6.0 and 0.7.0 use a job with a backlog."""
 
 import pathlib
 import subprocess
@@ -13,17 +13,24 @@ from support.python_package import troupe
 from support.secure import environment
 from support.servers import ROOT
 
-RELEASED_LIBRARY = "f2ef1044:runtime/client/python"
+COMMITS = {"0.6.0": "f2ef1044", "0.7.0": "c2ac4d753"}
 
 
 class ReleasedLibrary(unittest.TestCase):
 
-    def test_it_starts_awaits_cancels_and_serves_waiting_runs(self) -> None:
+    def test_0_6_starts_awaits_cancels_and_serves_waiting_runs(self) -> None:
+        self.run_user("0.6.0")
+
+    def test_0_7_also_defines_a_job_and_retries_later(self) -> None:
+        self.run_user("0.7.0")
+
+    def run_user(self, release: str) -> None:
         library = self.enterContext(tempfile.TemporaryDirectory())
-        archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASED_LIBRARY],
-                                 capture_output=True, check=False)
+        archive = subprocess.run(
+            ["git", "-C", ROOT, "archive", f"{COMMITS[release]}:runtime/client/python"],
+            capture_output=True, check=False)
         if archive.returncode != 0:
-            self.skipTest("the git history lacks release 0.6.0")
+            self.skipTest(f"the git history lacks release {release}")
         subprocess.run(["tar", "-xC", library], input=archive.stdout, check=True)
         ensemble = Ensemble("single.yaml")
         self.addCleanup(ensemble.remove)
@@ -33,7 +40,8 @@ class ReleasedLibrary(unittest.TestCase):
                               "tasks": [{"name": "drive", "max_attempts": 1}]})
         tasks.start_run(job="deliver", key="tomorrow", tenant="acme", delay_ms=86_400_000)
         subprocess.run([sys.executable, "-B", pathlib.Path(__file__).with_name("released_user.py"),
-                        server], env=environment({"PYTHONPATH": library}), timeout=100, check=True)
+                        server, release],
+                       env=environment({"PYTHONPATH": library}), timeout=100, check=True)
 
 
 if __name__ == "__main__":
