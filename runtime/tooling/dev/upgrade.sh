@@ -5,9 +5,9 @@
 # The releases for `./dev check upgrade` and `./dev bench --against`, and the default of the former.
 declare -A release_commits=(
   [0.1.0]=83662f8 [0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f [0.5.0]=34f78051
-  [0.6.0]=f2ef1044
+  [0.6.0]=f2ef1044 [0.7.0]=c2ac4d753
 )
-previous_release=0.6.0
+previous_release=0.7.0
 
 require_commit() {
   git -C "$root" cat-file -e "$1^{commit}" ||
