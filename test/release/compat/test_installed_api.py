@@ -15,8 +15,8 @@ import unittest
 from support import interfaces, programs
 from support.case import main
 from support.ports import free_port
-from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_4, FROZEN_0_6, PROGRAM_LEVEL,
-                             Server, expected_of, frozen_since, releases_since)
+from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_4, FROZEN_0_6, FROZEN_0_7,
+                             PROGRAM_LEVEL, Server, expected_of, frozen_since, releases_since)
 from support.servers import wait_until
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
@@ -142,6 +142,18 @@ class InstalledApi(unittest.TestCase):
             "k-high: ann: order 1 in /troupe/groups/carts/partitions/1",
             "k-low: ann: order 2 in /troupe/groups/carts/partitions/1",
             "k-empty: run_failed", "partition: 1"])
+
+    @unittest.skipUnless(WITH_SCHEDULER, "the application needs the scheduler")
+    def test_the_application_of_backlogs_and_durable_entities_builds_and_works(self):
+        till = self.build(FROZEN_0_7 / "application") / "till"
+        with Server(self.prefix / "bin" / "troupe", FROZEN_0_7 / "deployment.yaml") as server:
+            server.wait_for_recipes()
+            output = subprocess.check_output([till], input=server.native, text=True,
+                                             timeout=DEADLINE_S)
+        self.assertEqual(output.splitlines(), [
+            "bill: 1: new", "bill: 1: old", "bill: 2: new", "last: new", "too many: full",
+            "bill: 1 of acme: a", "bill: 2 of acme: ac", "last of acme: acd",
+            "acd!", "woken: acd!w", "acd!we", "acd!wef"])
 
     def test_find_package_accepts_each_released_version(self):
         project = self.work / "versions"
