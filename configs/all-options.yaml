@@ -176,10 +176,10 @@ components:
     # The server starts in this epoch or a later one. If that skips epochs, the start restores the
     # data directory from itself, as `troupe backup restore` does. (number, from 1 to 2000000000)
     min_epoch: 1
-    # Holds the feature level during an upgrade: with 6, release 0.6.0 can still open the data and
+    # Holds the feature level during an upgrade: with 7, release 0.7.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 3 to 7)
-    # max_level: 6
+    # as soon as all members are upgraded. (number, from 3 to 8)
+    # max_level: 7
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -324,10 +324,10 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Holds the feature level during an upgrade: with 6, release 0.6.0 can still open the data and
+#    # Holds the feature level during an upgrade: with 7, release 0.7.0 can still open the data and
 #    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 3 to 7)
-#    # max_level: 6
+#    # as soon as all members are upgraded. (number, from 3 to 8)
+#    # max_level: 7
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
