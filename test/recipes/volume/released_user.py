@@ -30,7 +30,7 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     check.assertEqual(summary["state"], "active")
     check.assertTrue(summary["waiting"])
     check.assertEqual(len(tasks.list_runs(job="deliver")["runs"]), 2)
-    # For over 25 waits, the library of 0.6.0 lists the active runs, and that list omits the backlog.
+    # For over 25 waits, release 0.6.0 lists the active runs, and that list omits the backlog.
     results = {key: pool.submit(run.result, timeout=60) for key, run in runs.items()}
     check.assertRaises(troupe.RunTimeout, tomorrow.wait, timeout=1.5)
     check.assertEqual([key for key, result in results.items() if result.done()], [])
