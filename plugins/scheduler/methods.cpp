@@ -11,7 +11,6 @@
 #include "core/cron/portable_schedule.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backfill_report.hpp"
-#include "decisions/calls/backlog_report.hpp"
 #include "decisions/calls/control.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/calls/logs.hpp"
@@ -28,6 +27,7 @@
 #include "decisions/sources/program_jobs.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/workers/restoring.hpp"
+#include "start_methods.hpp"
 #include "worker_methods.hpp"
 
 namespace scheduler {
@@ -107,33 +107,8 @@ void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
   store_failure_action(in.with, job, in.call.who);
 }
 
-/// The user of `world:anyone` counts only for a caller that has no user of its own.
-std::string calling_user(call_context& in) {
-  const auto users = in.with.tree().policy().users_of(in.call.who);
-  const auto shown = in.call.who ? troupe::shown_user(*in.call.who) : std::string{};
-  const auto shared = in.with.tree().policy().owner_of({"world", "anyone"});
-  const auto best = std::ranges::min_element(users, {}, [&](const std::string& user) {
-    return std::pair{shown != "user:" + user, user == shared};
-  });
-  return best == users.end() ? std::string{} : *best;
-}
-
 void plan_call(calls::StartRunParams::Reader /*params*/, call_plan& plan) {
   plan.starts_run = true;
-}
-
-void serve_start_run(call_context& in, calls::StartRunParams::Reader params,
-                     calls::StartRunResults::Builder results) {
-  const auto job = job_param(params);
-  const auto reply = request_run(
-      in.with, {job, string_of(params.getKey()), string_of(params.getParameters()), params.getNow(),
-                calling_user(in), params.getPriority(), params.getAllowEmpty(),
-                string_of(params.getTenant()), params.getDelayMs(), params.getStartAtMs()});
-  results.setRun(text_of(reply.run));
-  results.setBegun(reply.begun);
-  results.setReusedKey(reply.reused_key);
-  results.setUsedDefault(reply.used_default);
-  results.setWaiting(text_of(why_start_waits(in.with, job, reply.run)));
 }
 
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
@@ -456,6 +431,17 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
 }
 
 }  // namespace
+
+/// The user of `world:anyone` counts only for a caller that has no user of its own.
+std::string calling_user(call_context& in) {
+  const auto users = in.with.tree().policy().users_of(in.call.who);
+  const auto shown = in.call.who ? troupe::shown_user(*in.call.who) : std::string{};
+  const auto shared = in.with.tree().policy().owner_of({"world", "anyone"});
+  const auto best = std::ranges::min_element(users, {}, [&](const std::string& user) {
+    return std::pair{shown != "user:" + user, user == shared};
+  });
+  return best == users.end() ? std::string{} : *best;
+}
 
 std::optional<troupe::blob> answer_identical_definition(call_context& in) {
   auto job = sdk::read_params<calls::DefineJobParams>(

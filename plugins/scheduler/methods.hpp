@@ -83,6 +83,9 @@ struct served_call {
 
 const std::vector<served_call>& scheduler_methods();
 
+/// Returns the user to record as the one who has started or repaired a run. Empty without a login.
+std::string calling_user(call_context& in);
+
 /// Returns the results of a program's `define` if the job has that definition already. The caller
 /// then needs only the permission to read.
 std::optional<troupe::blob> answer_identical_definition(call_context& in);

@@ -36,7 +36,8 @@ interface Scheduler {
   # Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1 to 64
   # of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name.
   # The same key starts no second run until its run is deleted or has been over for `keep_runs`.
-  # `reused_key` reports that an earlier run had the key.
+  # `started` reports that this call, or an earlier attempt of it, has created the run, and
+  # `reused_key` that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
   # The job's `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps
@@ -646,6 +647,7 @@ struct BacklogRun {
   tenant @8 :Text;
   key @9 :Text;                 # Only if the run's name is a hash.
   user @10 :Text;
+  startId @11 :UInt64;          # As in `RunRecord`.
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
@@ -694,6 +696,7 @@ struct RunRecord {
   priority @23 :Int8 = -1;      # The priority that the run was started with.
   deferredTasks @24 :UInt32;    # Its tasks that wait for RetryLater.
   key @25 :Text;                # Only if the run's name is the hash of its key.
+  startId @26 :UInt64;          # Identifies the call that has created the run. Needs level 8.
 }
 
 struct RerunRecord {            # The progress of `rerun_failed`.

@@ -3,6 +3,7 @@
 #include <troupe/base/check.hpp>
 
 #include "codec/capnp_bytes.hpp"
+#include "codec/record_sizes.hpp"
 
 namespace scheduler {
 namespace {
@@ -57,7 +58,10 @@ backlog_record backlog_of(wire::BacklogRecord::Reader from) {
 }
 
 troupe::blob encode(const backlog_run& run) {
-  return encoded<wire::BacklogRun>([&](wire::BacklogRun::Builder root) {
+  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
+    const bool has_start_id = run.start_id != no_start_id;
+    auto root = init_record<wire::BacklogRun>(pointer, has_start_id, 3, 4);
+    if (has_start_id) root.setStartId(run.start_id);
     root.setSequence(run.sequence);
     root.setTime(run.time);
     root.setState(static_cast<std::uint8_t>(run.state));
@@ -84,6 +88,7 @@ bool decode(std::string_view bytes, backlog_run& to) {
     to.tenant = string_of(root.getTenant());
     to.key = string_of(root.getKey());
     to.user = string_of(root.getUser());
+    to.start_id = root.getStartId();
     return read_enum(root.getState(), 3, to.state) && to.rank <= most_priority &&
            to.priority >= no_priority && to.priority <= most_priority &&
            to.tenant.size() <= max_tenant_bytes;

@@ -223,10 +223,13 @@ troupe::blob encode(const run_record& record) {
                            !record.repaired_by.empty();
     const bool has_level_7 = !record.key.empty() || !record.tenant.empty() ||
                              record.priority != no_priority || record.deferred_tasks != 0;
-    const auto [words, pointers] = is_newest     ? std::pair{9U, 3U}
+    const auto [words, pointers] = has_level_7   ? std::pair{10U, 5U}
+                                   : is_newest   ? std::pair{9U, 3U}
                                    : is_extended ? std::pair{8U, 1U}
                                                  : std::pair{6U, 1U};
-    auto root = init_record<wire::RunRecord>(pointer, has_level_7, words, pointers);
+    const bool has_start_id = record.start_id != no_start_id;
+    auto root = pointer.initAsAnyStruct(has_start_id ? 11U : words, pointers).as<wire::RunRecord>();
+    if (has_start_id) root.setStartId(record.start_id);
     if (has_level_7) {
       root.setKey(text_of(record.key));
       root.setTenant(text_of(record.tenant));
@@ -288,6 +291,7 @@ bool decode(std::string_view bytes, run_record& to) {
     to.tenant = string_of(root.getTenant());
     to.priority = std::int32_t{root.getPriority()};
     to.deferred_tasks = root.getDeferredTasks();
+    to.start_id = root.getStartId();
     return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
   });
 }

@@ -5,6 +5,7 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/calls/asked.hpp"
 #include "decisions/sources/events.hpp"
+#include "start_methods.hpp"
 
 namespace scheduler {
 namespace {
@@ -16,13 +17,28 @@ bool should_assign_after_start(book& with, const std::string& job) {
   return with.begun_tasks > 0 && with.tree().has_room(with.paths().job(job), spare_bytes);
 }
 
+/// Returns the first results if the call is a retry. A start's run replaces an evicted record.
+std::optional<troupe::blob> recall_results(troupe::decision_tree& tree, const settings& common,
+                                           troupe::sdk::call_record& record,
+                                           const troupe::sdk::recipe_call& call,
+                                           const call_plan& plan) try {
+  return record.recall();
+} catch (const troupe::decision_refused& refusal) {
+  if (!plan.starts_run || !refusal.about().result_gone) throw;
+  demand_right(tree, common.paths, call.who, right::to_control, plan.object);
+  book with{tree, common, call.number};
+  call_context in{with, call, plan};
+  if (auto results = answer_repeated_start(in)) return results;
+  throw;
+}
+
 call_reply run_call(troupe::decision_tree& tree, const settings& common, const served_call& served,
                     const troupe::sdk::recipe_call& call, const call_plan& plan,
                     offered_step* offer, const waiter_sets& waiters) {
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
-  auto before = served.writes ? record.recall() : std::nullopt;
+  auto before = served.writes ? recall_results(tree, common, record, call, plan) : std::nullopt;
   if (!before) before = answered_before(tree, common.paths, asked);
   if (!before && plan.by_program) {
     book with{tree, common, call.number};

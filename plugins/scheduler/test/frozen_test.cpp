@@ -173,6 +173,8 @@ void for_each_record(F f) {
   auto keyed = run;
   keyed.key = "order:17";
   f("run-key-1", keyed);
+  f("run-6", run_record{.revision = 3, .due = 1, .begun = 2, .start_id = 0x8877'6655'4433'2211});
+  f("backlog-run-2", backlog_run{.time = 1, .sequence = 2, .start_id = 0x8877'6655'4433'2211});
   f("rerun-1", rerun_record{"0000000100000002.k-1", 3, true, "ops"});
   trigger_record delayed;
   delayed.catching_up = true;

@@ -348,6 +348,41 @@ TEST_CASE("retention: unique_keys keeps a key for history_days", "[retention]") 
   CHECK(desk.start("1").begun);
 }
 
+TEST_CASE("retention: a run that holds its key from the history knows its start", "[retention]") {
+  retention_desk desk;
+  const bool is_unique = GENERATE(false, true);
+  desk.define("j", [&](auto& job) { job.unique_keys = is_unique; });
+  const auto start = [&](const char* key, std::uint64_t id) {
+    return desk.decide([&](book& with) {
+      return request_run(with, {.job = "j", .key = key, .parameters = "", .start_id = id});
+    });
+  };
+  constexpr std::uint64_t large_id = 18'000'000'000'000'000'007U;
+  start("1", large_id);
+  REQUIRE(desk.execute() == 1);
+  desk.finish("newest");
+  // Without `unique_keys`, only a run that is evicted early holds its key there.
+  is_unique ? desk.compact_after(one_day) : desk.compact_after(retention_minute, "/");
+  CHECK_THAT(desk.node_data(desk.archived("k-1")),
+             Catch::Contains(" start_id=18000000000000000007"));
+  CHECK(start("1", large_id).begun);
+  CHECK_FALSE(start("1", large_id).reused_key);
+  CHECK_FALSE(start("1", 7).begun);
+  CHECK(desk.execute() == 0);
+
+  start("2", 8);
+  REQUIRE(desk.execute() == 1);
+  desk.finish("last");
+  desk.compact_after(one_day);
+  REQUIRE_FALSE(desk.archived("k-2").empty());
+  CHECK((desk.node_data(desk.archived("k-2")).find("start_id") != std::string::npos) == is_unique);
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto reply = start("2", 9);
+    CHECK(reply.begun == !is_unique);
+    CHECK(reply.reused_key == !is_unique);
+  }
+}
+
 TEST_CASE("retention: logs that an older release has left behind are deleted", "[retention]") {
   retention_desk desk;
   for (const char* key : {"1", "1-2", "10", "newest"})

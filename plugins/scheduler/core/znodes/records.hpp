@@ -10,6 +10,7 @@
 #include "core/assignment/placement.hpp"
 #include "core/runs/dropped.hpp"
 #include "core/runs/job.hpp"
+#include "core/runs/start_id.hpp"
 #include "core/runs/task_state.hpp"
 
 namespace scheduler {
@@ -79,6 +80,7 @@ struct backlog_run {
   std::string tenant = {}, parameters = {}, user = {};
   std::string key = {};      ///< Empty unless the run's name is a hash.
   bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
+  std::uint64_t start_id = no_start_id;
   bool operator==(const backlog_run&) const = default;
 };
 
@@ -178,6 +180,7 @@ struct run_record {
   std::string tenant = {};
   std::int32_t priority = no_priority;  ///< The priority that the run was started with.
   std::uint32_t deferred_tasks = 0;
+  std::uint64_t start_id = no_start_id;
   bool operator==(const run_record&) const = default;
 };
 

@@ -163,6 +163,7 @@ std::optional<run_facts> facts_in(std::string_view outcome) {
   if (line.field("priority") != nullptr)
     run.priority = stored_number<std::int32_t>(line, "priority");
   run.key_until = stored_number(line, "key_until");
+  run.start_id = stored_number<std::uint64_t>(line, "start_id");
   return run;
 }
 

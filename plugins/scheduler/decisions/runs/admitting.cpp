@@ -118,6 +118,7 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   run.overlaps = run.cause == run_cause::backfill && offer.request.now;
   run.handles_failure = offer.request.source == run_source::failure;
   run.started_by = offer.user;
+  run.start_id = offer.start_id;
   if (!offer.run.starts_with("k-")) run.key = offer.key;
   with.begun_tasks += tasks_at_first(definition);
   run.tenant = offer.tenant;
@@ -170,6 +171,7 @@ void join_backlog(book& with, const std::string& job, const run_offer& offer) {
   run.tenant = offer.tenant;
   run.parameters = offer.parameters;
   run.user = offer.user;
+  run.start_id = offer.start_id;
   if (!offer.run.starts_with("k-")) run.key = offer.key;
   run.allow_empty = offer.allow_empty;
   require_room_in_backlog(with, job, size_in_backlog(run));

@@ -22,6 +22,7 @@ struct run_offer {
   std::string tenant = {};
   duration delay = 0;    ///< With `request.is_scheduled`, one of these two is set.
   instant start_at = 0;  ///< Calendar time.
+  std::uint64_t start_id = no_start_id;
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is

@@ -42,6 +42,7 @@ void create_from_backlog(book& with, const std::string& job, const backlog_run& 
   run_offer offer{request, run.run, due, run.parameters, run.user, run.priority, run.allow_empty};
   offer.key = run.key;
   offer.tenant = run.tenant;
+  offer.start_id = run.start_id;
   ++with.backlog_starts;
   const auto verdict = offer_run(with, job, offer);
   TROUPE_CHECK(verdict == admission::start, "a run that has left the backlog starts");

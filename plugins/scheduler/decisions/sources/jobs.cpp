@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
 
 #include "codec/job_codec.hpp"
@@ -83,6 +84,39 @@ void check_backlog_options(book& with, const run_request& request) {
          job + "reached its limit of " + std::to_string(rules.most_active) +
              (rules.most_active == 1 ? " active run" : " active runs") +
              " (max_active); try again when fewer runs are active" + cure);
+}
+
+enum class key_place : std::uint8_t { free, runs, backlog, history };
+
+struct key_status {
+  key_place place = key_place::free;     ///< Where the run that holds the key is.
+  std::uint64_t start_id = no_start_id;  ///< Of that run.
+  bool was_used = false;                 ///< The key is free, and an earlier run had it.
+};
+
+key_status look_up_key(book& with, const std::string& job, const std::string& run) {
+  if (const auto* record = current_run(with, job, run)) return {key_place::runs, record->start_id};
+  if (trigger_of(with, job).backlog.size() > 0 && !with.job(job)->deleted) {
+    if (const auto waiting = find_in_backlog(with, job, run))
+      return {key_place::backlog, waiting->start_id};
+  }
+  const auto archived = find_archived(with, job, run);
+  if (archived && holds_key(with, job, *archived))
+    return {key_place::history, archived->summary.start_id};
+  return {.was_used = archived || with.run(job, run) != nullptr};
+}
+
+bool uses_default_parameters(book& with, const run_request& request) {
+  return request.parameters.empty() && !request.allow_empty &&
+         !newest_definition(with, request.job).parameters.empty();
+}
+
+run_reply reply_for_held_key(book& with, const run_request& request, const std::string& run,
+                             const key_status& key) {
+  TROUPE_CHECK(key.place != key_place::free, "a run holds the key");
+  if (key.start_id == no_start_id || key.start_id != request.start_id) return {run, false};
+  const bool reused_key = key.place != key_place::history && find_archived(with, request.job, run);
+  return {run, true, reused_key, uses_default_parameters(with, request)};
 }
 
 void make_job(book& with, const std::string& job) {
@@ -183,19 +217,14 @@ run_reply request_run(book& with, const run_request& request) {
                std::to_string(most_parameters) +
                    " are allowed, so pass a reference to the data instead");
   }
-  if (current_run(with, request.job, run) != nullptr) {
-    if (request.now) release_run(with, request.job, run);
-    return {run, false};
+  const auto key = look_up_key(with, request.job, run);
+  if (key.place != key_place::free) {
+    auto reply = reply_for_held_key(with, request, run, key);
+    if (reply.begun || !request.now) return reply;
+    if (key.place == key_place::runs) release_run(with, request.job, run);
+    if (key.place == key_place::backlog) start_from_backlog_now(with, request.job, run);
+    return reply;
   }
-  const auto& backlog = trigger_of(with, request.job).backlog;
-  if (backlog.size() > 0 && !with.job(request.job)->deleted &&
-      find_in_backlog(with, request.job, run)) {
-    if (request.now) start_from_backlog_now(with, request.job, run);
-    return {run, false};
-  }
-  const auto archived = find_archived(with, request.job, run);
-  if (archived && holds_key(with, request.job, *archived)) return {run, false};
-  const bool reuses_key = archived || with.run(request.job, run) != nullptr;
   if (with.job(request.job)->deleted) {
     refuse(error_code::no_node, "job \"" + request.job +
         "\" is being deleted; define it again when it is gone");
@@ -219,12 +248,19 @@ run_reply request_run(book& with, const run_request& request) {
   offer.tenant = request.tenant;
   offer.delay = request.delay;
   offer.start_at = request.start_at;
-  const bool uses_default =
-      request.parameters.empty() && !request.allow_empty && !definition.parameters.empty();
+  if (with.tree().has_level(troupe::feature_level::v0_8)) offer.start_id = request.start_id;
   if (offer_run(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
-  if (backlog.size() > 0) with.events.backlog_jobs.insert(request.job);
+  if (trigger_of(with, request.job).backlog.size() > 0) with.events.backlog_jobs.insert(request.job);
   settle(with);
-  return {run, true, reuses_key, uses_default};
+  return {run, true, key.was_used, uses_default_parameters(with, request)};
+}
+
+std::optional<run_reply> recall_start(book& with, const run_request& request) {
+  if (with.job(request.job) == nullptr) return std::nullopt;
+  const auto run = run_of_key(request.key);
+  const auto key = look_up_key(with, request.job, run);
+  if (key.start_id == no_start_id) return std::nullopt;
+  return reply_for_held_key(with, request, run, key);
 }
 
 void delete_job(book& with, const std::string& job) {

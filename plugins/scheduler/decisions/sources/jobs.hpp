@@ -1,6 +1,7 @@
 /// Jobs, and the runs that their triggers and people begin.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,9 +41,11 @@ struct run_request {
   std::string tenant = {};              ///< Tenants take turns in the backlog.
   duration delay = 0;                   ///< The run starts no earlier than this elapsed time,
   instant start_at = 0;                 ///< or than this date. At most one of them is set.
+  /// The same in all attempts of one start.
+  std::uint64_t start_id = no_start_id;
 };
 
-/// Returns the run's name, and whether this began it.
+/// Returns the run's name, and whether this start, in any of its attempts, began it.
 struct run_reply {
   std::string run;
   bool begun = false;
@@ -50,6 +53,9 @@ struct run_reply {
   bool used_default = false;  ///< The new run has the job's parameters, which are not empty.
 };
 run_reply request_run(book& with, const run_request& request);
+/// Returns the reply to a start that has taken effect, if a run with a start id holds its key.
+/// Changes nothing.
+std::optional<run_reply> recall_start(book& with, const run_request& request);
 
 /// Marks a job as deleted: it begins nothing any more, and what is left of it goes with
 /// `delete_some`. Refuses while others follow it. The job's records may be corrupt.

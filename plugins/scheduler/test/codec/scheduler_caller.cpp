@@ -46,6 +46,25 @@ std::uint64_t scheduler_caller::submit(std::uint32_t server,
               }));
 }
 
+std::uint64_t scheduler_caller::start_as(std::uint32_t server, const call_origin& origin,
+                                         const std::string& key) {
+  auto params = scheduler::encoded<api::StartRunParams>([&](auto root) {
+    root.initCall().setRequestId(origin.native_id + origin.http_id);
+    root.setJob("j");
+    root.setKey(key);
+  });
+  return host_.begin(server, {.mount = "/tasks",
+                              .method = {capnp::typeId<api>(), 1, ""},
+                              .params = std::move(params),
+                              .session = origin.session,
+                              .request_id = origin.http_id});
+}
+
+bool scheduler_caller::has_started(const troupe::blob& results) {
+  return troupe::sdk::read_params<api::StartRunResults>(results,
+                                                        [](auto root) { return root.getBegun(); });
+}
+
 std::uint64_t scheduler_caller::enlist(std::uint32_t server, troupe::session_id session,
                                        const std::string& worker, const std::string& record) {
   return send(server, 6, scheduler::encoded<api::RegisterParams>([&](auto root) {

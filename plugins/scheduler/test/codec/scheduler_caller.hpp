@@ -27,6 +27,13 @@ struct await_params {
   std::string waiter = "w";
 };
 
+/// The identity of one attempt of a call.
+struct call_origin {
+  troupe::session_id session = {};
+  std::uint64_t native_id = 0;  ///< The request id in the call's options.
+  std::uint64_t http_id = 0;    ///< The request id that the gateway derives from a key.
+};
+
 /// Each request returns the number of its call, or zero if `server` has no scheduler now.
 class scheduler_caller {
 public:
@@ -35,6 +42,8 @@ public:
   std::uint64_t define(std::uint32_t server, const scheduler::job_definition& job);
   std::uint64_t start(std::uint32_t server, const std::string& job, const std::string& key);
   std::uint64_t submit(std::uint32_t server, const scheduler::run_request& request);
+  /// Starts a run of the job "j".
+  std::uint64_t start_as(std::uint32_t server, const call_origin& origin, const std::string& key);
   std::uint64_t enlist(std::uint32_t server, troupe::session_id session, const std::string& worker,
                        const std::string& record);
   std::uint64_t poll(std::uint32_t server, troupe::session_id session, const std::string& worker,
@@ -50,6 +59,8 @@ public:
   /// Calls a method with parameters that are no Cap'n Proto message.
   std::uint64_t garbage(std::uint32_t server, std::uint16_t method);
 
+  /// Returns `started` from the results of `start_run`.
+  [[nodiscard]] static bool has_started(const troupe::blob& results);
   /// Returns the assignments from an answered `poll`: their texts by name.
   [[nodiscard]] std::map<std::string, std::string> polled(std::uint64_t call) const;
   /// Returns the names of those that have details.

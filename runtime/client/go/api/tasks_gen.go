@@ -195,9 +195,10 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 // StartRun: Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7,
 // 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name.
 // The same key starts no second run until its run is deleted or has been over for `keep_runs`.
-// `reused_key` reports that an earlier run had the key. Unless `now` is set, the run waits its turn
-// under the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest first, replaces
-// the priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
+// `started` reports that this call, or an earlier attempt of it, has created the run, and
+// `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its turn under
+// the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest first, replaces the
+// priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
 // reports that. `allow_empty` keeps them empty. The run starts no earlier than after `delay_ms`, or
 // at `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
 // These four need feature level 7.
