@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A put succeeds in each library, although the server has evicted the result for its retry."""
+"""A put or a start succeeds in each library, although the server has evicted its result."""
 
 import re
 import uuid
@@ -13,7 +13,7 @@ from support.servers import wait_until
 BATCH = [{"data": ""}] * 500  # Its ids make a large result.
 
 
-class LostResults(ProxiedCase):
+class EvictionCase(ProxiedCase):
     options = {"tree.max_retry_bytes": "256KiB"}
 
     def first_attempt(self, driver: Driver, marker: bytes) -> Api:
@@ -31,12 +31,32 @@ class LostResults(ProxiedCase):
         wait_until(lambda: 200 in proxy.dropped, "the first attempt to take effect")
         first = self.first_attempt(driver, marker)
         component, method = route.split("/")
+        other = subject | {"key" if method == "start_run" else "data": "other"}
         for _ in range(200):
-            if first.call(component, method, data="other", **subject).outcome[1] != "key_reused":
+            if first.call(component, method, **other).outcome[1] != "key_reused":
                 break
             first.with_key(uuid.uuid4()).call("queues", "put", queue="busy", messages=BATCH).ok()
         proxy.outages = {}
         return command.result()
+
+    def lose_starts(self, key: str) -> dict[str, object]:
+        """Returns each library's `is_new`. The job has the library's name."""
+        return {driver.language: self.lose_result(driver, "is_new", "tasks/start_run",
+                                                  job=driver.language, key=key)
+                for driver in self.drivers}
+
+    def define_jobs(self) -> list[str]:
+        for driver in self.drivers:
+            driver.send("define", job=driver.language).result()
+        return [driver.language for driver in self.drivers]
+
+
+class LostResults(EvictionCase):
+
+    def test_only_the_start_that_made_a_run_is_new(self) -> None:
+        jobs = self.define_jobs()
+        self.assertEqual(self.lose_starts("a"), dict.fromkeys(jobs, True))
+        self.assertEqual(self.lose_starts("a"), dict.fromkeys(jobs, False))
 
     def test_a_put_and_a_publish_succeed_once(self) -> None:
         api = Api(self.http.port)
@@ -51,6 +71,14 @@ class LostResults(ProxiedCase):
                                  -1)
                 page = api.call("topics", "read", topic=name).ok().json
                 self.assertEqual(len(page["messages"]), 1)
+
+
+class LostResultsAtLevel7(EvictionCase):
+    options = EvictionCase.options | {"broadcast.max_level": "7"}
+
+    def test_a_start_succeeds_without_knowing_that_it_is_new(self) -> None:
+        jobs = self.define_jobs()
+        self.assertEqual(self.lose_starts("a"), dict.fromkeys(jobs, False))
 
 
 if __name__ == "__main__":

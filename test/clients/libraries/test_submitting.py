@@ -1,13 +1,16 @@
 #!/usr/bin/python3
 """Keys, tenants, start times and waits on the server, in all libraries and in C++."""
 
+import contextlib
 import hashlib
 import time
 from typing import Any
 
+from driver import Driver
 from handles import ECHO, HandleCase, Job
 from scenario import wait_until
 from support.case import main
+from support.python_package import CuttingProxy
 
 HOUR_MS = 3_600_000
 READS = ("describe_run", "describe_task", "list_runs")
@@ -28,6 +31,35 @@ class SubmittedWork(HandleCase):
             job.fails("start", "ü" * 129, job.invalid, "key", data="")
             job.fails("wait", "order:18", "no_node", "never started")
         self.play(scenario)
+
+    def test_one_of_two_starts_is_new_although_responses_and_sessions_are_lost(self) -> None:
+        def scenario(job: Job) -> Any:
+            proxy = proxies[job.language]
+            job.define(ECHO, paused=True)
+            job.start(key="before")  # It opens the session, if the library uses one.
+            proxy.cut_before, proxy.keeps_cutting = b"k-contested", True
+            starts = [job.send("is_new", "contested", data="") for _ in range(2)]
+            wait_until(lambda: proxy.cuts >= 2, "lost responses")
+            yield
+            proxy.keeps_cutting = False
+            self.assertCountEqual([start.result() for start in starts], [True, False])
+            self.assertFalse(job.send("is_new", "contested", data="").result())
+
+        def sessions() -> set[str]:
+            return {session["id"] for session in api.get("/sessions").ok().json["sessions"]}
+
+        def end_sessions() -> None:
+            for session in sessions() - others:
+                api.delete(f"/sessions/{session}")
+
+        api, proxies = self.access.api(member=self.ensemble.wait()), {}
+        others = sessions()
+        self.drivers = [self.enterContext(Driver(language)) for language in self.languages]
+        for driver in self.drivers:
+            proxy = CuttingProxy(int(self.addresses(driver.language)[0].rpartition(":")[2]))
+            proxies[driver.language] = self.enterContext(contextlib.closing(proxy))
+            driver.connect([proxy.url.removeprefix("http://")], token=self.token).result()
+        self.play(scenario, end_sessions)
 
     def test_tenants_take_turns(self) -> None:
         def scenario(job: Job) -> None:

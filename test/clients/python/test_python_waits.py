@@ -231,7 +231,7 @@ class DeadServer(unittest.TestCase):
         self.assertNotIn("POST /v1/sessions failed", "\n".join(logs.output))
         self.assertRaisesRegex(troupe.RunTimeout, "no member .*refused", run.wait, timeout=0)
         ensemble.start_all()
-        self.assertTrue(job.start(key="later").is_new)
+        self.assertTrue(job.start().is_new)
         self.assertFalse(client._core._sessions.shared.last.lost)
 
 

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
+#include <cstdint>
 #include <iostream>
 #include <mutex>
 #include <random>
@@ -24,6 +26,11 @@ inline std::string random_name() {
   for (auto& digit : name)
     digit = digits[source() % digits.size()];
   return name;
+}
+
+inline std::uint64_t random_number() {
+  std::random_device source;
+  return std::uniform_int_distribution<std::uint64_t>{}(source);
 }
 
 inline void warn(const std::string& text) { std::clog << "troupe: warning: " + text + "\n"; }
@@ -50,6 +57,8 @@ struct job_client_state {
 
   renewed_session session;
   run_monitor monitor{session, random_name()};
+  /// Consecutive ids cost the server's retry store less than random ones.
+  std::atomic<std::uint64_t> next_start{random_number()};
   std::mutex mutex;  ///< Guards `warned_jobs`.
   std::set<std::string> warned_jobs;
 };

@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "core/runs/start_id.hpp"
 #include "pool/jobs/client_state.hpp"
 
 namespace troupe::tasks {
@@ -37,21 +38,25 @@ std::optional<call_error> invalid_option(const start_options& options) {
 }
 
 /// Repeats a request whose outcome is unknown: until the deadline, or else once. The key makes that
-/// safe, also in a new session.
-call_result<start_run_result> send_start(detail::renewed_session& session, const start_run& request,
+/// safe, also in a new session, and the request ids tell the server that it is the same start.
+call_result<start_run_result> send_start(detail::job_client_state& state, const start_run& request,
                                          const run_handle& run, detail::call_deadline deadline) {
+  auto& session = state.session;
+  auto attempt = [&, start = state.next_start++, count = std::uint64_t{0}]() mutable {
+    return session.call(request, deadline, scheduler::portable_request_id(start, count++));
+  };
   if (auto unsent = session.connect(deadline)) {
     unsent->message = title_of(run) + " was not started: " + unsent->message;
     return *std::move(unsent);
   }
-  auto reply = session.call(request, deadline);
+  auto reply = attempt();
   if (reply || !detail::is_in_doubt(reply.error()) || !session.is_outage(reply.error()))
     return reply;
-  if (!deadline) reply = session.call(request);
+  if (!deadline) reply = attempt();
   while (deadline && !reply && session.is_outage(reply.error()) &&
          wait_clock::now() + detail::outage_pause < *deadline) {
     std::this_thread::sleep_for(detail::outage_pause);
-    reply = session.call(request, deadline);
+    reply = attempt();
   }
   if (reply) return reply;
   return error_of(fault::connection_lost, title_of(run) +
@@ -96,7 +101,7 @@ call_result<run_handle> job_handle::start(const start_options& options) const {
                           .delay = options.delay,
                           .start_at = options.start_at};
   const auto deadline = detail::deadline_after(options.timeout.value_or(wait_forever));
-  const auto reply = send_start(client_->session, request, started, deadline);
+  const auto reply = send_start(*client_, request, started, deadline);
   if (!reply) {
     const auto missing = missing_support(request);
     if (missing.empty() || !reply.error().is(fault::unimplemented)) return reply.error();

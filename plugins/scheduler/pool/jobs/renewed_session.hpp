@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -39,12 +40,15 @@ public:
   renewed_session(client::settings settings, std::string mount)
       : settings_(std::move(settings)), mount_(std::move(mount)) {}
 
-  /// At the deadline, the call fails with `fault::no_answer`.
+  /// At the deadline, the call fails with `fault::no_answer`. Without a `request_id`, the session
+  /// chooses one.
   template <recipe_request Request>
-  call_result<result_for<Request>> call(Request request, call_deadline deadline = {}) {
+  call_result<result_for<Request>> call(Request request, call_deadline deadline = {},
+                                        std::uint64_t request_id = 0) {
     request.mount = mount_;
-    const auto encoded = request_traits<Request>::encode(request);
+    auto encoded = request_traits<Request>::encode(request);
     if (!encoded) return encoded.error();
+    if (request_id != 0) encoded->params = params_for_attempt(*encoded, request_id, encoded->wait);
     const auto results = send(*encoded, deadline);
     if (!results) return results.error();
     return request_traits<Request>::decode(*results);

@@ -110,7 +110,8 @@ class Job:
         """
         run = self.run(uuid.uuid4().hex if key is None else key)
         fields = start_fields(parameters, priority, allow_empty, tenant, delay, at)
-        reply = await self._request_start(run, {"job": self.name, "key": run.key, **fields})
+        reply = await self._request_start(run, {"job": self.name, "key": run.key, **fields},
+                                          is_key_random=key is None)
         run.is_new = key is None or reply["started"]
         if parameters is not None and reply.get("used_default"):
             log.warning("the parameters are empty, so %s has the job's default parameters; pass "
@@ -121,11 +122,16 @@ class Job:
         """Returns the handle of the run that was started with this key. It sends no request."""
         return Run(self._scheduler, self.name, key)
 
-    async def _request_start(self, run: Run, fields: Json) -> Json:
+    async def _request_start(self, run: Run, fields: Json, *, is_key_random: bool) -> Json:
+        # The server tells a retry from another start of the key by its Idempotency-Key, which would
+        # end with a session. A random key has no other start.
+        sessions = self._scheduler.sessions
+        call = sessions.call_repeatable if is_key_random else sessions.call_sessionless
         try:
-            return await self._scheduler.sessions.call_repeatable(
-                await name_of(self._scheduler.component), "start_run", fields)
+            return await call(await name_of(self._scheduler.component), "start_run", fields)
         except OutcomeUnknown as error:
+            if error.problem.get("result_gone"):  # The start has taken effect.
+                return {"started": False}
             raise OutcomeUnknown(f"{run} may have started; start it again with the key {run.key} "
                                  f"({error})", {"key": run.key}) from error
         except Unavailable as error:

@@ -279,19 +279,30 @@ class Sessions:
                 doubt = error
             except SessionExpired as error:
                 doubt = error if error.problem.get("in_doubt") else None
-        request = with_now(request) or request
         try:
-            response = await self._transport.send(
-                dataclasses.replace(
-                    request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex}),
-                timeout=max(deadline - time.monotonic(), MAX_BACKOFF_S))
+            reply = await self.call_sessionless(component, method, parameters,
+                                                max(deadline - time.monotonic(), MAX_BACKOFF_S))
         except Error as error:
             if doubt is None:
                 raise
             raise OutcomeUnknown(f"{doubt}; then {error}") from error
         with contextlib.suppress(Error):  # The call has succeeded. The next one tries again.
             await self.shared()
-        return response.json()
+        return reply
+
+    async def call_sessionless(self, component: str, method: str, parameters: Json,
+                               timeout: float | None = None) -> Json:
+        """Makes a call whose attempts the server recognises, also after the loss of a session."""
+        request = _call_request(component, method, parameters)
+        request = dataclasses.replace(
+            request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex})
+        if immediate := with_now(request):
+            try:
+                return (await self._transport.send(immediate, timeout=timeout)).json()
+            except Error as error:  # Before 0.5.0, servers refuse `now`, and no run waits.
+                if error.code not in ("unknown_field", "unimplemented"):
+                    raise
+        return (await self._transport.send(request, timeout=timeout)).json()
 
     def refuse_new(self) -> list[Session]:
         """Makes `open` raise Closed, and returns the sessions that may still be open."""

@@ -84,8 +84,8 @@ public:
   [[nodiscard]] const std::string& key() const noexcept { return key_; }
   /// The run's name for workers and for the request structs.
   [[nodiscard]] std::string name() const;
-  /// Whether the `start` that returned this handle has created the run. It can be false for a key
-  /// of yours if the call had to be repeated in a new session.
+  /// Whether the `start` that returned this handle has created the run. Below feature level 8, it
+  /// can be false for a key of yours if the call had to be repeated.
   [[nodiscard]] bool is_new() const noexcept { return is_new_; }
   /// Reads the run's current state, without waiting for its end.
   [[nodiscard]] call_result<run_status> status() const;
