@@ -1,7 +1,5 @@
 #include "start_methods.hpp"
 
-#include <troupe/sdk/typed_recipe.hpp>
-
 #include "codec/name_params.hpp"
 #include "core/runs/start_id.hpp"
 #include "decisions/calls/backlog_report.hpp"

@@ -5,7 +5,9 @@
 
 #include <schemas/scheduler.capnp.h>
 
-#include "methods.hpp"
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "call_context.hpp"
 
 namespace scheduler {
 

@@ -126,9 +126,11 @@ class Job:
         # The server tells a retry from another start of the key by its Idempotency-Key, which would
         # end with a session. A random key has no other start.
         sessions = self._scheduler.sessions
-        call = sessions.call_repeatable if is_key_random else sessions.call_sessionless
         try:
-            return await call(await name_of(self._scheduler.component), "start_run", fields)
+            component = await name_of(self._scheduler.component)
+            if is_key_random:
+                return await sessions.call_repeatable(component, "start_run", fields)
+            return await sessions.call_sessionless(component, "start_run", fields)
         except OutcomeUnknown as error:
             if error.problem.get("result_gone"):  # The start has taken effect.
                 return {"started": False}
