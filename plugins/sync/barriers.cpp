@@ -1,3 +1,5 @@
+#include <chrono>
+
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
@@ -132,6 +134,21 @@ struct latch_state {
   std::uint64_t instance = 0;  ///< The czxid of the latch's znode.
 };
 
+/// A waiter between two calls still learns for so long that its deleted latch had opened.
+constexpr std::chrono::minutes opening_memory{5};
+constexpr std::size_t opening_record_bytes = 512;  ///< An upper bound, with the record's timer.
+
+std::string opening_key(const sdk::znode& node, std::uint64_t instance) {
+  return "opened-latch/" + node.name() + "/" + std::to_string(instance);
+}
+
+/// A latch opens even if there is no room for this record.
+void remember_opening(sdk::txn& txn, const sdk::znode& node, std::uint64_t instance) {
+  const auto key = opening_key(node, instance);
+  if (txn.has_room(node, opening_record_bytes) && !txn.recall(key))
+    txn.remember(key, {}, opening_memory);
+}
+
 /// An empty znode is no latch yet: it only carries an ACL.
 latch_state read_latch(sdk::txn& txn, const sdk::znode& node) {
   const auto found = txn.find(node);
@@ -165,17 +182,24 @@ void count_down(sdk::txn& txn, const settings& options, Sync::CountDownParams::R
   const auto node = txn.mount() / latches_znode / params.getName();
   txn.require(node, troupe::permission_read);
   txn.require(node, troupe::permission_write);
-  const auto count = read_latch(txn, node).count;
+  const auto [count, instance] = read_latch(txn, node);
   if (count == 0) return txn.keep_results();
   txn.put(node, encode(count - 1, encoding::ascii));
   results.setCount(count - 1);
-  if (count == 1) txn.count(options.latch_opened);
+  if (count > 1) return;
+  remember_opening(txn, node, instance);
+  txn.count(options.latch_opened);
 }
 
 void wait_latch(sdk::txn& txn, Sync::WaitLatchParams::Reader params,
                 Sync::WaitLatchResults::Builder results) {
   const auto node = txn.mount() / latches_znode / params.getName();
   txn.require(node, troupe::permission_read);
+  if (const auto instance = params.getInstance(); instance != 0) {
+    const auto found = txn.find(node);
+    if ((!found || found->stat.czxid.value != instance) && txn.recall(opening_key(node, instance)))
+      return results.setInstance(instance);
+  }
   const auto latch = read_latch(txn, node);
   if (params.getInstance() != 0 && params.getInstance() != latch.instance)
     sdk::txn::refuse(error_code::no_node,

@@ -124,11 +124,12 @@ interface Sync {
   waitLatch @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, instance :UInt64)
             -> (count :Int64, instance :UInt64) $Recipe.sessionless;
   # Waits until a latch's count is zero, and returns the count. With the `instance` of an earlier
-  # result, it fails with `no_node` if the latch was deleted and created again since then.
+  # result, it waits only for that latch. If that was deleted, the count is zero for five minutes
+  # after its opening, and otherwise the call fails with `no_node`.
 
   deleteLatch @11 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
               -> () $Recipe.sessionless;
-  # Deletes a latch. Its waiting calls fail with `no_node`.
+  # Deletes a latch. Unless it has opened, its waiting calls fail with `no_node`.
 
   getCounter @12 (name :Text $Recipe.jsonRequired, encoding :Encoding)
              -> (value :Int64, encoding :Encoding) $Recipe.sessionless;

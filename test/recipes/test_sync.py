@@ -121,6 +121,51 @@ class Native(SyncCase):
         self.typed("latch", "delete")
         self.assertRaises(troupe.NoNode, latch.get)
 
+    def slow_sync(self):
+        proxy = self.enterContext(contextlib.closing(CuttingProxy(self.http.port)))
+        return self.connect(proxy.url).sync, proxy
+
+    def test_a_waiter_between_two_calls_sees_a_deleted_latch_open(self):
+        latch, (slow, proxy) = self.sync.latch(self.name), self.slow_sync()
+        latch.create(1)
+        proxy.requests = []
+        waiter = Worker(slow.latch(self.name).wait)
+        wait_until(lambda: any(b'"instance"' in chunk for chunk in proxy.requests), "the wait")
+        proxy.outages = {b"/wait_latch": 0}
+        wait_until(lambda: proxy.outages[b"/wait_latch"] < 0, "a call that does not arrive")
+        latch.count_down()
+        latch.delete()
+        proxy.outages = {}
+        self.assertTrue(waiter.finish())
+
+    def test_only_the_instance_that_has_opened_stays_open(self):
+        latch, wait = self.sync.latch(self.name), self.client.recipe("sync").wait_latch
+        latch.create(1)
+        opened = wait(name=self.name)["instance"]
+        latch.count_down()
+        self.client.delete(self.path("latches"))
+        latch.create(2)
+        closed = wait(name=self.name)["instance"]
+        self.assertEqual(wait(name=self.name, instance=opened), {"count": 0, "instance": opened})
+        self.assertEqual(latch.count_down(), 1)
+        latch.delete()
+        self.assertRaises(troupe.NoNode, wait, name=self.name, instance=closed)
+
+    def test_the_last_member_may_delete_a_double_barrier(self):
+        slow, proxy = self.slow_sync()
+        block, (enter, leave) = slow.double_barrier(self.name, 2).enter(), self.native_member(2)
+        entering = Worker(block.__enter__)
+        enter()
+        entering.finish()
+        proxy.rewrites = {b'"wait_ms": 1000': b'"wait_ms":    0'}  # A short poll ends at once.
+        proxy.answering.clear()
+        leaving = Worker(block.__exit__, None, None, None)
+        wait_until(lambda: self.status()["members"] == 1, "the first member to leave")
+        leave()
+        self.sync.double_barrier(self.name, 2).delete()
+        proxy.answering.set()
+        leaving.finish()
+
     def test_counter_commands(self):
         self.assertEqual(self.typed("counter", "add", "--encoding", "i32be").stdout, "1\n")
         self.assertEqual(self.typed("counter", "add", "-3").stdout, "-2\n")

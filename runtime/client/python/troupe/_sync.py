@@ -72,7 +72,8 @@ class DoubleBarrier:
                 raise self._timed_out("entered")
             generation: int = entered["generation"]
             yield generation
-            for wait_ms in polls(timeout):
+            # Between two short polls, the last member could leave and delete the barrier.
+            for wait_ms in polls(timeout, MAX_WAIT_MS / 1000):
                 if (left := call("leave", generation=generation, wait_ms=wait_ms))["left"]:
                     break
             else:
@@ -120,7 +121,7 @@ class Latch:
             for wait_ms in polls(timeout))
 
     def delete(self) -> None:
-        """Deletes the latch. Its waiters get NoNode."""
+        """Deletes the latch. Unless it has opened, its waiters get NoNode."""
         self._call("delete_latch")
 
 
