@@ -170,7 +170,7 @@ kj::Promise<void> session_state_machine::open(answering_server winner) {
 }
 
 void session_state_machine::opened(const codec::granted_session& granted, monotonic_time sent) {
-  if (over() || connection_.get() == nullptr) return;  // meanwhile
+  if (!check_deadline() || connection_.get() == nullptr) return;  // meanwhile
   wanted_.id = granted.id;
   wanted_.password = granted.password;
   wanted_.timeout = granted.timeout;
@@ -290,10 +290,13 @@ void session_state_machine::look() {
   case liveness::advice::reconnect:
     return disconnect();
   case liveness::advice::lost:
-    return lose({fault::session_lost, {}, 0, 0,
-                 "no server confirmed the session within its timeout; check the servers and the "
-                 "network"});
+    return lose(unconfirmed_);
   }
+}
+
+bool session_state_machine::check_deadline() {
+  if (is_overdue()) lose(unconfirmed_);
+  return !over();
 }
 
 void session_state_machine::keep_alive() {

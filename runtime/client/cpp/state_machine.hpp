@@ -66,8 +66,12 @@ public:
   /// A stream has shown this state: no later connection is to show an older one.
   void streamed(zxid state) noexcept { streamed_ = std::max(streamed_, state); }
 
-  [[nodiscard]] session_state state() const noexcept { return state_; }
-  [[nodiscard]] const std::string& last_failure() const noexcept { return why_lost_.text; }
+  [[nodiscard]] session_state state() const noexcept {
+    return is_overdue() ? session_state::lost : state_;
+  }
+  [[nodiscard]] const std::string& last_failure() const noexcept {
+    return is_overdue() ? unconfirmed_.text : why_lost_.text;
+  }
   [[nodiscard]] bool is_rejected() const noexcept { return why_lost_.what == fault::auth_failed; }
   [[nodiscard]] session_id id() const noexcept { return wanted_.id; }
   [[nodiscard]] milliseconds timeout() const noexcept { return wanted_.timeout; }
@@ -108,6 +112,8 @@ private:
   /// Includes the time in suspend, during which the servers keep counting.
   [[nodiscard]] monotonic_time now() const;
   [[nodiscard]] bool over() const noexcept { return state_ >= session_state::lost; }
+  /// Whether the session's deadline has passed before its timer could fire, as after a pause.
+  [[nodiscard]] bool is_overdue() const { return !over() && liveness_.has_expired(now()); }
   [[nodiscard]] kj::Exception why_over() const;
   void set_state(session_state next);
   template <class T>
@@ -170,7 +176,11 @@ private:
   void saw(zxid state) override { wanted_.seen = std::max(wanted_.seen, state); }
   [[nodiscard]] milliseconds session_timeout() const override { return wanted_.timeout; }
   [[nodiscard]] kj::Timer& timer() override { return around_.timer; }
+  [[nodiscard]] bool check_deadline() override;
 
+  const problem unconfirmed_{.what = fault::session_lost,
+                             .text = "no server confirmed the session within its timeout; check "
+                                     "the servers and the network"};
   const environment around_;
   settings how_;
   const listener told_;

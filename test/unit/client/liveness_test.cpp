@@ -38,6 +38,24 @@ TEST_CASE("client liveness: it is lost a timeout after the sending of what was a
   CHECK(one.look(at(20s)) == advice::lost);
 }
 
+TEST_CASE("client liveness: neither an answer nor a resume revives a session after its deadline") {
+  liveness session;
+  CHECK_FALSE(session.has_expired(at(100s)));
+  session.begins(8s, at(10s), at(10s));
+  SECTION("an answer") { session.answered(at(12s), at(18s), false); }
+  SECTION("a resume") { session.begins(8s, at(16s), at(18s)); }
+  CHECK(session.look(at(18s)) == advice::lost);
+}
+
+TEST_CASE("client liveness: a resume counts from its sending") {
+  liveness session;
+  session.begins(8s, at(10s), at(10s));
+  session.disconnected();
+  session.begins(8s, at(14s), at(17s));
+  CHECK_FALSE(session.has_expired(at(21999ms)));
+  CHECK(session.has_expired(at(22s)));
+}
+
 TEST_CASE("client liveness: a long session timeout does not leave the connection idle") {
   liveness session;
   session.begins(600s, at(0s), at(0s));

@@ -26,7 +26,41 @@ struct lease_end {
 /// A holder's node.
 std::string node_of(const client::lease& held) { return held.locks().front().nodes.front(); }
 
+/// The timer of a machine that can be suspended: its clock then jumps, and no timer fires for that.
+struct suspendable_timer final : kj::Timer {
+  explicit suspendable_timer(kj::Timer& base) : awake(base) {}
+  [[nodiscard]] kj::TimePoint now() const override { return awake.now() + suspended; }
+  kj::Promise<void> atTime(kj::TimePoint time) override { return awake.atTime(time - suspended); }
+  kj::Promise<void> afterDelay(kj::Duration delay) override { return awake.afterDelay(delay); }
+
+  kj::Timer& awake;
+  kj::Duration suspended = 0 * kj::SECONDS;
+};
+
 }  // namespace
+
+TEST_CASE("client locks: no answer succeeds after the session's deadline, even before its timer") {
+  lock_world world{1};
+  auto first = world.wait(world.acquire("one"));
+  suspendable_timer timer{world.sim.kj_timer()};
+  client::session late{{world.sim.network().host("late"), timer, 2}, world.how};
+  client::locks late_locks{late};
+  auto waiting = late_locks.acquire({{"/locks/a"}}).eagerlyEvaluate(nullptr);
+  world.until_claims(2);
+  timer.suspended = 21 * kj::SECONDS;
+
+  SECTION("the state") {
+    CHECK(late.state() == session_state::lost);
+    CHECK_THAT(late.last_failure(), Catch::Contains("no server confirmed"));
+  }
+  SECTION("a grant") {
+    auto release = first.got.release().eagerlyEvaluate(nullptr);
+    CHECK(world.wait(kj::mv(waiting)).why.what == lock_fault::session_lost);
+  }
+  SECTION("a read") {
+    CHECK(world.wait(late.submit(read_op{exists_op{"/"}})).why.what == client::fault::session_lost);
+  }
+}
 
 TEST_CASE("client locks: who loses one by force hears it at once, through any member") {
   for (std::uint64_t seed = 1; seed <= 6; ++seed) {

@@ -220,7 +220,8 @@ kj::Promise<recipe_calls::response> recipe_calls::take(response&& answer) {
 
 /// Why the application does not get an answer whose events were told; nothing if it does.
 kj::Maybe<kj::Exception> recipe_calls::refusal(response& answer) {
-  if (host_ == nullptr) return over();  // what it gave went with the session
+  // What it gave went with the session.
+  if (host_ == nullptr || !host_->check_deadline()) return over();
   const auto outcome = answer.getOutcome();
   host_->saw({outcome.getZxid()});
   if (outcome.isRefused()) return as_exception(decode(outcome.getRefused()));

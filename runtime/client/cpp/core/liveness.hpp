@@ -20,6 +20,7 @@ public:
 
   /// The session exists, or goes on, as of a request that was sent at `sent`.
   void begins(nanoseconds timeout, monotonic_time sent, monotonic_time now) {
+    if (has_expired(now)) return;
     timeout_ = timeout;
     confirmed_ = std::max(confirmed_, sent);
     said_ = now;
@@ -35,11 +36,16 @@ public:
   }
   /// Something that was sent at `sent` was answered; `waits`: something else was not yet.
   void answered(monotonic_time sent, monotonic_time now, bool waits) {
+    if (has_expired(now)) return;
     confirmed_ = std::max(confirmed_, sent);
     waiting_since_ = now;
     waits_ = waits;
   }
 
+  /// Whether the session has gone unconfirmed for its whole timeout. No later answer undoes that.
+  [[nodiscard]] bool has_expired(monotonic_time now) const noexcept {
+    return timeout_.count() > 0 && now - confirmed_ >= timeout_;
+  }
   /// When to look again.
   [[nodiscard]] monotonic_time next() const {
     const auto end = confirmed_ + timeout_;
@@ -48,7 +54,7 @@ public:
     return std::min({end, ping, waits_ ? waiting_since_ + timeout_ / 2 : ping});
   }
   [[nodiscard]] advice look(monotonic_time now) const {
-    if (now - confirmed_ >= timeout_) return advice::lost;
+    if (has_expired(now)) return advice::lost;
     if (!is_connected_) return advice::nothing;
     if (waits_ && now - waiting_since_ >= timeout_ / 2) return advice::reconnect;
     return now - said_ >= ping_interval() ? advice::ping : advice::nothing;
@@ -60,7 +66,7 @@ private:
     return std::min<nanoseconds>(timeout_ / 4, milliseconds{24'000});
   }
 
-  nanoseconds timeout_{0};
+  nanoseconds timeout_{0};    ///< Zero before the session begins.
   monotonic_time confirmed_;  ///< from this moment on a server may count
   monotonic_time said_, waiting_since_;
   bool waits_ = false;

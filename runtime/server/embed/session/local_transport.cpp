@@ -31,15 +31,15 @@ caf::message_handler local_transport::start() {
   options_.gateway.send(
       coordinator::attach{coordinator::client{caf::actor_cast<caf::strong_actor_ptr>(&self_)}});
   return {
-      [this](role::recipe::answered& answer) { recipes_.on_answer(answer); },
+      [this](role::recipe::answered& answer) {
+        if (check_deadline()) recipes_.on_answer(answer);
+      },
       [this](coordinator::read_done& answer) { tree_.on_answer(answer); },
       [this](coordinator::wrote& answer) { on_wrote(answer); },
       [this](coordinator::event& fired) {
         listener_.on_event({fired.kind, std::move(fired.path), fired.zxid});
       },
-      [this](const coordinator::heartbeat_ack& ack) {
-        confirmed_ = std::max(confirmed_, ack.sent);
-      },
+      [this](const coordinator::heartbeat_ack& ack) { on_heartbeat_ack(ack.sent); },
       [this](const coordinator::attached& answer) {
         client_number_ = answer.client;
         open();
@@ -66,7 +66,19 @@ void local_transport::on_opened(const coordinator::opened& answer) {
   session_ = answer.session;
   timeout_ = answer.timeout;
   confirmed_ = ports_.clock.now();
-  if (options_.predicts_expiry) check_liveness();
+  // The answer may be late, so it does not show when the session's timeout began. A heartbeat does.
+  if (options_.predicts_expiry) return check_liveness();
+  begin_requests();
+}
+
+void local_transport::on_heartbeat_ack(monotonic_time sent) {
+  if (!check_deadline()) return;
+  confirmed_ = std::max(confirmed_, sent);
+  if (!takes_requests_ && !is_closing_) begin_requests();
+}
+
+void local_transport::begin_requests() {
+  takes_requests_ = true;
   tree_.on_opened(client_number_, session_);
   listener_.on_opened(session_, timeout_);
   recipes_.on_opened(session_);
@@ -132,15 +144,20 @@ void local_transport::on_down(const caf::actor_addr& source) {
   recipes_.on_down(source);
 }
 
+bool local_transport::check_deadline() {
+  if (options_.predicts_expiry && ports_.clock.now() - confirmed_ >= timeout_) {
+    lose(session_lost_error("this member has had no leader, or was paused, for the session's "
+                            "timeout of " +
+                            std::to_string(timeout_.count()) +
+                            " ms; check the deployment's log, and spawn a new session"));
+  }
+  return !lost_;
+}
+
 void local_transport::check_liveness() {
   const auto now = ports_.clock.now();
+  if (!check_deadline()) return;
   const nanoseconds remaining = confirmed_ + timeout_ - now;
-  if (remaining.count() <= 0) {
-    return lose(session_lost_error("this member has had no leader, or was paused, for the "
-                                   "session's timeout of " +
-                                   std::to_string(timeout_.count()) +
-                                   " ms; check the deployment's log, and spawn a new session"));
-  }
   coordinator::liveness{options_.gateway.pointer()}.send(
       coordinator::heartbeat{client_number_, session_, now});
   // Frequent heartbeats notice a new leader while the session can still be saved.

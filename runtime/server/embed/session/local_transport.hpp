@@ -40,8 +40,13 @@ public:
 private:
   void open();
   void on_opened(const role::coordinator::opened& answer);
+  void on_heartbeat_ack(monotonic_time sent);
+  void begin_requests();
   void on_wrote(role::coordinator::wrote& answer);
   void on_session_ended(close_cause cause);
+  /// Loses the session if its deadline has passed, and returns whether the session goes on. After a
+  /// pause of the process, an answer can arrive before the heartbeat's timer fires.
+  [[nodiscard]] bool check_deadline();
   void check_liveness();
   /// A close cannot commit without a quorum, so it then ends at once.
   void probe_quorum();
@@ -58,10 +63,12 @@ private:
   std::uint64_t client_number_ = 0;  ///< Zero until the gateway has answered `attach`.
   session_id session_;               ///< Zero until the session is open.
   milliseconds timeout_{0};
-  /// The leader cannot expire the session earlier than `timeout_` after this time.
+  /// With `takes_requests_`, the leader cannot expire the session earlier than `timeout_` after
+  /// this time.
   monotonic_time confirmed_;
   sdk::timer heartbeat_;
-  sdk::timer quorum_probe_;  ///< Set from the start of a close until its outcome.
+  sdk::timer quorum_probe_;      ///< Set from the start of a close until its outcome.
+  bool takes_requests_ = false;  ///< The listener knows that the session is open.
   bool is_closing_ = false;
   std::optional<call_error> lost_;
 };

@@ -36,6 +36,9 @@ public:
   virtual void saw(zxid state) = 0;
   [[nodiscard]] virtual milliseconds session_timeout() const = 0;
   [[nodiscard]] virtual kj::Timer& timer() = 0;
+  /// Ends the session if its deadline has passed, and returns whether the session goes on. After a
+  /// pause of the process, an answer can be read before the session's timer fires.
+  [[nodiscard]] virtual bool check_deadline() = 0;
 
 protected:
   ~recipe_host() = default;
