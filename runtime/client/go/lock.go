@@ -79,7 +79,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 			return err
 		}
 		l.Token, znodes = granted[0].Token, granted[0].Nodes
-		return l.session.Err()
+		return nil
 	}
 	idle := c.idle.take()
 	own.last.Store(idle)

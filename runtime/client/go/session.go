@@ -132,6 +132,10 @@ func (s *Session) send(parent context.Context, r request) (*response, error) {
 	defer cancel()
 	r.session, r.seenSince = s.token, s.mark
 	answer, err := s.client.transport.send(ctx, r)
+	// The response may have waited in its socket while the process was paused.
+	if err == nil && s.Err() != nil && isGrant(r.Call) {
+		return nil, s.Err()
+	}
 	var problem *Error
 	if isAny(err, ErrSessionExpired, ErrAuthFailed) && errors.As(err, &problem) {
 		reason := *problem

@@ -110,6 +110,8 @@ class Membership:
         """
         assignment = self.assignment(wait)
         self.release(assignment.revoked)
+        if self._session is not None and self._session.lost:  # The release may have taken long.
+            return self.assignment().owned
         return assignment.owned
 
     def _join(self, wait_ms: int) -> bool:

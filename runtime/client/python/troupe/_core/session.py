@@ -15,6 +15,7 @@ from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json, wait_seconds
+from .grants import is_grant
 from .idling import prolonged
 from .own_job import with_now
 from .transport import (FAILURES, JSON_CONTENT, MAX_BACKOFF_S, MAX_WAIT_MS, RETRY, Request,
@@ -165,9 +166,12 @@ class Session:
         doubt = ""
         try:
             if not self.lost:
-                return await self._transport.send(
+                response = await self._transport.send(
                     dataclasses.replace(request, headers=headers, session_mark=self._mark),
                     self._ended, timeout)
+                # The response may have waited in its socket while the process was paused.
+                if not (self.lost and is_grant(request)):
+                    return response
         except SessionExpired:
             self._end()
             raise
@@ -205,7 +209,12 @@ class Session:
     async def _keep_alive_once(self) -> None:
         sent = now()
         await self._send(KEEPALIVE, None, self._deadline - sent)
-        self._deadline = max(self._deadline, sent + self.timeout)
+        self._extend(sent)
+
+    def _extend(self, sent: float) -> None:
+        """Counts a keepalive from its sending, unless its response has missed the deadline."""
+        if not self.lost:
+            self._deadline = max(self._deadline, sent + self.timeout)
 
     async def _start_spares(self) -> None:
         """Overlaps a late keepalive with others, as a balancer may pick a silent member again."""
@@ -225,8 +234,7 @@ class Session:
             await self._transport.send_spare(
                 dataclasses.replace(KEEPALIVE, headers=self._header, session_mark=self._mark),
                 number, self._ended, self.timeout / 2)
-            if not self.lost:
-                self._deadline = max(self._deadline, sent + self.timeout)
+            self._extend(sent)
 
     async def _keep_alive(self) -> None:
         pause = self.remaining - 2 * self.timeout / 3

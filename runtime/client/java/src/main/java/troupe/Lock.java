@@ -114,10 +114,7 @@ public final class Lock implements AutoCloseable {
     do {
       try {
         long waitMs = deadline.remaining().plusNanos(999_999).toMillis();
-        Locks.HeldLock held = claim(calls.locks, owner, wanted, permits, data, waitMs).get(0);
-        // The process may have been paused for a session timeout since the grant.
-        if (calls.session.isLost()) calls.session.confirm();
-        return held;
+        return claim(calls.locks, owner, wanted, permits, data, waitMs).get(0);
       } catch (TroupeException error) {
         if (!NOT_GRANTED.contains(error.code())) throw error;
       }

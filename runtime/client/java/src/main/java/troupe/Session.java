@@ -161,7 +161,9 @@ public final class Session implements Caller {
   private Transport.Response send(Request request, Duration limit, BooleanSupplier stop) {
     try {
       if (!isLost()) {
-        return transport.send(request.inSession(opened.token(), mark), ended, limit, stop);
+        var response = transport.send(request.inSession(opened.token(), mark), ended, limit, stop);
+        // The response may have waited in its socket while the process was paused.
+        if (!(isLost() && Grants.isGrant(request))) return response;
       }
     } catch (TroupeException.SessionExpired | TroupeException.AuthFailed error) {
       end(error.problem());
