@@ -86,6 +86,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_aio_http python/test_python_aio_http.py 60)
   troupe_process_test(clients:python_awaited_runs python/test_python_awaited_runs.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)
+  troupe_process_test(clients:python_deadlines python/test_python_deadlines.py 60)
   troupe_process_test(clients:python_failover python/test_python_failover.py 180 BUSY)
   troupe_process_test(clients:python_fork python/test_python_fork.py 120 TIER long
                       SPLIT default test_children_read_their_own_znodes_in_their_own_sessions
@@ -105,7 +106,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
-                            LockCycles)
+                            LockCycles test_a_process_is_paused_while_its_grant_arrives)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long
                       NEEDS cpp_driver
                       SPLIT integration HungHandlers LargeResults Outages MixedWorkers)
@@ -113,7 +114,8 @@ if(TARGET plugin_scheduler)
 
   add_executable(cpp_driver libraries/drivers/cpp/main.cpp libraries/drivers/cpp/work.cpp)
   target_link_libraries(cpp_driver PRIVATE Troupe::recipes Troupe::lock_client Troupe::job_client
-                                           Troupe::task_pool nlohmann_json::nlohmann_json)
+                                           Troupe::task_pool Troupe::singleton
+                                           nlohmann_json::nlohmann_json)
   troupe_do_not_optimise(cpp_driver)
 endif()
 

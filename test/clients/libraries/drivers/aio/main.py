@@ -9,6 +9,7 @@ import sys
 
 import troupe
 import troupe.aio
+from troupe.api.groups import Groups
 from troupe.api.topics import NewMessage, Topics
 
 EPOCH = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
@@ -189,12 +190,20 @@ class Command:
         await self._hold(self.client.semaphore(path, permits, count=count, timeout=wait_ms / 1000,
                                                data=data, on_lost=lambda: self.emit("lost")))
 
-    async def take(self, queue, visibility_ms, wait_ms):
+    async def partitions(self, group):
+        groups, member = Groups(self.client), {"group": group, "member": "driver"}
+        member["incarnation"] = (await groups.join(**member)).incarnation
+        found = await groups.assignment(**member)
+        while not found.owned:
+            found = await groups.assignment(**member, etag=found.etag, wait_ms=300_000)
+        self.emit("held", token=str(found.owned[0].token))
+
+    async def take(self, queue, visibility_ms, wait_ms, **options):
         self.on_stop = self.task.cancel
-        if message := await self.client.queue(queue).take(wait=wait_ms / 1000,
-                                                          visibility=visibility_ms / 1000):
+        if message := await self.client.queue(queue).take(
+                wait=wait_ms / 1000, visibility=visibility_ms / 1000, **options):
             self.on_stop = self.stopping.set
-            self.emit("held", token=message.id)
+            self.emit("held", token=message.id, deliveries=message.deliveries)
             await self.stopping.wait()
             await message.ack()
 

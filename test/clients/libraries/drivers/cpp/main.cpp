@@ -17,6 +17,7 @@
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/client/jobs.hpp>
 #include <troupe/client/lock.hpp>
+#include <troupe/recipes/group.hpp>
 #include <troupe/recipes/lock.hpp>
 #include <troupe/recipes/queue.hpp>
 #include <troupe/recipes/sync.hpp>
@@ -120,8 +121,12 @@ private:
     const auto op = text("op");
     if (op == "add")
       return std::to_string(server.call(troupe::sync::add{.name = text("counter")}).value);
+    if (op == "check")
+      return server.client.state() == native::session_state::lost ? "lost" : "held";
     if (op == "take") {
       take(server);
+    } else if (op == "partitions") {
+      hold_partition(server);
     } else if (op != "lock" && op != "elect" && op != "permits") {
       throw command_error{"untyped", "unknown op " + op};
     } else if (server.leases) {
@@ -203,6 +208,21 @@ private:
     }
   }
 
+  void hold_partition(connection& server) {
+    const auto joined =
+        server.call(troupe::groups::join{.group = text("group"), .member = "driver"});
+    troupe::groups::assignment request{.group = text("group"),
+                                       .member = "driver",
+                                       .incarnation = joined.incarnation,
+                                       .wait = troupe::wait_forever};
+    auto assignment = server.call(request);
+    while (assignment.owned.empty()) {
+      request.etag = assignment.etag;
+      assignment = server.call(request);
+    }
+    hold_until_stop(std::to_string(assignment.owned.front().token));
+  }
+
   void hold_lock(connection& server) {
     troupe::locks::acquire request;
     request.locks.push_back({.path = text("path"), .kind = kind<troupe::locks::lock_kind>()});
@@ -280,6 +300,10 @@ int main() {
       pools.try_emplace(
           fields.at("id").get<std::string>(), settings, server->jobs, fields,
           [&next](const char* event, json details) { next.emit(event, std::move(details)); });
+    } else if (op == "singleton") {
+      driver::start_singleton(settings, fields, [&next](const char* event, json details) {
+        next.emit(event, std::move(details));
+      });
     } else if (const auto pool = pools.find(fields.value("target", "")); pool != pools.end()) {
       pool->second.control(fields);
       next.emit("done");

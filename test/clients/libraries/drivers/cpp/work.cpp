@@ -21,6 +21,7 @@
 #include <caf/send.hpp>
 #include <nlohmann/json.hpp>
 
+#include <troupe/patterns/singleton.hpp>
 #include <troupe/patterns/task_pool.hpp>
 
 namespace driver {
@@ -204,6 +205,17 @@ void work_command::control(const json& fields) {
   state_->waiting.erase(found);
   one->finishing.set_value(std::move(result));
   caf::anon_send(one->actor, true);
+}
+
+void start_singleton(const troupe::client::settings& servers, const json& fields,
+                     emit_function emit) {
+  static auto* const candidates = new std::list<caf::actor>;
+  const auto lead = [emit = std::move(emit)](const troupe::locks::term& term) {
+    emit("held", {{"token", std::to_string(term.token)}});
+    return actors().spawn([] { return caf::behavior{[](int) {}}; });
+  };
+  candidates->push_back(troupe::locks::spawn_singleton(
+      actors(), servers, {.path = fields.at("path").get<std::string>()}, lead));
 }
 
 }  // namespace driver

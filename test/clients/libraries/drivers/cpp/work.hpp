@@ -1,4 +1,4 @@
-/// The command `work` of the C++ driver, which runs an actor pool.
+/// The commands of the C++ driver that run actors: `work` and `singleton`.
 #pragma once
 
 #include <functional>
@@ -27,5 +27,9 @@ public:
 private:
   std::shared_ptr<state> state_;
 };
+
+/// Runs a candidate until the process ends, and emits `held` at the start of each of its terms.
+void start_singleton(const troupe::client::settings& servers, const nlohmann::json& fields,
+                     emit_function emit);
 
 }  // namespace driver

@@ -44,6 +44,8 @@ type command struct {
 	Repeat        *int
 	WaitForServer bool `json:"wait_for_server"`
 
+	ReleaseWithSession *bool `json:"release_with_session"`
+
 	jobFields
 
 	DedupID          string `json:"dedup_id"`
@@ -158,6 +160,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return nil, client.Lead(ctx, c.Path, data, c.hold)
 	case "permits":
 		return nil, c.holdPermits(ctx, client)
+	case "partitions":
+		return nil, c.partitions(ctx, api.NewGroups(client))
 	case "take":
 		return nil, c.take(ctx, api.NewQueues(client))
 	case "add":
@@ -338,13 +342,26 @@ func (c *command) holdPermits(ctx context.Context, client *troupe.Client) error 
 	return lock.Release()
 }
 
+func (c *command) partitions(ctx context.Context, groups api.Groups) error {
+	joined, err := groups.Join(ctx, api.GroupsJoinParams{Group: c.Group, Member: "driver"})
+	var found api.GroupsAssignmentResult
+	for err == nil && len(found.Owned) == 0 {
+		found, err = groups.Assignment(ctx, api.GroupsAssignmentParams{Group: c.Group, Member: "driver",
+			Incarnation: joined.Incarnation, Etag: found.Etag, WaitMs: 300_000})
+	}
+	if err == nil {
+		c.emit("held", fields{"token": fmt.Sprint(found.Owned[0].Token)})
+	}
+	return err
+}
+
 func (c *command) take(ctx context.Context, queues api.Queues) error {
 	taken, err := queues.Take(ctx, api.QueuesTakeParams{Queue: c.Queue, WaitMs: c.WaitMs,
-		VisibilityMs: api.Ptr(int64(c.VisibilityMs))})
+		VisibilityMs: api.Ptr(int64(c.VisibilityMs)), ReleaseWithSession: c.ReleaseWithSession})
 	if err != nil || len(taken.Messages) == 0 {
 		return err
 	}
-	c.emit("held", fields{"token": taken.Messages[0].ID})
+	c.emit("held", fields{"token": taken.Messages[0].ID, "deliveries": taken.Messages[0].Deliveries})
 	<-ctx.Done()
 	_, err = queues.Ack(context.Background(),
 		api.QueuesAckParams{Queue: c.Queue, Receipt: taken.Messages[0].Receipt})

@@ -37,6 +37,7 @@ import troupe.RunHandle;
 import troupe.Task;
 import troupe.TroupeException;
 import troupe.Worker;
+import troupe.api.Groups;
 import troupe.api.Locks;
 import troupe.api.Queues;
 import troupe.api.Server;
@@ -168,6 +169,7 @@ public final class Driver {
       case "observe" -> observe();
       case "permits" -> hold(client.semaphore(text("path"), (int) number("permits"),
           (int) number("count"), data(), duration("wait_ms")));
+      case "partitions" -> partitions();
       case "take" -> take();
       case "consume" -> consume();
       case "work" -> work();
@@ -269,12 +271,23 @@ public final class Driver {
     }
   }
 
+  private void partitions() {
+    var groups = new Groups(client);
+    var joined = groups.join(new Groups.JoinParams().group(text("group")).member("driver"));
+    var request = new Groups.AssignmentParams().group(text("group")).member("driver")
+        .incarnation(joined.incarnation()).waitMs(300_000);
+    var found = groups.assignment(request);
+    while (found.owned().isEmpty()) found = groups.assignment(request.etag(found.etag()));
+    emit("held", "token", Long.toString(found.owned().get(0).token()));
+  }
+
   private void take() {
     var queues = new Queues(client);
     var request = new Queues.TakeParams().queue(text("queue"))
         .visibilityMs(number("visibility_ms")).waitMs(number("wait_ms"));
+    if (command.has("release_with_session")) request.releaseWithSession(true);
     for (var message : queues.take(request).messages()) {
-      emit("held", "token", message.id());
+      emit("held", "token", message.id(), "deliveries", message.deliveries());
       stopping.join();
       queues.ack(new Queues.AckParams().queue(text("queue")).receipt(message.receipt()));
     }

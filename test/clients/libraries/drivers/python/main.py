@@ -183,10 +183,21 @@ class Command:
         self._hold(self.client.semaphore(path, permits, count=count, timeout=wait_ms / 1000,
                                          data=data, on_lost=lambda: self.emit("lost")))
 
-    def take(self, queue, visibility_ms, wait_ms):
+    def partitions(self, group):
+        with self.client.group(group).member("driver", rejoin=True) as member:
+            while not (tokens := member.partitions(wait=None)):
+                pass
+            self.emit("held", token=str(min(tokens.values())))
+            self.stopping.wait()
+
+    def enter(self, barrier):
+        with self.client.sync.double_barrier(barrier, 2).enter() as generation:
+            self.emit("held", token=str(generation))
+
+    def take(self, queue, visibility_ms, wait_ms, **options):
         if message := self.client.queue(queue).take(wait=wait_ms / 1000,
-                                                    visibility=visibility_ms / 1000):
-            self.emit("held", token=message.id)
+                                                    visibility=visibility_ms / 1000, **options):
+            self.emit("held", token=message.id, deliveries=message.deliveries)
             self.stopping.wait()
             message.ack()
 
