@@ -58,6 +58,17 @@ class Suspend(CommandCase):
         self.suspend(61)
         self.assertEqual(holder.wait(20), 4)
 
+    def test_a_waiter_starts_no_command_after_a_suspend_beyond_the_session_timeout(self):
+        holder = self.enterContext(subprocess.Popen(
+            [servers.troupe_program(), "lock", "b", "--", "sh", "-c", "echo $$ > pid; exec cat"],
+            stdin=subprocess.PIPE, env=self.environment, cwd=self.home))
+        self.command_pid()
+        waiter = self.start_client("lock", "b", "--", "touch", "started")
+        wait_until(lambda: "waits" in self.troupe("lock", "b").stdout, "the waiter's claim")
+        self.suspend(61)
+        holder.stdin.close()
+        self.assertEqual((waiter.wait(20), (self.home / "started").exists()), (4, False))
+
     @unittest.skipIf(os.environ.get("TROUPE_WITHOUT_SCHEDULER"), "the scheduler is not built")
     def test_a_suspend_counts_towards_the_timeout_of_a_task_and_towards_its_kill(self):
         self.define("slow", {"name": "a", "command": STUBBORN, "timeout": "10m", "max_attempts": 1})
