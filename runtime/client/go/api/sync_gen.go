@@ -59,7 +59,7 @@ func (c Sync) DeleteDoubleBarrier(ctx context.Context, p SyncDeleteDoubleBarrier
 	return Do(ctx, c.Caller, c.route("delete_double_barrier", false), p)
 }
 
-// DeleteLatch: Deletes a latch. Its waiting calls fail with `no_node`.
+// DeleteLatch: Deletes a latch. Unless it has opened, its waiting calls fail with `no_node`.
 func (c Sync) DeleteLatch(ctx context.Context, p SyncDeleteLatchParams) error {
 	return Do(ctx, c.Caller, c.route("delete_latch", false), p)
 }
@@ -162,7 +162,8 @@ func (c Sync) WaitBarrier(ctx context.Context, p SyncWaitBarrierParams) (SyncWai
 }
 
 // WaitLatch: Waits until a latch's count is zero, and returns the count. With the `instance` of an
-// earlier result, it fails with `no_node` if the latch was deleted and created again since then.
+// earlier result, it waits only for that latch. If that was deleted, the count is zero for five
+// minutes after its opening, and otherwise the call fails with `no_node`.
 func (c Sync) WaitLatch(ctx context.Context, p SyncWaitLatchParams) (SyncWaitLatchResult, error) {
 	return Send[SyncWaitLatchResult](ctx, c.Caller, c.route("wait_latch", false), p)
 }

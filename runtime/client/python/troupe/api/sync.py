@@ -92,7 +92,7 @@ class Sync(_api.Calls[_api.CallerT]):
 
     @_api.method
     def delete_latch(self, *, name: str, wait_ms: int | None = None) -> _api.Request[None]:
-        """Deletes a latch. Its waiting calls fail with `no_node`.
+        """Deletes a latch. Unless it has opened, its waiting calls fail with `no_node`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -256,8 +256,8 @@ class Sync(_api.Calls[_api.CallerT]):
     def wait_latch(self, *, instance: int | None = None, name: str,
                    wait_ms: int | None = None) -> _api.Request[WaitLatchResult]:
         """Waits until a latch's count is zero, and returns the count. With the `instance` of an
-        earlier result, it fails with `no_node` if the latch was deleted and created again since
-        then.
+        earlier result, it waits only for that latch. If that was deleted, the count is zero for
+        five minutes after its opening, and otherwise the call fails with `no_node`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """

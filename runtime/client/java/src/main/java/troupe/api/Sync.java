@@ -61,7 +61,7 @@ public final class Sync {
     route("delete_double_barrier", false).send(caller, params, Empty.class);
   }
 
-  /** Deletes a latch. Its waiting calls fail with `no_node`. */
+  /** Deletes a latch. Unless it has opened, its waiting calls fail with `no_node`. */
   public void deleteLatch(DeleteLatchParams params) {
     route("delete_latch", false).send(caller, params, Empty.class);
   }
@@ -182,7 +182,8 @@ public final class Sync {
 
   /**
    * Waits until a latch's count is zero, and returns the count. With the `instance` of an earlier
-   * result, it fails with `no_node` if the latch was deleted and created again since then.
+   * result, it waits only for that latch. If that was deleted, the count is zero for five minutes
+   * after its opening, and otherwise the call fails with `no_node`.
    */
   public WaitLatchResult waitLatch(WaitLatchParams params) {
     return route("wait_latch", false).send(caller, params, WaitLatchResult.class);
