@@ -151,6 +151,12 @@ class Native(SyncCase):
         latch.delete()
         self.assertRaises(troupe.NoNode, wait, name=self.name, instance=closed)
 
+    def test_a_latch_opens_at_a_full_quota(self):
+        latch = self.sync.latch(self.name)
+        latch.create(1)
+        self.troupe("quota-set", self.path("latches"), "--hard-nodes", "1")
+        self.assertEqual((latch.count_down(), latch.wait()), (0, True))
+
     def test_the_last_member_may_delete_a_double_barrier(self):
         slow, proxy = self.slow_sync()
         block, (enter, leave) = slow.double_barrier(self.name, 2).enter(), self.native_member(2)
