@@ -3,6 +3,7 @@
 
 import collections
 import contextlib
+import fcntl
 import json
 import logging
 import os
@@ -80,10 +81,18 @@ class MessagingFailover(unittest.TestCase):
 
     def wait_for_consumers(self):
         """Returns when each kind of consumer has handled further messages."""
-        goals = {kind: len(self.entries("handled", kind)) + 3 for kind in KINDS}
-        for kind, goal in goals.items():
-            wait_until(lambda: len(self.entries("handled", kind)) >= goal,
+        def wait_for(kind):
+            wait_until(lambda: len(self.entries("handled", kind)) >= goals[kind],
                        f"the progress of the {kind} consumer", DEADLINE_S, poll_s=0.05)
+
+        goals = {kind: len(self.entries("handled", kind)) + 3 for kind in KINDS}
+        wait_for("python")
+        wait_for("topic")
+        # kazoo needs three round trips to claim the first message, and a take needs at most one.
+        # So the Python consumer can win every race, unless the test holds it back.
+        with self.journal.open() as journal:
+            fcntl.flock(journal, fcntl.LOCK_EX)
+            wait_for("kazoo")
 
     def start_producers(self, stop):
         def put(number):

@@ -1,10 +1,11 @@
 """A consumer process for test_messaging_failover.py: KIND SERVERS JOURNAL [stall].
 
 It appends `EVENT KIND DATA` to the journal. With `stall`, it keeps its first message until its
-stdin ends.
+stdin ends. The `python` consumer keeps its message while the test has locked the journal.
 """
 
 import contextlib
+import fcntl
 import logging
 import sys
 import threading
@@ -36,6 +37,8 @@ def handle(data):
 
 def consume_with_python():
     def handle_and_ack(message):
+        with open(journal_path, "rb") as journal:
+            fcntl.flock(journal, fcntl.LOCK_SH)
         handle(message.data)
         with contextlib.suppress(*INTERRUPTIONS):
             message.ack()
