@@ -215,10 +215,11 @@ void scan_ready(queue_store& queue, std::string after, const answer& found, std:
   }
 }
 
-/// A neighbour that crashes the consumer would make this message a dead letter. A first delivery is
-/// exempt, because `max_deliveries: 1` would otherwise allow neither batches nor concurrency.
-bool is_last_retry(const settings& options, const message& ready) {
-  return options.max_deliveries > 1 && ready.deliveries >= options.max_deliveries - 1;
+/// A neighbour that has crashed the consumer once could now make this message a dead letter. After
+/// ordinary failures, nothing points to a crash, and running alone would only leave slots idle.
+bool is_last_retry_after_loss(const settings& options, const message& ready) {
+  return ready.losses > 0 && options.max_deliveries > 1 &&
+         ready.deliveries >= options.max_deliveries - 1;
 }
 
 /// Moves the next ready messages into `taken`. Returns the number of messages that it has removed,
@@ -229,7 +230,8 @@ std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queu
   std::size_t removed = 0;
   scan_ready(queue, {}, taken, skip_limit, [&](message&& next) {
     const bool is_expired = next.expires_at_ms != 0 && next.expires_at_ms <= now_ms;
-    const bool is_alone = !is_expired && (is_taken_alone(next) || is_last_retry(options, next));
+    const bool is_alone =
+        !is_expired && (is_taken_alone(next) || is_last_retry_after_loss(options, next));
     if (is_alone && !taken.empty()) return false;
     next.delivery.shows_data = queue.is_shared(next.id);
     queue.remove_ready(next);

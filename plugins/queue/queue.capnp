@@ -35,7 +35,7 @@ struct Message {
   alone @7 :Bool;
   # The consumer should hold no other message while handling this one, and `take` returns it by
   # itself. Either timeouts or ends of sessions have returned the message at least twice, so it
-  # may crash the consumer, or this is its last retry.
+  # may crash the consumer, or they have returned it once and this is its last retry.
 }
 
 struct Stats {

@@ -145,6 +145,17 @@ class Consume(MessagingCase):
         self.finish("suspect")
         self.assertEqual(self.started(consumer, 2), ["b", "c"])
 
+    def test_a_last_retry_after_ordinary_failures_runs_beside_others(self):
+        self.queue.put("unlucky")
+        for _ in range(9):
+            self.queue.take().nack()
+        self.queue.put("slow", priority=0)
+        self.queue.put_many(["a", "b"])
+        consumer = self.consume("--concurrency", "4")
+        self.assertEqual(self.started(consumer, 4), ["a", "b", "slow", "unlucky"])
+        self.finish("a", "b", "slow", "unlucky")
+        self.await_in_flight(0)
+
     def test_a_message_that_has_often_failed_waits_for_minutes(self):
         self.queue.put("a")
         for _ in range(8):

@@ -96,11 +96,29 @@ TEST_CASE("a message that crashes its consumers takes no neighbour to the dead l
   CHECK(test.drain() == texts{"poison"});
 }
 
-TEST_CASE("a message's last retry shares no batch with a message that may crash the consumer",
-          "[simulation]") {
+TEST_CASE("a last retry after ordinary failures shares its batch", "[simulation]") {
   world test{each_layout(), ", max_deliveries: 2"};
   test.put("unlucky");
   REQUIRE_FALSE(test.nack(test.take())->getDead());
+  test.put("before", {.priority = 0});
+  test.put("behind");
+  const auto taken = test.finish(test.begin_take({}, 0, 10));
+  REQUIRE(taken->getMessages().size() == 3);
+  CHECK_FALSE(taken->getMessages()[1].getAlone());
+  CHECK(test.nack(taken->getMessages()[1].getReceipt().cStr())->getDead());
+}
+
+TEST_CASE("a last retry after a lost delivery shares no batch", "[simulation]") {
+  world test{each_layout(), ", max_deliveries: 3"};
+  test.put("unlucky");
+  const int lost_delivery = GENERATE(1, 2);
+  for (int delivery = 1; delivery <= 2; ++delivery) {
+    const auto receipt = test.take({}, 1000);
+    if (delivery == lost_delivery)
+      test.run_for(2s);
+    else
+      REQUIRE_FALSE(test.nack(receipt)->getDead());
+  }
   test.put("poison before", {.priority = 0});
   test.put("poison behind");
   CHECK(test.take_many(10, {}, 1000).size() == 1);

@@ -185,6 +185,24 @@ class Consumers(ConsumerCase):
             consumer.stop()
         self.play(scenario)
 
+    def test_a_last_retry_after_ordinary_failures_runs_beside_others(self):
+        def scenario(driver, name):
+            queue = self.client.queue(name)
+            queue.put_many(["unlucky", "slow"])
+            for _ in range(18):
+                queue.take().nack()
+            consumer = self.consume(driver, name, concurrency=4, retry_delay_ms=0)
+            self.expect_started(consumer, "unlucky", "slow")
+            consumer.finish(message="unlucky", fail=True)
+            self.assertEqual(consumer.next("message")["deliveries"], 20)
+            queue.put_many(["a", "b"])
+            self.expect_started(consumer, "a", "b")
+            for data in ("a", "b", "unlucky", "slow"):
+                consumer.finish(message=data)
+            self.wait_for_counts(name)
+            consumer.stop()
+        self.play(scenario)
+
     def test_the_retry_delay_doubles_unless_the_caller_sets_it(self):
         def delay_ms(driver, name, deliveries, **options):
             queue = self.client.queue(name)

@@ -266,7 +266,7 @@ type QueuesPeekResult struct {
 type QueuesMessage struct {
 	// The consumer should hold no other message while handling this one, and `take` returns it by
 	// itself. Either timeouts or ends of sessions have returned the message at least twice, so it may
-	// crash the consumer, or this is its last retry.
+	// crash the consumer, or they have returned it once and this is its last retry.
 	Alone bool   `json:"alone"`
 	Data  []byte `json:"data"`
 	// How often `take` has returned the message, including this time.

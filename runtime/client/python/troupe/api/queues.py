@@ -294,7 +294,7 @@ class Message:
     """
     alone: The consumer should hold no other message while handling this one, and `take` returns it
         by itself. Either timeouts or ends of sessions have returned the message at least twice, so
-        it may crash the consumer, or this is its last retry.
+        it may crash the consumer, or they have returned it once and this is its last retry.
     deliveries: How often `take` has returned the message, including this time.
     put_at_ms: Milliseconds since the Unix epoch.
     reason: Why the last delivery has failed.

@@ -286,7 +286,8 @@ public final class Queues {
   /**
    * @param alone The consumer should hold no other message while handling this one, and `take`
    *   returns it by itself. Either timeouts or ends of sessions have returned the message at least
-   *   twice, so it may crash the consumer, or this is its last retry.
+   *   twice, so it may crash the consumer, or they have returned it once and this is its last
+   *   retry.
    * @param deliveries How often `take` has returned the message, including this time.
    * @param putAtMs Milliseconds since the Unix epoch.
    * @param reason Why the last delivery has failed.
