@@ -3,7 +3,6 @@ package troupe
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 )
 
@@ -27,9 +26,9 @@ type overlap struct {
 }
 
 type attempt struct {
+	transfer
 	cancel  context.CancelFunc
 	dropped chan struct{}
-	copies  atomic.Int32
 	answer  *response
 	err     error
 }
@@ -69,6 +68,10 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 				return ended.answer, ended.copies.Load(), ended.err
 			}
 		case <-overdue.C:
+			if o.isReceiving(member.plan.timeout) {
+				overdue.Reset(checkInterval)
+				continue
+			}
 			t.failOver(member, true)
 			if !r.isWrite() || newest.copies.Load() > 0 {
 				return nil, newest.copies.Load(), errSilent
@@ -76,6 +79,9 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 			newest.cancel() // A write that is still connecting need not leave the call in doubt.
 			isAborted = true
 		case <-check.C:
+			if o.isReceiving(member.plan.timeout) {
+				continue
+			}
 			// A proxy may end a long request, and a firewall may forget its connection.
 			isDue := r.Wait > idleWait && since(start) >= shorter(3*t.timeout, maxRenewal) ||
 				r.idle != nil && r.idle.Err() != nil
@@ -92,12 +98,23 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 	}
 }
 
+// isReceiving reports whether a response is on its way. On a slow link, a further attempt would
+// only delay it.
+func (o *overlap) isReceiving(maxPause time.Duration) bool {
+	for _, each := range o.open {
+		if each.hasReceivedWithin(maxPause) {
+			return true
+		}
+	}
+	return false
+}
+
 func (o *overlap) start(parent context.Context, member route, r request) *attempt {
 	ctx, cancel := context.WithCancel(parent)
 	a := &attempt{cancel: cancel, dropped: make(chan struct{})}
 	o.open = append(o.open, a)
 	go func() {
-		a.answer, a.err = o.transport.exchange(ctx, &o.transport.http, member, r, &a.copies)
+		a.answer, a.err = o.transport.exchange(ctx, &o.transport.http, member, r, &a.transfer)
 		select {
 		case o.ended <- a:
 		case <-a.dropped:

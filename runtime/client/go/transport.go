@@ -197,7 +197,7 @@ func (t *transport) sendSpare(ctx context.Context, r request, number int) (*resp
 	member.plan.timeout = r.limit
 	ctx, cancel := context.WithTimeout(ctx, r.limit)
 	defer cancel()
-	return t.exchange(ctx, single, member, r, &atomic.Int32{})
+	return t.exchange(ctx, single, member, r, &transfer{})
 }
 
 // failOver also closes the idle connections, which may lead to the failed member.
@@ -212,7 +212,7 @@ func (t *transport) openStream(parent context.Context, member route, r request) 
 	ctx, cancel := join(parent, member.heard)
 	timer := time.AfterFunc(member.plan.timeout, func() { t.failOver(member, true); cancel() })
 	defer timer.Stop()
-	answer, err := t.exchange(ctx, &t.http, member, r, &atomic.Int32{})
+	answer, err := t.exchange(ctx, &t.http, member, r, &transfer{})
 	if err != nil {
 		if ctx.Err() != nil {
 			err = errSilent
@@ -227,9 +227,9 @@ func (t *transport) openStream(parent context.Context, member route, r request) 
 // exchange sends a request, and counts the copies that may have reached the member. net/http sends
 // another one by itself when a reused connection breaks.
 func (t *transport) exchange(ctx context.Context, pool *http.Transport, member route, r request,
-	copies *atomic.Int32) (*response, error) {
+	state *transfer) (*response, error) {
 	ctx = httptrace.WithClientTrace(context.WithValue(ctx, dialPlan{}, member.plan),
-		&httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { copies.Add(1) }})
+		&httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { state.copies.Add(1) }})
 	out, err := http.NewRequestWithContext(ctx, r.Method, member.url+r.Target, bytes.NewReader(r.Body))
 	if err != nil {
 		return nil, newError(ErrBadRequest, "%w", err)
@@ -261,7 +261,7 @@ func (t *transport) exchange(ctx context.Context, pool *http.Transport, member r
 		}
 	}
 	defer in.Body.Close()
-	body, err := io.ReadAll(in.Body)
+	body, err := io.ReadAll(trackedBody{in.Body, state})
 	if err != nil || in.StatusCode < 300 {
 		return &response{header: in.Header, body: body, sent: sent}, err
 	}

@@ -145,7 +145,7 @@ final class Transport {
         if (retries.isInDoubt) next = next.with("Troupe-Retry", "1");
         var exchange = new Exchange(next, BodyHandlers.ofByteArray(), cancel, members.current());
         try {
-          Response response = overlap.await(exchange, isDue,
+          Response response = overlap.await(exchange, isDue, share,
               Deadline.min(share.plus(next.waitTime()), retries.deadline.remaining()));
           if (response != null) {
             overlap.settle();
@@ -204,8 +204,12 @@ final class Transport {
       this.request = request;
     }
 
-    /** Returns any attempt's response, or null if the next attempt is due without a failure. */
-    Response await(Exchange newest, BooleanSupplier isDue, Duration limit) throws IOException {
+    /**
+     * Returns any attempt's response, or null if the next attempt is due without a failure. A
+     * response may outlast {@code limit} unless it pauses for {@code maxPause}.
+     */
+    Response await(Exchange newest, BooleanSupplier isDue, Duration maxPause, Duration limit)
+        throws IOException {
       if (open.size() > MAX_EARLIER_ATTEMPTS) {
         open.remove(1).abort(); // The oldest is the most likely to have arrived.
       }
@@ -217,6 +221,9 @@ final class Transport {
         if (next != null) {
           Response response = responseOfEarlier(next);
           if (response != null) return response;
+        } else if (open.stream().anyMatch(each -> !each.transfer.untilSilent(maxPause).isZero())) {
+          // On a slow link, a further attempt would only delay this response.
+          if (overdue.hasPassed()) overdue = Deadline.after(CHECK_INTERVAL);
         } else if (overdue.hasPassed()) {
           throw new HttpTimeoutException("no response in time");
         } else if (isDue.getAsBoolean() || needsSuccessor(newest)) {
@@ -279,6 +286,7 @@ final class Transport {
   /** One attempt of a request. */
   final class Exchange {
     final CompletableFuture<HttpResponse<byte[]>> response = new CompletableFuture<>();
+    final Transfer transfer = new Transfer();
     private final Members.Route route;
     private final String member;
     private final String credentials = authorization;
@@ -315,7 +323,8 @@ final class Transport {
       var sender = threads.submit(() -> {
         try {
           var http = members.prepare(route, builder);
-          if (!response.isDone()) response.complete(http.send(builder.build(), handler));
+          if (response.isDone()) return;
+          response.complete(http.send(builder.build(), transfer.tracking(handler)));
         } catch (IOException | InterruptedException | RuntimeException error) {
           response.completeExceptionally(error);
         }

@@ -210,9 +210,13 @@ public final class Watch implements Iterable<Watch.Event>, AutoCloseable {
     }
 
     private String readLine() throws IOException {
-      Optional<String> line;
+      Optional<String> line = null;
       try {
-        line = lines.poll(silenceLimit.toNanos(), TimeUnit.NANOSECONDS);
+        // On a slow link, one long line can take more time than the limit.
+        for (Duration rest = silenceLimit; line == null && !rest.isZero();
+            rest = exchange.transfer.untilSilent(silenceLimit)) {
+          line = lines.poll(rest.toNanos(), TimeUnit.NANOSECONDS);
+        }
       } catch (InterruptedException interruption) {
         throw TroupeException.Interrupted.restoringStatus();
       }
