@@ -106,7 +106,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
-                            LockCycles test_a_process_is_paused_while_its_grant_arrives
+                            LockCycles ThinLinks test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long
                       NEEDS cpp_driver

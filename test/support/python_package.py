@@ -6,12 +6,14 @@ import socket
 import socketserver
 import sys
 import threading
+import time
 
 from . import servers
 from .http import HttpCase
 
 PACKAGE = servers.ROOT / "runtime" / "client" / "python"
 DEADLINE_S = 30
+PACKET_BYTES = 4096
 UNAVAILABLE = b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
 
 sys.path.insert(0, str(PACKAGE))
@@ -66,7 +68,22 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
         self.rewrites = {}  # By some bytes of a request: the bytes that the server gets instead.
         self.answering = threading.Event()  # While it is clear, responses wait in the proxy.
         self.answering.set()
+        self.bytes_per_s = None  # If set, the responses of all connections share this bandwidth.
+        self.throttled_bytes = 0
+        self._link_mutex = threading.Lock()
+        self._link_free_at = 0.0
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+
+    def send_response(self, client, chunk):
+        while chunk and (rate := self.bytes_per_s):
+            packet, chunk = chunk[:PACKET_BYTES], chunk[PACKET_BYTES:]
+            with self._link_mutex:
+                self._link_free_at = max(self._link_free_at, time.monotonic()) + len(packet) / rate
+                self.throttled_bytes += len(packet)
+                delay = self._link_free_at - time.monotonic()
+            time.sleep(max(delay, 0))
+            client.sendall(packet)
+        client.sendall(chunk)
 
     def close(self):
         self.answering.set()
@@ -94,7 +111,7 @@ class _Forwarder(socketserver.BaseRequestHandler):
                     self.request.sendall(chunk.partition(marker)[0])
                     upstream.shutdown(socket.SHUT_RDWR)
                     return
-                self.request.sendall(chunk)
+                proxy.send_response(self.request, chunk)
 
     def _forward_requests(self, upstream):
         is_refused = False

@@ -29,7 +29,8 @@ milliseconds backoff_delay(std::uint32_t deliveries, std::uint64_t random) {
 
 consumer_core::consumer_core(consumer_rules rules)
     : rules_(std::move(rules)),
-      extension_period_(std::clamp(rules_.visibility / 4, milliseconds{1}, milliseconds{60'000})) {
+      extension_period_(std::clamp(rules_.visibility / 4, milliseconds{1}, milliseconds{60'000})),
+      batch_(std::min(client::batch_limit::default_target, extension_period_)) {
   TROUPE_CHECK(rules_.concurrency > 0, "a consumer needs a slot");
 }
 
@@ -176,10 +177,13 @@ void consumer_core::accept(std::vector<message> messages, monotonic_time now) {
   was_queue_empty_ = messages.empty();
   note_progress(now);
   if (!messages.empty()) progress_at_ = now;
+  std::size_t bytes = 0;
   for (auto& next : messages) {
+    bytes += next.data.size();
     prefetched_.push_back(next_id_);
     deliveries_.emplace(next_id_++, delivery{.input = std::move(next), .confirmed_at = now});
   }
+  batch_.arrived(messages.size(), bytes, now - take_sent_at_);
   if (is_draining_) drain();
 }
 
@@ -209,6 +213,7 @@ bool consumer_core::refused(call_id id, const call_error& error, monotonic_time 
     return true;
   }
   if (what != method::take) return false;
+  if (error.is(client::fault::no_answer)) batch_.failed();
   if (pending.subjects.empty()) {
     take_ = take_state::waiting;
     return false;
@@ -251,7 +256,7 @@ consumer_core::effects consumer_core::advance(monotonic_time now) {
     send_extensions(now);
     send_returns();
     if (acks_due_ && now >= *acks_due_) send_acks();
-    send_take();
+    send_take(now);
     // The remaining acks wait only for a take that is about to follow.
     const bool may_wait = server_ == server_age::current && !is_draining_;
     if (may_wait && !prefetched_.empty() && !deliveries_.at(prefetched_.front()).input.alone) {
@@ -306,7 +311,7 @@ bool consumer_core::may_start(const delivery& next, monotonic_time now) const {
   return !next.input.alone || deliveries_.size() == prefetched_.size();
 }
 
-void consumer_core::send_take() {
+void consumer_core::send_take(monotonic_time now) {
   const auto is_ack = [](const auto& entry) { return entry.second.what == method::ack; };
   if (take_ == take_state::after_acks && unsent_acks_.empty() &&
       std::ranges::none_of(calls_, is_ack))
@@ -317,19 +322,20 @@ void consumer_core::send_take() {
   const auto capacity = std::uint64_t{rules_.concurrency} + (is_slow_ ? 0 : rules_.prefetch);
   const auto kept = deliveries_.size() - acks;
   if (kept >= capacity) return;
-  auto room = std::min<std::uint64_t>(capacity - kept, max_call_size);
+  auto room = capacity - kept;
   if (rules_.max_jobs != 0) room = std::min(room, rules_.max_jobs - started_);
   // A drain cancels a waiting take, which can cost a message one of its deliveries. The consumer
   // therefore waits only at an empty queue.
   const bool waits = was_queue_empty_ && acks == 0;
   take_ = waits ? take_state::waiting : take_state::immediate;
+  take_sent_at_ = now;
   const auto acked = acks == 0 ? std::vector<job_id>{} : pop_batch(unsent_acks_);
   if (unsent_acks_.empty()) acks_due_.reset();
   send(method::take, acked,
-       take{.max = static_cast<std::uint32_t>(room),
+       take{.max = batch_.clamp(room),
             .visibility = rules_.visibility,
             .release_with_session = true,
-            .wait = waits ? wait_forever : milliseconds{0},
+            .wait = waits ? client::batch_limit::max_wait : milliseconds{0},
             .acks = receipts_of(acked)});
 }
 

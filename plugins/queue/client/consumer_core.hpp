@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
+#include <troupe/client/batch_limit.hpp>
 #include <troupe/recipes/queue.hpp>
 
 namespace troupe::queues {
@@ -143,7 +144,7 @@ private:
 
   void start_jobs(monotonic_time now);
   [[nodiscard]] bool may_start(const delivery& next, monotonic_time now) const;
-  void send_take();
+  void send_take(monotonic_time now);
   void send_acks();
   void send_returns();
   void send_extensions(monotonic_time now);
@@ -167,6 +168,8 @@ private:
   bool has_session_ = false;
   std::map<call_id, pending_call> calls_;
   take_state take_ = take_state::none;
+  monotonic_time take_sent_at_;
+  client::batch_limit batch_;
   bool was_queue_empty_ = false;  ///< The last take has returned no message.
   server_age server_ = server_age::untested;
   monotonic_time older_until_;

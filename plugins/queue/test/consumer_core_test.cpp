@@ -24,7 +24,7 @@ std::string joined(const lines& words) {
 }
 
 std::string describe(const take& call) {
-  return (call.wait == wait_forever ? "wait " : "take ") + std::to_string(call.max) +
+  return (call.wait > 0ms ? "wait " : "take ") + std::to_string(call.max) +
          (call.acks.empty() ? "" : " acks" + joined(call.acks));
 }
 std::string describe(const ack& call) { return "ack" + joined(call.receipts); }
@@ -266,6 +266,37 @@ TEST_CASE("consumer: a full quota becomes an error only after the acks have arri
   CHECK(one.finish("b") == lines{"ack b"});
   one.core.repeat(one.calls.at("take 2"));
   CHECK(one.step() == lines{"take 2"});
+}
+
+TEST_CASE("consumer: a take asks for as many messages as the link delivers in time") {
+  consumer_core core{{.concurrency = 1000}};
+  core.session_opened();
+  monotonic_time now{1h};
+  consumer_core::call_id id = 0;
+  const auto next_take = [&] {
+    const auto last = core.advance(now).calls.back();
+    id = last.id;
+    return std::get<take>(last.params);
+  };
+  const auto max_after = [&](std::size_t count, std::size_t bytes, milliseconds duration) {
+    now = now + duration;
+    const message each{.data = std::string(bytes, 'x')};
+    core.answered(id, take_result{.messages = std::vector<message>(count, each)}, now);
+    return next_take().max;
+  };
+  CHECK(next_take().max == 16);
+  CHECK(max_after(16, 10'000, 1s) == 32);
+  CHECK(max_after(32, 10'000, 2s) == 32);
+  CHECK(max_after(32, 10'000, 8s) == 8);
+  CHECK(max_after(8, 100, 8s) == 16);  // A slow server is no reason for smaller batches.
+  CHECK(max_after(2, 500'000, 20s) == 1);
+  CHECK(max_after(1, 100, 1s) == 2);
+  CHECK(max_after(0, 0, 10s) == 2);
+  CHECK_FALSE(core.refused(id, {client::fault::no_answer}, now));
+  core.repeat(id);
+  const auto after_failure = next_take();
+  CHECK(after_failure.max == 1);
+  CHECK(after_failure.wait == 10s);  // Without a limit, no take would fail.
 }
 
 TEST_CASE("consumer: the loss of a session") {

@@ -1,11 +1,13 @@
 #include "commands/topic_consumer.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <ostream>
 #include <utility>
 
 #include <troupe/base/restore_info.hpp>
+#include <troupe/client/batch_limit.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/stdout_pipe.hpp>
@@ -135,16 +137,41 @@ private:
     return std::nullopt;
   }
 
-  std::optional<int> consume_page() {
+  /// Makes one call. Returns nothing if that has failed, or if the drain has begun.
+  std::optional<json_value> request_page(std::int64_t wait_ms) {
     const std::uint64_t page_size = options_.command.empty() ? 100 : 1;
     auto params = position_;
-    params["max"] =
-        options_.count == 0 ? page_size : std::min(page_size, options_.count - handled_);
-    params["wait_ms"] = options_.wait_ms();
+    params["max"] = batch_.clamp(
+        options_.count == 0 ? page_size : std::min(page_size, options_.count - handled_));
+    params["wait_ms"] = wait_ms;
+    const auto start = std::chrono::steady_clock::now();
+    auto page = life_.wait(has_group() ? "fetch" : "read", params);
+    if (!page) {
+      batch_.failed();
+      return page;
+    }
+    const auto duration = std::chrono::steady_clock::now() - start;
+    std::size_t bytes = 0;
+    for (const auto& message : page->at("messages"))
+      bytes += cli::data_in(message).size();
+    batch_.arrived(page->at("messages").size(), bytes, duration);
+    return page;
+  }
+
+  /// As `request_page`, but the page is empty only if the consumer's whole wait is over.
+  std::optional<json_value> await_page() {
+    constexpr std::int64_t max_wait_ms = troupe::client::batch_limit::max_wait.count();
     std::optional<cli::wait_notice> notice;
     if (handled_ == 0) notice.emplace(client_.at.err, "a message in the topic " + options_.topic);
-    const auto page = life_.wait(has_group() ? "fetch" : "read", params);
-    notice.reset();
+    for (auto rest_ms = options_.wait_ms();; rest_ms -= max_wait_ms) {
+      const bool is_last = options_.wait_ms() >= 0 && rest_ms <= max_wait_ms;
+      auto page = request_page(is_last ? rest_ms : max_wait_ms);
+      if (is_last || !page || !page->at("messages").empty() || page->at("missed") != 0) return page;
+    }
+  }
+
+  std::optional<int> consume_page() {
+    const auto page = await_page();
     if (!page) return std::nullopt;
     report_changed_history(*page);
     if (page->at("missed") != 0)
@@ -280,6 +307,7 @@ private:
   std::uint64_t joined_in_ = 0;  ///< The number of the session that has the token; zero for none.
   bool must_rejoin_ = false;     ///< A restore has ended the token, but not the session.
   std::uint64_t handled_ = 0;
+  troupe::client::batch_limit batch_;
 };
 
 int consume_messages(recipe_client& client, const consumer_options& given) {

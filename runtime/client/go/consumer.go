@@ -227,6 +227,9 @@ func (c *consumer) take(request *takeRequest) {
 		}
 		sent := time.Now()
 		taken, err := c.calls(session).Take(idling(ctx, c.ctx), params)
+		if isInterruption(err) {
+			c.change(func(h *holdings) { h.batch.failed(); *params.Max = int64(h.batch.count) })
+		}
 		c.warnOfStale(request.acks, taken.Stale)
 		for _, message := range taken.Messages {
 			deliveries = append(deliveries,

@@ -8,6 +8,7 @@ import (
 
 const (
 	maxBatch      = 500                   // The server's limit for the messages of one call.
+	firstTake     = 16                    // On a slow link, a larger batch could outlast its visibility timeout.
 	maxAckDelay   = 50 * time.Millisecond // An ack waits this long for a take that can carry it.
 	refusalMemory = time.Minute           // After a refusal of acks inside a take, they go alone for this long.
 	maxStall      = 30 * time.Second      // Prefetched messages go back if no handler has begun or ended for this long.
@@ -61,6 +62,7 @@ type holdings struct {
 	returning int          // The messages in calls of ack and release.
 	take      *takeRequest // In progress.
 	wasEmpty  bool         // The last take.
+	batch     batchLimit
 
 	acksRefusedUntil time.Time
 	progressAt       time.Time // When messages last arrived, or a handler last began or ended.
@@ -68,7 +70,8 @@ type holdings struct {
 }
 
 func newHoldings(settings Queue) holdings {
-	return holdings{settings: settings, running: map[*delivery]bool{}}
+	return holdings{settings: settings, running: map[*delivery]bool{},
+		batch: batchLimit{firstTake, maxBatch, shorter(batchTarget, settings.Visibility/4)}}
 }
 
 func (h *holdings) advance(phase consumerPhase) {
@@ -136,8 +139,8 @@ func (h *holdings) beginTake() *takeRequest {
 	if room <= 0 || h.runsAlone() {
 		return nil
 	}
-	if room > maxBatch {
-		room = maxBatch
+	if room > h.batch.count {
+		room = h.batch.count
 	}
 	// A waiting take forces the next acks into calls of their own.
 	h.take = &takeRequest{room, acks, len(acks) == 0 && (h.wasEmpty || h.started() == 0)}
@@ -146,13 +149,15 @@ func (h *holdings) beginTake() *takeRequest {
 }
 
 func (h *holdings) endTake(deliveries []*delivery) {
-	free := h.settings.Concurrency - len(h.running)
+	free, bytes := h.settings.Concurrency-len(h.running), 0
 	for i, d := range deliveries {
 		d.isPrefetched = i >= free || d.Alone && h.started() > 0
+		bytes += len(d.Data)
 	}
 	h.waiting, h.take, h.wasEmpty = deliveries, nil, len(deliveries) == 0
 	if !h.wasEmpty {
 		h.progressAt = time.Now()
+		h.batch.arrived(len(deliveries), bytes, time.Since(deliveries[0].confirmed))
 	}
 }
 

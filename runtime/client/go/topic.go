@@ -79,7 +79,8 @@ func (t *Topic) PublishMessages(ctx context.Context, messages ...api.TopicsNewMe
 func (t *Topic) Consume(ctx context.Context, group string, options TopicConsumerOptions,
 	handler func(context.Context, Record) error) error {
 	options.Name = orDefault(options.Name, fmt.Sprint(hostName(), "-", os.Getpid()))
-	c := &topicConsumer{topic: *t, group: group, options: options, own: t.client.newRenewedSession(false)}
+	c := &topicConsumer{topic: *t, group: group, options: options, own: t.client.newRenewedSession(false),
+		batch: batchLimit{maxFetch, maxFetch, batchTarget}}
 	defer c.close()
 	return c.run(ctx, handler)
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"troupe.example/troupe/api"
 )
+
+const maxFetch = 100
 
 // topicConsumer is the state of one call of Topic.Consume. The Python and Java libraries have the
 // same rules.
@@ -15,6 +18,7 @@ type topicConsumer struct {
 	group   string
 	options TopicConsumerOptions
 	own     *renewedSession
+	batch   batchLimit
 
 	joined    *Session // The session of token. Nil while the consumer is a standby.
 	token     uint64
@@ -107,11 +111,20 @@ func (c *topicConsumer) join(ctx context.Context) error {
 }
 
 func (c *topicConsumer) fetch(ctx context.Context) error {
+	start, bytes := time.Now(), 0
 	page, err := c.topic.calls(c.joined).Fetch(idling(ctx, ctx), api.TopicsFetchParams{
-		Topic: c.topic.Name, Group: c.group, Token: c.token, Offset: &c.position, WaitMs: pollMs})
+		Topic: c.topic.Name, Group: c.group, Token: c.token, Offset: &c.position, WaitMs: pollMs,
+		Max: api.Ptr(int64(c.batch.count))})
 	if err != nil {
+		if isInterruption(err) {
+			c.batch.failed()
+		}
 		return err
 	}
+	for _, message := range page.Messages {
+		bytes += len(message.Data)
+	}
+	c.batch.arrived(len(page.Messages), bytes, time.Since(start))
 	if page.Missed > 0 {
 		loss := fmt.Sprintf("the retention has deleted %d messages from offset %d", page.Missed, c.position)
 		if !c.options.SkipMissed {

@@ -7,22 +7,25 @@ import json
 import os
 import socket
 import threading
+import time
 from collections.abc import Iterable, Iterator
 from typing import Any, Literal
 
 from ._calls import Calls
+from ._core.batch_limit import BatchLimit
 from ._core.calls import POLL_S, batch, milliseconds, polls
 from ._core.components import Component
 from ._core.runner import is_set
 from ._errors import Error, Fenced, OutcomeUnknown, SessionExpired, Stopped
 from ._hints import hinted
-from ._lifecycle import Intent
+from ._lifecycle import INTERRUPTIONS, Intent
 from ._log import log
 from ._runner import Runner
 from ._session import RenewedSession, Session, Sessions
 from ._values import Json, bytes_in
 
 Start = Literal["earliest", "latest"]
+MAX_FETCH = 100
 
 
 class MessagesMissed(Error):
@@ -105,6 +108,7 @@ class Consumer:
         self._skip_missed = skip_missed
         self._session: Session | None = None  # In which the consumer has joined.
         self._fetched: collections.deque[Record] = collections.deque()
+        self._batch = BatchLimit(MAX_FETCH, MAX_FETCH)
         self._position = 0  # Behind the last message that was returned.
         self._committed = 0
 
@@ -188,11 +192,22 @@ class Consumer:
     def _leave(self) -> None:
         self._call("leave", token=str(self.token))
 
+    def _fetch_page(self, session: Session) -> Page:
+        start = time.monotonic()
+        try:
+            page = _page_from(self._call.in_session(session)(
+                "fetch", token=str(self.token), offset=self._position, max=self._batch.count,
+                wait_ms=milliseconds(POLL_S)))
+        except INTERRUPTIONS:
+            self._batch.failed()
+            raise
+        self._batch.arrived(len(page.messages), sum(len(each.data) for each in page.messages),
+                            time.monotonic() - start)
+        return page
+
     def _fetch(self, session: Session) -> None:
         try:
-            page = _page_from(self._runner.retry_in_session(lambda: self._call.in_session(session)(
-                "fetch", token=str(self.token), offset=self._position,
-                wait_ms=milliseconds(POLL_S))))
+            page = self._runner.retry_in_session(lambda: self._fetch_page(session))
         except (Fenced, SessionExpired) as error:
             if self._reset_if_restored(error) or self._has_lost_session():
                 return

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include <troupe/client/batch_limit.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/recipes/topic.hpp>
 
@@ -50,34 +52,50 @@ public:
   explicit topic_subscription(const subscribe& request)
       : next_{.topic = request.topic,
               .offset = request.offset,
-              .max = request.max_unhandled,
-              .wait = wait_forever,
-              .mount = request.mount} {
+              .wait = client::batch_limit::max_wait,
+              .mount = request.mount},
+        max_unhandled_(request.max_unhandled) {
     next_.generation = request.generation;
   }
 
-  call_result<encoded_call> next_call() override { return request_traits<read>::encode(next_); }
+  call_result<encoded_call> next_call() override {
+    // The session repeats a call that has failed, and does not report that.
+    if (std::exchange(is_unanswered_, true)) batch_.failed();
+    next_.max = batch_.clamp(max_unhandled_);
+    sent_at_ = std::chrono::steady_clock::now();
+    return request_traits<read>::encode(next_);
+  }
 
   call_result<step> on_answer(const call_result<blob>& answer) override {
     auto page = answer ? request_traits<read>::decode(*answer) : answer.error();
     if (!page) return page.error();
+    is_unanswered_ = false;
+    // An empty page shows only that the wait is over, so the next call repeats this one.
+    if (page->messages.empty() && page->missed == 0) return step{};
     next_.offset = page->next_offset;
     next_.generation = page->generation;
     missed_ += page->missed;
     lost_ += page->lost;
     reused_ += page->reused;
     step next;
+    std::size_t bytes = 0;
     for (auto& received : page->messages) {
+      bytes += received.data.size();
       next.messages.push_back(caf::make_message(
           delivery{next_.topic, received.offset, std::move(received.data), received.time,
                    std::exchange(missed_, 0), std::exchange(lost_, 0), page->generation,
                    std::exchange(reused_, 0)}));
     }
+    batch_.arrived(next.messages.size(), bytes, std::chrono::steady_clock::now() - sent_at_);
     return next;
   }
 
 private:
   read next_;
+  std::uint32_t max_unhandled_;
+  client::batch_limit batch_;
+  std::chrono::steady_clock::time_point sent_at_;
+  bool is_unanswered_ = false;                       ///< The last call.
   std::int64_t missed_ = 0, lost_ = 0, reused_ = 0;  ///< Not yet reported in a delivery.
 };
 

@@ -285,12 +285,17 @@ class Consumer:
 
     async def _call_take(self, take: Take, session: Session, key: str) -> list[Delivery]:
         sent, parameters = now(), self._parameters(take, POLL_S if take.waits else 0)
-        with idling(self._needs_no_messages):
-            results = await self._call.in_session(session, "take", parameters, key)
+        try:
+            with idling(self._needs_no_messages):
+                results = await self._call.in_session(session, "take", parameters, key)
+        except INTERRUPTIONS:
+            self._change(self._holdings.batch.failed)
+            raise
         return self._deliveries(take, results, session, sent)
 
     def _parameters(self, take: Take, wait: float) -> Json:
-        parameters: Json = {"max": take.count, "release_with_session": True,
+        parameters: Json = {"max": min(take.count, self._holdings.batch.count),
+                            "release_with_session": True,
                             "visibility_ms": milliseconds(self._settings.visibility),
                             "wait_ms": milliseconds(wait)}
         if take.acks:

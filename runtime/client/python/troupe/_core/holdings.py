@@ -10,9 +10,11 @@ import enum
 import math
 import random
 
+from .batch_limit import TARGET_S, BatchLimit
 from .messages import MAX_BATCH, Message
 from .session import Session
 
+FIRST_BATCH = 16  # On a slow link, a larger one could outlast its visibility timeout.
 MAX_ACK_DELAY_S = 0.05  # An ack waits this long for a take that can carry it.
 REFUSAL_MEMORY_S = 60.0  # After a refusal of acks inside a take, they go alone for this long.
 MAX_STALL_S = 30  # Prefetched messages go back if no handler has begun or ended for this long.
@@ -95,6 +97,7 @@ class Holdings:
 
     def __init__(self, settings: Settings) -> None:
         self.phase = Phase.TAKING
+        self.batch = BatchLimit(FIRST_BATCH, MAX_BATCH, min(TARGET_S, settings.visibility / 4))
         self._settings = settings
         self._waiting: collections.deque[Delivery] = collections.deque()
         self._running: set[Delivery] = set()  # A failed message stays until its nack is answered.
@@ -180,13 +183,15 @@ class Holdings:
         # A waiting take forces the next acks into calls of their own.
         waits = not acks and (self._was_empty or not self._started)
         del self._finished[:len(acks)]
-        self._take = Take(min(room, MAX_BATCH), acks, waits)
+        self._take = Take(min(room, self.batch.count), acks, waits)
         return self._take
 
     def end_take(self, deliveries: list[Delivery], now: float) -> None:
         assert not self._waiting
         if deliveries:
             self._progress_at = now
+            self.batch.arrived(len(deliveries), sum(len(each.message.data) for each in deliveries),
+                               now - deliveries[0].confirmed_at)
         free = self._settings.concurrency - len(self._running)
         for index, delivery in enumerate(deliveries):
             delivery.is_prefetched = index >= free or delivery.is_alone and self._started > 0

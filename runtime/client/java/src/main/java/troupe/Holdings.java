@@ -23,6 +23,8 @@ final class Holdings {
   static final int MAX_BATCH = 500;
   /** Prefetched messages go back if no handler has begun or ended for this long. */
   static final Duration MAX_STALL = Duration.ofSeconds(30);
+  /** On a slow link, a larger batch could outlast its visibility timeout. */
+  private static final int FIRST_BATCH = 16;
   /** An ack waits this long for a take that can carry it. */
   private static final Duration MAX_ACK_DELAY = Duration.ofMillis(50);
   /** After a refusal of acks inside a take, they go alone for this long. */
@@ -70,6 +72,7 @@ final class Holdings {
 
   record Release(List<Delivery> deliveries) implements Supply {}
 
+  final BatchLimit batch;
   private final int concurrency;
   private final int prefetch;
   private final Duration visibility;
@@ -89,6 +92,8 @@ final class Holdings {
     this.concurrency = concurrency;
     this.prefetch = prefetch;
     this.visibility = visibility;
+    batch = new BatchLimit(FIRST_BATCH, MAX_BATCH,
+        Deadline.min(BatchLimit.TARGET, visibility.dividedBy(4)));
   }
 
   boolean hasReached(Phase other) {
@@ -153,7 +158,7 @@ final class Holdings {
     if (room <= 0 || running.stream().anyMatch(each -> each.message.alone())) return null;
     // A waiting take forces the next acks into calls of their own.
     boolean waits = acks == 0 && (wasEmpty || started() == 0);
-    take = new Take((int) Math.min(room, MAX_BATCH), removeFinished(acks), waits);
+    take = new Take((int) Math.min(room, batch.count()), removeFinished(acks), waits);
     return take;
   }
 
@@ -166,7 +171,10 @@ final class Holdings {
     }
     take = null;
     wasEmpty = deliveries.isEmpty();
-    if (!wasEmpty) stallsAt = Deadline.after(MAX_STALL);
+    if (wasEmpty) return;
+    stallsAt = Deadline.after(MAX_STALL);
+    long bytes = deliveries.stream().mapToLong(each -> each.message.data().length).sum();
+    batch.arrived(deliveries.size(), bytes, deliveries.get(0).confirmed.elapsed());
   }
 
   /** Leaves the take's acks to {@link #beginAcks}. */

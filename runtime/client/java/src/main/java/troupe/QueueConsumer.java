@@ -301,7 +301,9 @@ public final class QueueConsumer extends Loop {
       boolean wereAcksRefused = !take.acks().isEmpty() && error.status() != 0 && !error.isOutage();
       if (!wereAcksRefused && !error.isOutage()) fail(error);
       change(() -> holdings.failTake(wereAcksRefused));
-      if (error.isOutage()) outage.failed(error);
+      if (!error.isOutage()) return;
+      change(holdings.batch::failed);
+      outage.failed(error);
     }
   }
 

@@ -17,6 +17,7 @@ public final class TopicConsumer extends Loop {
   // The Python and Go libraries have the same rules.
 
   private static final long POLL_MS = 1000; // A stop waits for the poll.
+  private static final int MAX_FETCH = 100;
 
   private final Sessions.Renewed sessions;
   private final String component;
@@ -31,6 +32,7 @@ public final class TopicConsumer extends Loop {
   private boolean skipMissed;
 
   private final Deque<Topics.Message> fetched = new ArrayDeque<>();
+  private final BatchLimit batch = new BatchLimit(MAX_FETCH, MAX_FETCH, BatchLimit.TARGET);
   private Session joined; // The session of `token`. Null while the consumer is a standby.
   private long token;
   private long position; // The first message that is neither handled nor skipped.
@@ -146,6 +148,7 @@ public final class TopicConsumer extends Loop {
       outage.succeeded();
     } catch (TroupeException error) {
       if (!error.isOutage()) throw error;
+      if (joined != null) batch.failed();
       outage.failed(error);
     }
   }
@@ -169,9 +172,12 @@ public final class TopicConsumer extends Loop {
   }
 
   private void fetch() {
-    var request = new Topics.FetchParams().topic(topic).group(group).token(token).offset(position);
-    var page =
-        new Topics(joined.idling(this::isStopping), component).fetch(request.waitMs(POLL_MS));
+    var request = new Topics.FetchParams().topic(topic).group(group).token(token).offset(position)
+        .max(batch.count()).waitMs(POLL_MS);
+    var start = Deadline.now();
+    var page = new Topics(joined.idling(this::isStopping), component).fetch(request);
+    long bytes = page.messages().stream().mapToLong(each -> each.data().length).sum();
+    batch.arrived(page.messages().size(), bytes, start.elapsed());
     if (page.missed() > 0) {
       String loss =
           "the retention has deleted " + page.missed() + " messages from offset " + position;
