@@ -72,6 +72,7 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
         self.throttled_bytes = 0
         self._link_mutex = threading.Lock()
         self._link_free_at = 0.0
+        self._closed = threading.Event()
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
     def send_response(self, client, chunk):
@@ -81,11 +82,12 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
                 self._link_free_at = max(self._link_free_at, time.monotonic()) + len(packet) / rate
                 self.throttled_bytes += len(packet)
                 delay = self._link_free_at - time.monotonic()
-            time.sleep(max(delay, 0))
+            self._closed.wait(delay)
             client.sendall(packet)
         client.sendall(chunk)
 
     def close(self):
+        self._closed.set()
         self.answering.set()
         self.shutdown()
         self.server_close()

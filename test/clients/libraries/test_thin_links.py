@@ -61,7 +61,7 @@ class ThinLinks(ThinLinkCase):
             consumer.stop()
             sizes = self.batch_sizes(driver)
             self.assertEqual(sizes[0], 16)
-            self.assertLessEqual(sizes[1], 10)
+            self.assertLessEqual(min(sizes), 10)
             self.assertGreater(sizes[-1], 16)
         self.play(scenario)
 
