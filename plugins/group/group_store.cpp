@@ -10,6 +10,7 @@
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
+#include "member_reports.hpp"
 #include "state_store.hpp"
 #include "view_history.hpp"
 
@@ -150,6 +151,7 @@ void group_store::join(group_member member, std::string_view data) {
   if (join_needs_room()) txn_.require_room();
   sdk::txn::check_limit("max_members", txn_.child_count(root_) + 1, options_.max_members, root_);
   txn_.create_ephemeral(txn_.ensure(root_) / member.name, data);
+  txn_.remove(departed_reports() / member.name);
   member.incarnation = txn_.id().value;
   member.native = true;
   joins_.push_back(std::move(member));
@@ -311,6 +313,7 @@ void group_store::mark_departed(member_index member, api::State reason) {
   auto& departed = members_.at(static_cast<std::size_t>(member));
   departed.state = reason;
   departed.departed_ms = txn_.elapsed().ms;
+  if (departed.is_leaving) keep_stuck_keys(txn_, *this, departed);
   txn_.remove(report_of(departed.incarnation));
   for (auto& partition : partitions_)
     if (partition.owner == member) partition.owner = no_member;

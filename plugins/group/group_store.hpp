@@ -102,6 +102,8 @@ public:
   [[nodiscard]] sdk::znode report_of(std::uint64_t incarnation) const {
     return reports() / std::to_string(incarnation);
   }
+  /// Its only child has the name and the last report of a member that left with stuck keys.
+  [[nodiscard]] sdk::znode departed_reports() const { return reports() / "departed"; }
   /// Returns the member's znode, if it is that of this incarnation.
   [[nodiscard]] std::optional<troupe::tree_view::node_facts>
   znode_of(std::string_view member, std::uint64_t incarnation) const;

@@ -14,16 +14,17 @@ using report_record = sdk::record<api::StoredReport>;
 constexpr unsigned max_report_entries = 8;
 /// A host that has just failed stays a member until its session expires.
 constexpr std::chrono::seconds unreachable_grace{5};
+/// The servers never learn when the process of a departed member ends.
+constexpr std::chrono::minutes departed_report_lifetime{15};
 
 void copy_entries(capnp::List<capnp::Text>::Reader from, capnp::List<capnp::Text>::Builder to) {
   for (unsigned i = 0; i < to.size(); ++i)
     to.set(i, printable_prefix(sdk::view_of(from[i])));
 }
 
-std::optional<report_record> find_report(sdk::txn& txn, const group_reader& group,
-                                         std::uint64_t incarnation) {
+std::optional<report_record> find_report(sdk::txn& txn, const sdk::znode& node) {
   try {
-    return sdk::read_record<api::StoredReport>(txn, group.report_of(incarnation));
+    return sdk::read_record<api::StoredReport>(txn, node);
   } catch (const troupe::decision_refused&) {
     return std::nullopt;  // The member's next report replaces a corrupt one.
   }
@@ -35,9 +36,26 @@ std::optional<sdk::object_trouble> first_trouble(sdk::txn& txn, const group_stor
                                                  Check check) {
   if (txn.child_count(group.reports()) == 0) return std::nullopt;
   for (const auto& member : group.members()) {
-    const auto report = find_report(txn, group, member.incarnation);
+    const auto report = find_report(txn, group.report_of(member.incarnation));
     if (!report) continue;
     if (auto trouble = check(member.name, **report)) return trouble;
+  }
+  return std::nullopt;
+}
+
+std::optional<sdk::object_trouble> stuck_key_of_departed(sdk::txn& txn, const group_reader& group) {
+  for (const auto& member : txn.children(group.departed_reports(), 1)) {
+    if (!is_usable_name(member)) continue;
+    const auto node = group.departed_reports() / member;
+    const auto report = find_report(txn, node);
+    if (!report || (*report)->getStuckKeys().size() == 0 ||
+        sdk::time_since_change(txn, txn.find(node).value().stat) >= departed_report_lifetime)
+      continue;
+    const std::string key{sdk::view_of((*report)->getStuckKeys()[0])};
+    return sdk::object_trouble{.note = key + " on " + member,
+                               .sentence = "The key " + key + " of the group " + group.name() +
+                                           " had not stopped when the member " + member +
+                                           " left, so that process may still be running."};
   }
   return std::nullopt;
 }
@@ -69,9 +87,18 @@ void store_report(sdk::txn& txn, const group_reader& group,
   if (const auto found = txn.find(node); !found || found->data != data) txn.put(node, data.view());
 }
 
+void keep_stuck_keys(sdk::txn& txn, const group_reader& group, const group_member& departed) {
+  const auto node = group.report_of(departed.incarnation);
+  const auto report = find_report(txn, node);
+  if (!report || (*report)->getStuckKeys().size() == 0) return;
+  const std::string data{txn.find(node).value().data.view()};
+  if (txn.remove_some(group.departed_reports()))
+    txn.put(group.departed_reports() / departed.name, data);
+}
+
 void write_report(sdk::txn& txn, const group_reader& group, std::uint64_t incarnation,
                   api::MemberStatus::Builder status) {
-  const auto report = find_report(txn, group, incarnation);
+  const auto report = find_report(txn, group.report_of(incarnation));
   if (!report) return;
   status.setEntities((*report)->getEntities());
   status.setUnreachable((*report)->getUnreachable());
@@ -105,7 +132,8 @@ std::optional<sdk::object_trouble> stuck_key(sdk::txn& txn, const group_store& g
                                .sentence = "The key " + key + " of the group " + group.name() +
                                            " does not stop on the member " + reporter + "."};
   };
-  return first_trouble(txn, group, check);
+  if (auto trouble = first_trouble(txn, group, check)) return trouble;
+  return stuck_key_of_departed(txn, group);
 }
 
 }  // namespace groups

@@ -55,11 +55,11 @@ struct durable_world : troupe::testing::recipe_fixture {
       fill(params);
     });
   }
-  template <class Method>
-  auto call_as(const host& member, Method method) {
+  auto call_as(const host& member, auto method, auto... fill_more) {
     const auto fill = [&](auto params) {
       params.setMember(member.name);
       params.setIncarnation(member.incarnation);
+      (fill_more(params), ...);
     };
     return finish(start(method, fill, {member.session}));
   }
@@ -404,6 +404,22 @@ TEST_CASE("alarms that repeat are a finding until all have ended", "[simulation]
   REQUIRE(fire() == 1);
   CHECK_THAT(seen["group_alarms_failing"], Catch::Contains("key " + other + " of the group g"));
   REQUIRE(end_alarm(other) == error_code::ok);
+  test.run_for(15s);
+  CHECK(seen.empty());
+}
+
+TEST_CASE("a stuck key outlasts its member's departure", "[simulation]") {
+  sentences seen;
+  auto test = world_with_findings(seen);
+  const auto ann = test.join("ann", 1);
+  test.call_as(ann, &methods::markLeavingRequest);
+  test.call_as(ann, &methods::reportRequest, [](auto params) { params.setStuckKeys({"eve"}); });
+  test.leave(ann);
+  test.join("bob", 1);
+  test.run_for(15s);
+  CHECK_THAT(seen["group_keys_stuck"], Catch::Matches("The key eve .* the member ann left.*"));
+  SECTION("until it returns") { test.join("ann", 1); }
+  SECTION("for a limited time") { test.run_for(15min); }
   test.run_for(15s);
   CHECK(seen.empty());
 }
