@@ -186,6 +186,8 @@ if(TARGET Troupe::entities_tcp)
 endif()
 troupe_small_test_program(entity_tests patterns recipes/patterns/entities_test.cpp
                           recipes/patterns/durable_entities_test.cpp
+                          recipes/patterns/slow_entities_test.cpp
+                          recipes/patterns/entity_wake_test.cpp
                           recipes/patterns/entity_router_test.cpp)
 target_link_libraries(entity_tests PRIVATE Troupe::entities)
 target_compile_definitions(

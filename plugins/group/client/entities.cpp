@@ -15,6 +15,7 @@
 #include "../core/state_limits.hpp"
 #include "failures.hpp"
 #include "linked_member.hpp"
+#include "mailbox_probe.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -28,7 +29,6 @@ constexpr std::uint32_t max_partitions = 4096;
 constexpr milliseconds alarm_pause{1'000};
 /// Many keys can fail alike, so the log names one of them in this time.
 constexpr milliseconds wake_warning_period{60'000};
-constexpr std::size_t max_logged_key_bytes = 100;
 /// No deadline within this time overflows.
 constexpr milliseconds max_period = std::chrono::years{100};
 
@@ -114,6 +114,9 @@ private:
       on_save(sender, std::move(content.get_mutable_as<save>(0)));
     } else if (content.match_elements<passivate>()) {
       on_passivate(sender);
+    } else if (content.match_elements<mailbox_probed>()) {
+      const auto& probed = content.get_as<mailbox_probed>(0);
+      core().on_mailbox_probed(probed.operation, probed.key);
     } else if (!on_link_message(content) && !on_listen_event(content)) {
       refuse_malformed(content);
     }
@@ -161,6 +164,11 @@ private:
     relay(handle_of(actor), id, adapter::without_first(pending.content));
   }
 
+  void probe_mailbox(routing::operation_id operation, const std::string& key,
+                     routing::actor_ref actor) override {
+    send_probe(*this, handle_of(actor), {operation, key});
+  }
+
   void forward(request_id id, routing::member_id owner, std::uint64_t token,
                std::optional<routing::forward_terms> terms) override {
     auto& pending = pending_.at(id);
@@ -169,19 +177,19 @@ private:
   }
 
   void on_reply(request_id id, caf::message answer) {
+    const auto error =
+        answer.match_elements<caf::error>() ? answer.get_as<caf::error>(0) : caf::error{};
     const auto found = pending_.find(id);
     if (found == pending_.end()) {
-      if (!on_link_answer(id, answer)) core().on_late_answer(id);
+      if (!on_link_answer(id, answer)) core().on_late_answer(id, !error);
       return;
     }
     auto& pending = found->second;
-    const auto error =
-        answer.match_elements<caf::error>() ? answer.get_as<caf::error>(0) : caf::error{};
-    // After a dropped promise, the request ends with its receiver or at its deadline.
-    if (pending.where == place::here || is_dropped_promise(error)) return;
+    // After a dropped promise, a caller's request ends with its receiver or at its deadline.
+    if (pending.where == place::here || (is_dropped_promise(error) && !is_wake(pending))) return;
     const bool is_from_peer = std::exchange(pending.where, place::here) == place::peer;
     if (is_from_peer && is_returned(error)) return core().on_returned(id);
-    core().on_answer(id, !error);
+    if (!core().on_answer(id, !error)) return;
     if (is_receiver_failure(error))
       return reject(id, is_from_peer ? failure::member_lost : failure::entity_failed, {});
     if (pending.promise)
@@ -214,7 +222,7 @@ private:
   void warn_of_wake(const pending_request& pending, const std::string& cause) {
     if (std::exchange(has_warned_of_wake_, true)) return;
     after(wake_warning_period, [this] { has_warned_of_wake_ = false; });
-    const auto key = pending.content.get_as<std::string>(0).substr(0, max_logged_key_bytes);
+    const auto key = key_as_text(pending.content.get_as<std::string>(0));
     warn({troupe::client::fault::refused, "entity_failed",
           "the wake of the key " + key + " of the group " + setup().group + " has failed (" +
               cause +
@@ -255,7 +263,7 @@ private:
     if (!child) return {.error = "the function has returned a null handle"};
     const auto actor = caf::actor_cast<caf::actor_control_block*>(child);
     if (!is_entity(actor)) adopt(child);
-    return {actor};
+    return {.actor = actor, .answers_probes = answers_probes(child)};
   }
 
   void stop_actor(routing::actor_ref actor, bool kills) override {

@@ -56,6 +56,14 @@ call_error bad_request(std::string message) {
   return {troupe::client::fault::bad_arguments, "bad_arguments", std::move(message)};
 }
 
+std::string key_as_text(std::string_view key) {
+  constexpr std::size_t max_bytes = 100;
+  std::string text;
+  for (const char byte : key.substr(0, max_bytes))
+    text += byte >= ' ' && byte <= '~' ? byte : '?';
+  return text;
+}
+
 call_error failure_error(const entities_options& options, const std::string& subject,
                          failure reason, const std::string& detail) {
   const auto& text = text_of(reason);

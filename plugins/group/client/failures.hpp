@@ -13,6 +13,9 @@ namespace troupe::groups {
 
 [[nodiscard]] call_error bad_request(std::string message);
 
+/// A key may have any bytes. Returns its start, with `?` for each byte that is not printable.
+[[nodiscard]] std::string key_as_text(std::string_view key);
+
 /// `subject` is a text such as "the request for the key eve". `detail` may be empty.
 [[nodiscard]] call_error failure_error(const entities_options& options, const std::string& subject,
                                        routing::failure reason, const std::string& detail);

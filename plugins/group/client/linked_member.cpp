@@ -30,6 +30,8 @@ namespace {
 
 /// A caller that has vanished delays a stop by this time.
 constexpr milliseconds farewell_patience{1'000};
+constexpr milliseconds dying_actor_pause{10};
+constexpr std::size_t max_named_keys = 8;
 /// Each value of a message slows CAF 0.17 down, so a deadline and a `caller_kind` share one.
 constexpr unsigned caller_bits = 2;
 
@@ -131,7 +133,7 @@ bool linked_member::on_link_answer(routing::request_id id, const caf::message& a
   if (auto sent = farewells_.extract(id)) {
     if (!sent.mapped().is_second && answer.match_elements<bool>())
       send_farewell({std::move(sent.mapped().caller), true});
-    if (farewells_.empty()) leave_group();
+    if (farewells_.empty()) report_and_leave();
     return true;
   }
   const auto found =
@@ -160,13 +162,39 @@ void linked_member::on_members(const std::vector<member_status>& members) {
   };
   std::erase_if(peers_, has_departed);
   std::erase_if(callers_, has_departed);
+  for (const auto& status : members)
+    if (status.incarnation == incarnation()) own_name_ = status.member;
 }
 
 void linked_member::on_drained() {
-  if (incarnation() == 0 || callers_.empty()) return leave_group();
+  if (incarnation() == 0 || callers_.empty()) return report_and_leave();
   for (const auto& [peer, caller] : callers_)
     send_farewell({caller});
-  after(farewell_patience, [this] { leave_group(); });
+  after(farewell_patience, [this] { report_and_leave(); });
+}
+
+void linked_member::report_and_leave() {
+  if (!core().has_ever_killed()) return leave_group();
+  if (core().has_dying_actor()) return after(dying_actor_pause, [this] { report_and_leave(); });
+  if (std::exchange(has_sent_last_report_, true)) return;
+  report last{.group = setup().group,
+              .member = own_name_,
+              .incarnation = incarnation(),
+              .mount = setup().mount};
+  const auto stuck = core().stuck_keys();
+  std::string names;
+  for (std::size_t i = 0; i < std::min(stuck.size(), max_named_keys); ++i)
+    names += (names.empty() ? "" : ", ") + last.stuck_keys.emplace_back(key_as_text(stuck[i]));
+  if (stuck.size() > max_named_keys)
+    names += " and " + std::to_string(stuck.size() - max_named_keys) + " more";
+  if (!stuck.empty())
+    warn({troupe::client::fault::refused, "entity_stuck",
+          "this process cannot end, because the actors of these keys have outlived a kill: " +
+              names + "; kill the process, and look for a blocking call or an `await` in them"});
+  if (incarnation() == 0) return leave_group();
+  // The servers keep this report after the departure. Those below feature level 7 refuse it.
+  call(std::move(last), [this](const call_result<report_result>&) { leave_group(); });
+  after(farewell_patience, [this] { leave_group(); });  // A lost session gives no answer.
 }
 
 void linked_member::send_farewell(farewell next) {

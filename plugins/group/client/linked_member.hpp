@@ -52,11 +52,15 @@ private:
   void on_drained() override;
   void on_connected(routing::member_id peer, const caf::actor& target);
   void send_farewell(farewell next);
+  /// Waits until each killed actor has ended or is stuck, reports the stuck ones, and leaves.
+  void report_and_leave();
 
   routing::request_id last_id_ = 0;
   std::map<routing::member_id, connection> peers_;
   std::map<routing::member_id, caf::actor> callers_;  ///< The members that have probed this one.
   std::map<routing::request_id, farewell> farewells_;
+  std::string own_name_;
+  bool has_sent_last_report_ = false;
 };
 
 }  // namespace troupe::groups

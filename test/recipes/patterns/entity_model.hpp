@@ -17,7 +17,7 @@ struct process final : effects {
     actor* owner = nullptr;
     std::uint64_t value = 0;
     std::optional<duration> wake_after;
-    std::function<void()> then;
+    std::function<void(bool)> on_end;
   };
 
   process(world& shared, std::size_t number)
@@ -63,11 +63,17 @@ struct process final : effects {
     if (ended.source->on_end) ended.source->on_end();
   }
 
-  void take_answer(request_id id, std::optional<failure> error) {
-    if (!requests.contains(id)) return core.on_late_answer(id);
-    if (error == failure::returned) return core.on_returned(id);
-    core.on_answer(id, !error);
-    finish(id, error);
+  /// Returns true if the answer is passed on.
+  bool take_answer(request_id id, std::optional<failure> error) {
+    if (!requests.contains(id)) {
+      core.on_late_answer(id, !error);
+    } else if (error == failure::returned) {
+      core.on_returned(id);
+    } else if (core.on_answer(id, !error)) {
+      finish(id, error);
+      return true;
+    }
+    return false;
   }
 
   void reject(request_id id, failure reason, const std::string&) override {
@@ -142,10 +148,14 @@ struct process final : effects {
     expect(++receiver.unanswered <= options.max_unanswered + options.max_per_key() ||
                !options.is_strict,
            "a mailbox exceeds its bound");
-    const auto answer = [this, id, &receiver] {
+    const auto answer = [this, id, &receiver, alarm = handed.alarm](bool is_success) {
       if (all.fault(60)) return;
       --receiver.unanswered;
-      take_answer(id, {});
+      if (alarm != 0) receiver.has_wake = false;
+      if (alarm != 0 && is_success) receiver.answered_alarm = alarm;
+      const bool is_unsaved = is_success && receiver.has_failed_save;
+      const auto error = is_success ? std::nullopt : std::optional{failure::entity_failed};
+      expect(!take_answer(id, error) || !is_unsaved, "an answer shows a state that is not saved");
     };
     if (handed.source == nullptr) return deliver_wake(receiver, handed.alarm, answer);
     auto& source = *handed.source;
@@ -153,31 +163,47 @@ struct process final : effects {
     expect(!std::exchange(source.is_delivered, true), "a request is delivered twice");
     expect(all.now < source.deadline, "an expired request is handed over");
     receiver.mailbox.emplace_back([=, this, &receiver, &source] {
-      const auto commit = [=, this, &receiver] { save(receiver, answer); };
+      const auto commit = [=, this, &receiver] {
+        const auto limit = all.has_faults ? options.request_timeout / 2 : duration{100};
+        all.call_service(receiver, limit, [=, this, &receiver] { save(receiver, answer); });
+      };
       if (all.chance(15)) passivate(receiver);
-      if (source.keys.size() == 1) return commit();
-      receiver.is_awaiting = all.awaits;
-      submit({source.keys.begin() + 1, source.keys.end()}, &receiver, [=, &receiver] {
-        receiver.responses.emplace_back([=, &receiver] {
-          receiver.is_awaiting = false;
-          commit();
-        });
+      if (source.keys.size() == 1) return all.chance(4) ? answer(true) : commit();
+      const auto on_end = receiver.expect_answer(all.awaits, [commit](bool) { commit(); });
+      submit({source.keys.begin() + 1, source.keys.end()}, &receiver, [this, on_end, &receiver] {
+        receiver.has_unseen_answer |= !all.awaits;
+        on_end(true);
       });
     });
+  }
+
+  void probe_mailbox(operation_id operation, const std::string& key, actor_ref target) override {
+    auto& receiver = *static_cast<actor*>(target);
+    receiver.has_unseen_answer = false;
+    receiver.mailbox.emplace_back([=, this] { core.on_mailbox_probed(operation, key); });
   }
 
   void passivate(actor& sender) {
     if (core.is_entity(&sender)) core.on_passivate(&sender);
   }
 
-  void deliver_wake(actor& receiver, std::uint64_t alarm, const std::function<void()>& answer) {
-    const auto& stored = all.records[receiver.key];
-    expect(receiver.alarm_saves == 0 && (stored.alarm == alarm || stored.writer != &receiver),
-           "an entity is woken early, by an alarm that it has replaced");
-    receiver.mailbox.emplace_back([=, this, &receiver] {
+  void deliver_wake(actor& receiver, std::uint64_t alarm, const std::function<void(bool)>& answer) {
+    const auto check_alarm = [this, alarm, &receiver] {
+      const auto& stored = all.records[receiver.key];
+      expect(receiver.alarm_saves == 0 && (stored.alarm == alarm || stored.writer != &receiver),
+             "an entity is woken early, by an alarm that it has replaced");
+    };
+    check_alarm();
+    expect(!std::exchange(receiver.has_wake, true), "an actor has two wakes at a time");
+    expect(receiver.answered_alarm != alarm, "an answered wake repeats");
+    receiver.mailbox.emplace_back([=, this, &receiver, is_racing = receiver.has_unseen_answer] {
+      if (!is_racing) check_alarm();
       all.handled_alarms.insert(alarm);
-      if (all.chance(2)) return answer();
-      save(receiver, answer);
+      const auto limit = all.has_faults ? all.options.request_timeout * 3 : duration{100};
+      all.call_service(receiver, limit, [=, this, &receiver] {
+        if (all.chance(2)) return answer(true);
+        save(receiver, answer);
+      });
     });
   }
 
@@ -188,10 +214,8 @@ struct process final : effects {
       if (all.fault(400) || (running->is_killed && !running->is_awaiting)) {
         std::erase(actors, running);
         core.on_actor_end(running, {});
-      } else if (!running->responses.empty()) {
-        run_one(running->responses);
-      } else if (!running->is_awaiting) {
-        run_one(running->mailbox);
+      } else {
+        run_one(running->is_awaiting ? running->awaited : running->mailbox);
       }
     }
   }
@@ -199,12 +223,17 @@ struct process final : effects {
   // ---------------------------------------------------------------- states and alarms
 
   /// Saves the actor's next value, and sometimes an alarm.
-  void save(actor& owner, const std::function<void()>& then) {
-    if (!all.options.is_durable || !core.is_entity(&owner)) return then();
+  void save(actor& owner, const std::function<void(bool)>& then) {
+    if (!all.options.is_durable || !core.is_entity(&owner)) return then(true);
     std::optional<duration> wake_after;
     if (all.sets_alarms && all.chance(4)) wake_after = all.up_to(duration{2'500});
     if (wake_after) ++owner.alarm_saves;
-    saves[++last_id] = {&owner, ++owner.value, wake_after, then};
+    const auto on_end =
+        owner.expect_answer(all.awaits && all.chance(2), [=, this, &owner](bool ok) {
+          if (ok && all.chance(8)) return save(owner, then);
+          then(ok);
+        });
+    saves[++last_id] = {&owner, ++owner.value, wake_after, on_end};
     core.on_save(last_id, &owner, wake_after.has_value());
   }
 
@@ -216,7 +245,8 @@ struct process final : effects {
       expect(all.acknowledged[ended.owner->key].insert(ended.value).second,
              "an acknowledged save is lost");
     if (ended.wake_after) --ended.owner->alarm_saves;
-    ended.owner->responses.push_back(ended.then);
+    if (!error.empty()) ended.owner->has_failed_save = true;
+    ended.on_end(error.empty());
   }
 
   void load(operation_id operation, const std::string& key, std::uint64_t token) override {
@@ -380,6 +410,7 @@ struct process final : effects {
     if (all.fault(900)) all.truth.addresses.erase(self);
     if (all.fault(1500)) paused_until = all.now + all.up_to(outage);
     if (all.fault(900)) cut_until = all.now + all.up_to(outage);
+    if (all.is_slow && all.fault(400)) stalled_until = all.now + all.up_to(outage / 2);
     if (all.fault(300) && !connected.empty()) disconnect(*connected.begin());
     // The host vanishes. No peer learns of it before its session expires.
     if (all.fault(2500)) is_dead = true;
@@ -395,7 +426,7 @@ struct process final : effects {
              !wire.first->is_dead && !all.chance(3))
         run_one(wire.second);
     for (auto* const events : {&local, &to_servers, &from_servers})
-      while (!events->empty() && !all.chance(3))
+      while (!events->empty() && (events == &local || all.now >= stalled_until) && !all.chance(3))
         run_one(*events);
     if (all.chance(20)) run_one(late_writes);
     if (all.chance(6)) tick();
@@ -422,7 +453,7 @@ struct process final : effects {
   std::map<std::uint32_t, duration> seen_revoked;
   std::set<std::uint64_t> released_tokens;
   std::optional<duration> stopping_since, farewell_end;
-  duration paused_until{0}, cut_until{0};
+  duration paused_until{0}, cut_until{0}, stalled_until{0};
   bool is_dead = false;
 };
 

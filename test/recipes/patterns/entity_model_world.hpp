@@ -48,10 +48,25 @@ struct actor {
   std::string key;
   partition_grant grant;
   std::uint64_t value = 0;
-  event_queue mailbox = {}, responses = {};
+  event_queue mailbox = {}, awaited = {};
   std::size_t unanswered = 0, alarm_saves = 0;
   duration stuck_until{0};
   bool is_awaiting = false, must_stop = false, is_killed = false;
+  bool has_wake = false, has_failed_save = false;
+  /// An answer that it does not await has followed its last probe. No core can see that.
+  bool has_unseen_answer = false;
+  std::uint64_t answered_alarm = 0;  ///< Of the last wake that it has answered without an error.
+
+  /// Returns a function that takes the answer to a request of this actor, which then runs `then`.
+  std::function<void(bool)> expect_answer(bool awaits, std::function<void(bool)> then) {
+    is_awaiting = awaits;
+    return [=, this](bool is_success) {
+      (awaits ? awaited : mailbox).emplace_back([=, this] {
+        is_awaiting = false;
+        then(is_success);
+      });
+    };
+  }
 };
 
 struct record {
@@ -66,7 +81,8 @@ struct world {
   limits options;
   std::mt19937_64 random;
   bool has_faults = false;
-  bool awaits = false;  ///< An actor handles nothing else during its call.
+  bool awaits = false;   ///< An actor handles nothing else during a call, and during some saves.
+  bool is_slow = false;  ///< Handlers call slow services, and the servers stall.
   bool sets_alarms = true;
   duration now{0};
   group_state truth{0, {}, std::vector<ownership>(options.partitions)};
@@ -79,11 +95,25 @@ struct world {
   std::map<std::string, std::set<std::uint64_t>> acknowledged = {};
   std::set<std::uint64_t> handled_alarms = {};
   std::set<failure> failures = {};
+  std::multimap<duration, std::function<void()>> service_answers = {};
 
   bool chance(std::uint64_t one_in) { return random() % one_in == 0; }
   bool fault(std::uint64_t one_in) { return has_faults && chance(one_in); }
   duration up_to(duration limit) {
     return duration{random() % static_cast<std::uint64_t>(limit.count())};
+  }
+  /// Runs `then` in `caller` after a service's answer, which comes within `limit`.
+  void call_service(actor& caller, duration limit, const std::function<void()>& then) {
+    if (!is_slow || !chance(4)) return then();
+    const auto answer = caller.expect_answer(awaits, [then](bool) { then(); });
+    service_answers.emplace(now + up_to(limit), [this, answer, &caller] {
+      caller.has_unseen_answer |= !awaits;
+      answer(true);
+    });
+  }
+  void run_services() {
+    while (!service_answers.empty() && service_answers.begin()->first <= now)
+      service_answers.extract(service_answers.begin()).mapped()();
   }
   bool owns(const std::string& key, std::uint64_t token) const {
     const auto& grant = truth.partitions[key_hash(key) % options.partitions];

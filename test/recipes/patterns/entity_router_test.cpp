@@ -25,12 +25,14 @@ class cluster {
 public:
   cluster(const limits& options, std::uint64_t seed) : all{options, std::mt19937_64{seed}} {
     all.awaits = seed % 2 == 0;
+    all.is_slow = seed % 4 >= 2;
     for (std::size_t i = 0; i < 3; ++i)
       hosts.push_back(&processes_.emplace_back(all, i));
   }
 
   void run_for(duration period, bool with_calls) {
     for (const auto end = all.now + period; all.now < end; all.now += duration{10}) {
+      all.run_services();
       for (auto& host : hosts) {
         if (host->is_dead && all.chance(50)) {
           all.truth.addresses.erase(host->self);
@@ -102,7 +104,7 @@ std::set<failure> run_faults(mode kind, std::uint64_t seed) {
   run.all.has_faults = true;
   run.run_for(duration{20'000}, true);
   run.all.has_faults = run.all.sets_alarms = false;
-  run.run_for(duration{20'000}, false);
+  run.run_for(duration{40'000}, false);  // This outlasts the wait for an unanswered wake.
   run.check_rest();
 
   const auto faulty_calls = run.all.calls.size();

@@ -145,6 +145,7 @@ public:
   }
 
   std::atomic<bool> fails_to_stop = false;
+  channel<std::string> log;  ///< Has events only after `sdk::log::set_level`.
   application app;
   scratch directory;
   embed::deployment deployment;
@@ -156,6 +157,7 @@ private:
       if (fails_to_stop) throw std::runtime_error{"broken"};
     };
     embed::settings added{.plugin_path = {TROUPE_PLUGINS}};
+    added.log = [this](const embed::log_event& event) { log.push(event.text); };
     added.types.add(own_type("app.faulty", {.on_stop = on_stop}));
     return added;
   }

@@ -13,7 +13,7 @@ namespace troupe::groups::routing {
 
 using duration = std::chrono::milliseconds;
 using request_id = std::uint64_t;    ///< Names a request, a wake or a save. Never zero.
-using operation_id = std::uint64_t;  ///< Names a load or a write of a state. Never zero.
+using operation_id = std::uint64_t;  ///< Names a load, a write or a probe. Never zero.
 using member_id = std::uint64_t;     ///< A member's incarnation. Zero is no member.
 using actor_ref = void*;             ///< Opaque. Valid from `spawn_actor` until `on_actor_end`.
 
@@ -67,6 +67,7 @@ struct partition_grant {
 struct spawn_outcome {
   actor_ref actor = nullptr;
   std::string error = {};  ///< Set if `actor` is null.
+  bool answers_probes = true;
 };
 
 /// The result of a load or a write.
@@ -85,6 +86,8 @@ public:
                                     std::string state) = 0;
   virtual void stop_actor(actor_ref actor, bool kills) = 0;
   virtual void deliver(request_id id, actor_ref actor) = 0;
+  /// Puts a probe into the mailbox. The actor answers it in turn, and its handlers never see it.
+  virtual void probe_mailbox(operation_id operation, const std::string& key, actor_ref actor) = 0;
   /// A member of release 0.6 gets no `terms`.
   virtual void forward(request_id id, member_id owner, std::uint64_t token,
                        std::optional<forward_terms> terms) = 0;

@@ -7,10 +7,8 @@
 namespace troupe::groups::routing {
 namespace {
 
-/// A wake waits so long for the entity's requests, because one of them may replace the alarm.
-constexpr duration wake_patience{500};
-/// An actor that outlives its kill by this time is stuck.
-constexpr duration kill_patience{1'000};
+/// An actor may never answer a wake, so it is replaced after this many times `request_timeout`.
+constexpr int max_wake_timeouts = 10;
 
 }  // namespace
 
@@ -76,7 +74,7 @@ void entity_host::abandon(std::uint32_t partition) {
   for (auto& target : entities) {
     TROUPE_CHECK(target.second.actor != nullptr && !target.second.has_waiting(),
                  "a partition is abandoned before it is closed");
-    kill(target.second);
+    kill(target);
     reject_delivered(target, "it has not stopped within stop_timeout");
     actors_.erase(target.second.actor);
   }
@@ -106,7 +104,7 @@ void entity_host::admit(request_id id) {
     return deliver(id, added, entity);
 
   if (!entity.details) entity.details = std::make_unique<entity_details>();
-  if (is_wake && std::exchange(entity.details->waking, added.alarm) == added.alarm)
+  if (is_wake && !make_way_for_wake(entity, added.alarm))
     return requests_.reject(id, failure::returned);
   const bool is_key_full =
       !is_wake && options.is_strict && entity.details->waiting.size() >= options.max_per_key();
@@ -140,34 +138,29 @@ void entity_host::deliver(request_id id, request& next, entity_state& entity) {
   shared_.out.deliver(id, entity.actor);
 }
 
-void entity_host::hand_over(partition_state& partition, entity_state& entity) {
-  while (entity.has_waiting()) {
-    auto& details = *entity.details;
-    const auto id = details.waiting.begin()->second;
+void entity_host::hand_over(const partition_state& partition, entry& target) {
+  auto& entity = target.second;
+  if (!entity.has_waiting()) return;
+  auto& waiting = entity.details->waiting;
+  if (const auto [order, id] = *waiting.begin();
+      order == rank::wake && advance_wake(partition, target, id))
+    return;
+  for (auto position = waiting.lower_bound({rank::call, 0}); position != waiting.end();) {
+    const auto id = (position++)->second;
     auto& next = requests_.at(id);
     if (!takes(partition, entity, next)) return;
-    const bool is_wake = next.alarm != 0;
-    if (is_wake && details.saves.changes_alarm()) return;
-    if (next.deadline <= shared_.now || (is_wake && next.alarm != details.saves.alarm())) {
-      withdraw(entity, id);
-      requests_.reject(id, is_wake ? failure::returned : failure::no_owner, "its entity is busy");
-      continue;
-    }
-    const auto timeout = shared_.options.request_timeout;
-    if (is_wake && entity.unanswered > 0 &&
-        shared_.now < next.deadline - timeout + std::min(wake_patience, timeout / 2)) {
-      partition.next_sweep = shared_.now;
-      return;
-    }
-    details.waiting.erase(details.waiting.begin());
-    deliver(id, next, entity);
+    withdraw(entity, id);
+    if (next.deadline <= shared_.now)
+      requests_.reject(id, failure::no_owner, "its entity is busy");
+    else
+      deliver(id, next, entity);
   }
 }
 
 void entity_host::withdraw(entity_state& entity, request_id id) {
   auto& ended = requests_.at(id);
-  if (ended.alarm != 0 && ended.alarm == entity.details->waking) entity.details->waking = 0;
   if (ended.where == place::key) {
+    if (ended.alarm != 0) entity.details->wakes.end_check();
     entity.details->waiting.erase({rank_of(ended), id});
     return requests_.move(ended, place::router);
   }
@@ -177,23 +170,28 @@ void entity_host::withdraw(entity_state& entity, request_id id) {
   if (entity.phase == entity_phase::running) entity.since = shared_.now;
 }
 
-void entity_host::on_answer(request_id id, bool is_success) {
+bool entity_host::on_answer(request_id id, bool is_success) {
   const auto& answered = requests_.at(id);
   TROUPE_CHECK(answered.where == place::entity, "a waiting request has an answer");
   auto& target = *partitions_[answered.partition].entities.find(answered.key);
   auto& entity = target.second;
-  if (answered.alarm != 0 && is_success && !entity.details->saves.has_failed())
-    entity.details->saves.push({std::nullopt, true, answered.alarm});
+  const bool is_valid = !is_success || !entity.details || !entity.details->has_unsaved_state;
+  end_wake(entity, id, is_success);
   withdraw(entity, id);
-  requests_.erase(id);
+  if (is_valid)
+    requests_.erase(id);
+  else
+    requests_.reject(id, failure::entity_failed, "one of its saves has failed");
   if (entity.details || entity.phase != entity_phase::running) advance(target);
+  return is_valid;
 }
 
-void entity_host::on_late_answer(request_id id) {
+void entity_host::on_late_answer(request_id id, bool is_success) {
   const auto late = overdue_.extract(id);
   if (late.empty()) return;
   auto& target = *actors_.at(late.mapped());
   --target.second.overdue;
+  end_wake(target.second, id, is_success);
   if (target.second.phase == entity_phase::running) target.second.since = shared_.now;
   advance(target);
 }
@@ -244,6 +242,63 @@ void entity_host::reject_delivered(entry& target, const std::string& detail) {
   TROUPE_CHECK(entity.unanswered == 0, "a request outlives its entity");
 }
 
+// ---------------------------------------------------------------- wakes
+
+bool entity_host::make_way_for_wake(entity_state& entity, std::uint64_t alarm) {
+  if (entity.is_waking() && entity.details->wakes.running()->alarm == alarm) return false;
+  if (!entity.has_waiting()) return true;
+  const auto [order, id] = *entity.details->waiting.begin();
+  if (order != rank::wake) return true;
+  if (requests_.at(id).alarm == alarm) return false;
+  withdraw(entity, id);
+  requests_.reject(id, failure::returned);
+  return true;
+}
+
+bool entity_host::advance_wake(const partition_state& partition, entry& target, request_id id) {
+  auto& entity = target.second;
+  auto& gate = entity.details->wakes;
+  const auto& saves = entity.details->saves;
+  auto& wake = requests_.at(id);
+  // The running wake, or the end of this actor, may depend on the other requests.
+  if (entity.is_waking() || !takes(partition, entity, wake)) {
+    gate.end_check();
+    return false;
+  }
+  if (saves.has_replaced(wake.alarm)) {
+    withdraw(entity, id);
+    requests_.reject(id, failure::returned);
+    return false;
+  }
+  if (wake.deadline <= shared_.now) return true;  // The next tick ends it.
+  const auto step = gate.next_step(saves, entity.unanswered);
+  if (step == wake_gate::step::probe) {
+    gate.on_probe_sent(++last_operation_);
+    shared_.out.probe_mailbox(last_operation_, target.first, entity.actor);
+  }
+  if (step != wake_gate::step::deliver) return true;
+  TROUPE_CHECK(wake.alarm == saves.alarm(), "a wake is not for the current alarm");
+  withdraw(entity, id);
+  gate.on_delivered(
+      {id, wake.alarm, shared_.now + shared_.options.request_timeout * max_wake_timeouts});
+  deliver(id, wake, entity);
+  return false;
+}
+
+void entity_host::on_mailbox_probed(operation_id operation, const std::string& key) {
+  auto& entities = partitions_[partition_for(key)].entities;
+  const auto found = entities.find(key);
+  if (found == entities.end() || found->second.actor == nullptr) return;
+  found->second.details->wakes.on_probe_answer(operation, shared_.now);
+  advance(*found);
+}
+
+void entity_host::end_wake(entity_state& entity, request_id id, bool is_success) {
+  const auto alarm = entity.details ? entity.details->wakes.on_answer(id) : 0;
+  if (alarm != 0 && is_success && !entity.details->saves.has_failed())
+    entity.details->saves.push({std::nullopt, true, alarm});
+}
+
 // ---------------------------------------------------------------- actors
 
 void entity_host::advance(entry& target) {
@@ -264,9 +319,9 @@ void entity_host::advance(entry& target) {
     --keys_;
     return;
   }
-  hand_over(partition, entity);
+  hand_over(partition, target);
   if (partition.draining_since) begin_stop(partition, entity, *partition.draining_since);
-  if (entity.phase == entity_phase::draining && entity.unanswered == 0 && !entity.is_saving())
+  if (entity.phase == entity_phase::draining && !entity.is_busy(shared_.now))
     send_exit(partition, entity);
   if (!shared_.options.is_durable && !entity.has_waiting()) entity.details.reset();
 }
@@ -283,6 +338,8 @@ void entity_host::spawn(partition_state& partition, entry& target, std::string s
   if (spawned.actor == nullptr) return reject_waiting(entity, spawned.error);
   if (!actors_.emplace(spawned.actor, &target).second)
     return reject_waiting(entity, "it returned the actor of another key");
+  entity.details->wakes = wake_gate{spawned.answers_probes};
+  entity.details->has_unsaved_state = false;
   entity.actor = spawned.actor;
   entity.phase = entity_phase::running;
   entity.since = shared_.now;
@@ -302,9 +359,11 @@ void entity_host::send_exit(partition_state& partition, entity_state& entity) {
   shared_.out.stop_actor(entity.actor, false);
 }
 
-void entity_host::kill(entity_state& entity) {
-  if (std::exchange(entity.phase, entity_phase::killed) != entity_phase::killed)
-    shared_.out.stop_actor(entity.actor, true);
+void entity_host::kill(entry& target) {
+  auto& entity = target.second;
+  if (std::exchange(entity.phase, entity_phase::killed) == entity_phase::killed) return;
+  killed_.add(entity.actor, target.first, shared_.now);
+  shared_.out.stop_actor(entity.actor, true);
 }
 
 void entity_host::on_passivate(actor_ref actor) {
@@ -314,8 +373,11 @@ void entity_host::on_passivate(actor_ref actor) {
 }
 
 void entity_host::on_actor_end(actor_ref actor, const std::string& reason) {
+  killed_.erase(actor);
+  if (!actors_.contains(actor)) return;
   auto& target = *actors_.at(actor);
   reject_delivered(target, reason);
+  if (target.second.details) target.second.details->wakes = {};
   actors_.erase(actor);
   target.second.actor = nullptr;
   target.second.phase = entity_phase::absent;
@@ -328,18 +390,23 @@ void entity_host::sweep(partition_state& partition) {
   for (auto& target : partition.entities) {
     auto& entity = target.second;
     if (entity.actor == nullptr) continue;
-    if (entity.has_waiting()) advance(target);
+    if (entity.is_waking()) {
+      const auto limit = entity.details->wakes.running()->limit;
+      partition.next_sweep = std::min(partition.next_sweep, limit);
+      if (limit <= shared_.now) begin_stop(partition, entity, shared_.now);
+    }
+    if (entity.has_waiting() || entity.is_waking()) advance(target);
     const auto age = shared_.now - entity.since;
     // An entity that never answers its expired requests would block its key for ever.
     const bool is_clogged = options.is_strict && entity.overdue >= options.max_unanswered;
     if (entity.phase == entity_phase::running) {
-      if (entity.unanswered == 0 && !entity.is_saving() &&
+      if (!entity.is_busy(shared_.now) &&
           age >= (is_clogged ? options.request_timeout : options.idle_timeout))
         send_exit(partition, entity);
     } else if (!options.is_strict && entity.phase == entity_phase::draining) {
       if (age >= options.stop_timeout / 2) send_exit(partition, entity);
     } else if (age >= options.stop_timeout) {
-      kill(entity);
+      kill(target);
     }
     if (is_clogged || entity.phase != entity_phase::running) partition.next_sweep = shared_.now;
   }
@@ -352,19 +419,6 @@ void entity_host::on_tick() {
     keys += partition.entities.size();
   }
   TROUPE_CHECK(keys == keys_ && actors_.size() <= keys, "an actor has no key");
-}
-
-std::vector<std::string> entity_host::stuck_keys() const {
-  std::vector<std::string> keys;
-  for (const auto& partition : partitions_) {
-    if (partition.next_sweep > shared_.now) continue;  // No entity of it is stopping.
-    for (const auto& [key, entity] : partition.entities)
-      if (entity.phase == entity_phase::killed &&
-          shared_.now - entity.since >= shared_.options.stop_timeout + kill_patience)
-        keys.push_back(key);
-  }
-  std::ranges::sort(keys);
-  return keys;
 }
 
 // ---------------------------------------------------------------- states
@@ -393,10 +447,13 @@ void entity_host::on_loaded(operation_id operation, const std::string& key, stor
 void entity_host::on_save(request_id id, actor_ref actor, bool changes_alarm) {
   TROUPE_CHECK(shared_.options.is_durable, "an entity without a state saves");
   auto& target = *actors_.at(actor);
-  auto& saves = target.second.details->saves;
-  if (saves.has_failed())
+  auto& details = *target.second.details;
+  if (details.saves.has_failed()) {
+    details.has_unsaved_state = true;
     return shared_.out.finish_save(id, "an earlier save has failed, or the partition is lost");
-  saves.push({id, changes_alarm});
+  }
+  details.saves.push({id, changes_alarm});
+  details.wakes.on_save_begin(changes_alarm, shared_.now);
   advance(target);
 }
 
@@ -418,6 +475,7 @@ void entity_host::on_written(operation_id operation, const std::string& key,
     fail_saves(entity, written.error);
     send_exit(partitions_[partition_for(key)], entity);
   } else if (const auto committed = entity.details->saves.commit(written); committed.save) {
+    entity.details->wakes.on_save_end(committed.changes_alarm);
     shared_.out.finish_save(*committed.save, {});
   }
   advance(*target);
@@ -426,8 +484,11 @@ void entity_host::on_written(operation_id operation, const std::string& key,
 void entity_host::fail_saves(entity_state& entity, const std::string& reason) {
   if (!entity.details) return;
   entity.details->operation = 0;
-  for (const auto& failed : entity.details->saves.fail())
-    if (failed.save) shared_.out.finish_save(*failed.save, reason);
+  for (const auto& failed : entity.details->saves.fail()) {
+    if (!failed.save) continue;
+    entity.details->has_unsaved_state = true;
+    shared_.out.finish_save(*failed.save, reason);
+  }
 }
 
 }  // namespace troupe::groups::routing

@@ -51,9 +51,10 @@ void router::add(request_id id, request added) {
   settle(number);
 }
 
-void router::on_answer(request_id id, bool is_success) {
-  if (requests_.at(id).where == place::peer) return requests_.erase(id);
-  host_.on_answer(id, is_success);
+bool router::on_answer(request_id id, bool is_success) {
+  if (requests_.at(id).where != place::peer) return host_.on_answer(id, is_success);
+  requests_.erase(id);
+  return true;
 }
 
 void router::on_returned(request_id id) {
@@ -171,7 +172,8 @@ bool router::needs_ticks() const {
     return partition.phase != partition_phase::vacant &&
            (partition.phase != partition_phase::serving || shared_.options.is_durable);
   };
-  return !is_drained() || links_.needs_ticks() || std::ranges::any_of(partitions_, needs_checks);
+  return !is_drained() || links_.needs_ticks() || !host_.killed().is_empty() ||
+         std::ranges::any_of(partitions_, needs_checks);
 }
 
 // ---------------------------------------------------------------- partitions
@@ -313,9 +315,8 @@ void router::check_deadlines(std::uint32_t number) {
 
 void router::on_actor_end(actor_ref actor, const std::string& reason) {
   const auto number = host_.partition_of(actor);
-  if (!number) return;
   host_.on_actor_end(actor, reason);
-  settle(*number);
+  if (number) settle(*number);
 }
 
 void router::on_loaded(operation_id operation, const std::string& key, stored_state loaded) {

@@ -41,9 +41,10 @@ public:
   /// `sender` may be null, or any actor.
   void on_request(request_id id, std::string key, actor_ref sender);
   void on_forwarded(request_id id, std::string key, std::uint64_t token, forward_terms terms);
-  void on_answer(request_id id, bool is_success);
+  /// Returns false if the request has ended with `reject` instead of this answer.
+  [[nodiscard]] bool on_answer(request_id id, bool is_success);
   /// An answer to a request that has ended already.
-  void on_late_answer(request_id id) { host_.on_late_answer(id); }
+  void on_late_answer(request_id id, bool is_success) { host_.on_late_answer(id, is_success); }
   void on_returned(request_id id);
 
   /// False for an actor that has not stopped in time, once its partition has moved on.
@@ -55,6 +56,9 @@ public:
   void on_passivate(actor_ref actor) { host_.on_passivate(actor); }
   void on_save(request_id id, actor_ref actor, bool changes_alarm) {
     host_.on_save(id, actor, changes_alarm);
+  }
+  void on_mailbox_probed(operation_id operation, const std::string& key) {
+    host_.on_mailbox_probed(operation, key);
   }
   void on_loaded(operation_id operation, const std::string& key, stored_state loaded);
   /// `wake_after` is that of the save, whatever its outcome.
@@ -88,7 +92,12 @@ public:
   [[nodiscard]] bool needs_ticks() const;
   [[nodiscard]] std::size_t entity_count() const noexcept { return host_.actor_count(); }
   [[nodiscard]] std::vector<member_id> unreachable() const { return links_.unreachable(); }
-  [[nodiscard]] std::vector<std::string> stuck_keys() const { return host_.stuck_keys(); }
+  [[nodiscard]] std::vector<std::string> stuck_keys() const {
+    return host_.killed().stuck_keys(shared_.now);
+  }
+  [[nodiscard]] bool has_ever_killed() const noexcept { return host_.killed().was_used(); }
+  /// Whether a killed actor has neither ended nor become stuck yet.
+  [[nodiscard]] bool has_dying_actor() const { return host_.killed().has_dying(shared_.now); }
 
 private:
   enum class partition_phase : std::uint8_t {

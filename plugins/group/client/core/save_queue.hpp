@@ -60,6 +60,10 @@ public:
   [[nodiscard]] bool changes_alarm() const {
     return std::ranges::any_of(entries_, &entry::changes_alarm);
   }
+  /// Alarms have growing numbers. A greater one may be that of the save in flight.
+  [[nodiscard]] bool has_replaced(std::uint64_t due) const {
+    return due < alarm_ || (due > alarm_ && !changes_alarm());
+  }
   [[nodiscard]] std::uint64_t version() const noexcept { return version_; }
   [[nodiscard]] std::uint64_t alarm() const noexcept { return alarm_; }
 

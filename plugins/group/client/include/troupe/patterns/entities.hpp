@@ -82,7 +82,8 @@ constexpr auto&& get(Entity&& id) noexcept {
 }
 
 /// A durable entity's request to `entity::runtime`. The answer has no value, and comes when the
-/// change is committed. An omitted field stays unchanged. A failed save stops the entity.
+/// change is committed. An omitted field stays unchanged. A failed save stops the entity,
+/// and turns the successful answers that it still gives into the error `entity_failed`.
 struct save {
   std::optional<std::string> state = {};  ///< An empty state without an alarm deletes the key.
   std::optional<milliseconds> wake_after = {};  ///< Replaces the one alarm. At most 100 years.
@@ -90,7 +91,8 @@ struct save {
 };
 
 /// The request to an entity whose alarm is due. It repeats with a backoff until the entity answers
-/// it without an error, or saves another alarm.
+/// it without an error, or saves another alarm. It arrives after the actor has worked off its
+/// mailbox and its saves, and has answered its previous wake.
 struct wake {};
 
 /// An entity's message to `entity::runtime`. The entity gets an exit message when it has answered
