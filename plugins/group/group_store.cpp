@@ -10,7 +10,6 @@
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
-#include "member_reports.hpp"
 #include "state_store.hpp"
 #include "view_history.hpp"
 
@@ -26,7 +25,25 @@ member_index position_in(const std::vector<group_member>& sorted, std::string_vi
   return static_cast<member_index>(found - sorted.begin());
 }
 
+/// The process of a member that departs with stuck keys cannot end, so the finding stays.
+void keep_stuck_keys(sdk::txn& txn, const group_reader& group, const group_member& departed) {
+  const auto node = group.report_of(departed.incarnation);
+  const auto report = find_report(txn, node);
+  if (!report || (*report)->getStuckKeys().size() == 0) return;
+  const std::string data{txn.find(node).value().data.view()};
+  if (txn.remove_some(group.departed_reports()))
+    txn.put(group.departed_reports() / departed.name, data);
+}
+
 }  // namespace
+
+std::optional<sdk::record<api::StoredReport>> find_report(sdk::txn& txn, const sdk::znode& node) {
+  try {
+    return sdk::read_record<api::StoredReport>(txn, node);
+  } catch (const troupe::decision_refused&) {
+    return std::nullopt;  // The member's next report replaces a corrupt one.
+  }
+}
 
 sdk::znode group_headers(sdk::txn& txn) { return txn.private_data() / "groups"; }
 

@@ -230,6 +230,9 @@ private:
 }
 /// ZooKeeper clients can create znodes with names that `sdk::znode` refuses.
 [[nodiscard]] bool is_usable_name(std::string_view name);
+/// Unset if the znode is missing or corrupt.
+[[nodiscard]] std::optional<sdk::record<api::StoredReport>> find_report(sdk::txn& txn,
+                                                                        const sdk::znode& node);
 /// Returns the names behind `after` in order, of groups that have a header or a public znode.
 [[nodiscard]] std::vector<std::string> group_names(sdk::txn& txn, std::size_t limit,
                                                    std::string_view after);

@@ -9,8 +9,6 @@
 namespace groups {
 namespace {
 
-using report_record = sdk::record<api::StoredReport>;
-
 constexpr unsigned max_report_entries = 8;
 /// A host that has just failed stays a member until its session expires.
 constexpr std::chrono::seconds unreachable_grace{5};
@@ -20,14 +18,6 @@ constexpr std::chrono::minutes departed_report_lifetime{15};
 void copy_entries(capnp::List<capnp::Text>::Reader from, capnp::List<capnp::Text>::Builder to) {
   for (unsigned i = 0; i < to.size(); ++i)
     to.set(i, printable_prefix(sdk::view_of(from[i])));
-}
-
-std::optional<report_record> find_report(sdk::txn& txn, const sdk::znode& node) {
-  try {
-    return sdk::read_record<api::StoredReport>(txn, node);
-  } catch (const troupe::decision_refused&) {
-    return std::nullopt;  // The member's next report replaces a corrupt one.
-  }
 }
 
 /// Returns the first trouble that `check(member, report)` finds.
@@ -85,15 +75,6 @@ void store_report(sdk::txn& txn, const group_reader& group,
   });
   const auto node = group.report_of(report.getIncarnation());
   if (const auto found = txn.find(node); !found || found->data != data) txn.put(node, data.view());
-}
-
-void keep_stuck_keys(sdk::txn& txn, const group_reader& group, const group_member& departed) {
-  const auto node = group.report_of(departed.incarnation);
-  const auto report = find_report(txn, node);
-  if (!report || (*report)->getStuckKeys().size() == 0) return;
-  const std::string data{txn.find(node).value().data.view()};
-  if (txn.remove_some(group.departed_reports()))
-    txn.put(group.departed_reports() / departed.name, data);
 }
 
 void write_report(sdk::txn& txn, const group_reader& group, std::uint64_t incarnation,

@@ -17,8 +17,6 @@ namespace groups {
 
 void store_report(sdk::txn& txn, const group_reader& group,
                   api::Groups::ReportParams::Reader report);
-/// The process of a member that departs with stuck keys cannot end, so the finding stays.
-void keep_stuck_keys(sdk::txn& txn, const group_reader& group, const group_member& departed);
 /// Leaves the fields empty if the member has no valid report.
 void write_report(sdk::txn& txn, const group_reader& group, std::uint64_t incarnation,
                   api::MemberStatus::Builder status);
