@@ -14,11 +14,11 @@ import sys
 import time
 import unittest
 
-from far_link import FarLink
 from hosts import Hosts, SystemdHosts
 from page import read_examples
 from support import network
 from support.case import main
+from support.far_link import FarLink
 from support.servers import wait_until
 from test_disaster import section
 

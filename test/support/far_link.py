@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Iterable
 
-from support.network import ip
+from .network import ip
 
 TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454CA, 0x0002, 0x1000
 
