@@ -50,6 +50,9 @@ void record_deregistration(sdk::txn& txn, const settings& options, const sdk::zn
   const auto hash = instance_hash(txn, instance);
   const auto bucket = buckets_root(txn) / hash.substr(0, 1);
   auto records = records_after(txn, bucket, {});
+  // A script that repeats its call must not displace the records of other ids.
+  if (const auto earlier = records.find(hash + " "); earlier != std::string::npos)
+    records.erase(earlier, record_bytes);
   records += hash + " " + sdk::sortable_name(txn.id().value) + "\n";
   const auto capacity =
       txn.has_room(4 * bucket_count * max_bucket_bytes) ? max_bucket_bytes : small_bucket_bytes;

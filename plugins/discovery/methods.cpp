@@ -148,11 +148,12 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   const auto id = (service.root() / params.getId()).name();
   const auto found = service.find(id);
   if (found && params.getToken() != 0 && params.getToken() != found->token) return;
-  service.remember_drain(id, false);
-  if (!found) return;
-  service.deregister(id);
-  if (params.getToken() == 0 && txn.has_level(troupe::feature_level::v0_6))
+  // The registrant of a missing instance may only be paused, so it needs the record and the drain.
+  if (params.getToken() == 0 && txn.has_level(troupe::feature_level::v0_6) && txn.find(txn.mount()))
     record_deregistration(txn, *shared.options, service.root() / id);
+  if (!found) return;
+  service.remember_drain(id, false);
+  service.deregister(id);
   results.setRemoved(true);
 }
 

@@ -96,6 +96,7 @@ private:
       if (!found) return false;
       const auto token = found->value("token", json_value("0"));
       if (token != "0" && token != registered_.at("token")) return true;
+      request_["weight"] = found->at("weight");
       report_check(*found);
       return false;
     } catch (const cli::recipe_refusal& refusal) {
@@ -156,7 +157,7 @@ private:
 
   std::ostream& err_;
   cli::lifecycle& life_;
-  const json_value request_;
+  json_value request_;               ///< The parameters of `register`, with the last known weight.
   json_value registered_;            ///< The results of the last registration.
   std::uint64_t registered_in_ = 1;  ///< The number of the session that made it.
   bool is_removed_ = false;          ///< Another client has deregistered the instance.

@@ -289,7 +289,7 @@ TEST_CASE("a drain outlasts its registration, until a deregistration or for a wh
   test.add("a", {.ttl_ms = 1000})->getId();
   CHECK(test.state_of("a") == State::DRAINING);
   if (GENERATE(false, true))
-    test.on(&methods::deregisterRequest, "a");
+    REQUIRE(test.on(&methods::deregisterRequest, "a")->getRemoved());
   else
     test.run_for(21min);
   test.add("a")->getId();

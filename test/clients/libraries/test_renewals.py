@@ -52,6 +52,21 @@ class Renewals(ProxiedCase):
 
         self.play(scenario)
 
+    def test_a_deregistration_is_final_after_the_session_has_expired(self) -> None:
+        def scenario(driver: Any, name: str) -> None:
+            self.register(driver, name)
+            self.client.service(name).drain("h:1")
+            driver.pause()
+            try:
+                wait_until(lambda: not self.weights(name), "the end of the session")
+                self.assertFalse(self.client.service(name).deregister("h:1"))
+            finally:
+                driver.resume()
+            wait_until(lambda: re.search(f"{name} .*deregistered", driver.log_tail()), "the notice")
+            self.assertEqual(self.weights(name), [])
+
+        self.play(scenario)
+
     def test_a_server_that_cannot_resume(self) -> None:
         def scenario(driver: Any, name: str) -> None:
             driver.proxy.rewrites = {b'"resumes"': b'"unknown"'}
