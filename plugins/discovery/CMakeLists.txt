@@ -23,8 +23,8 @@ troupe_add_plugin(
   CONSOLE_PAGE console/page.ts
   LIBRARIES discovery_znodes
   COMMANDS commands/service_commands.cpp
-  TESTS test/deregistrations_test.cpp test/discovery_test.cpp test/probe_turns_test.cpp
-        test/fuzz/instance_fuzz.cpp)
+  TESTS test/deregistrations_test.cpp test/discovery_test.cpp test/pauses_test.cpp
+        test/probe_turns_test.cpp test/fuzz/instance_fuzz.cpp)
 
 install(FILES core/picker.hpp include/troupe/discovery/znodes.hpp
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe/discovery" COMPONENT development)

@@ -4,9 +4,12 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
+#include <troupe/sdk/leases.hpp>
 #include <troupe/sdk/plugin.hpp>
 
 #include "idle_services.hpp"
@@ -156,20 +159,36 @@ void bound_services(sdk::recipe& recipe, const shared_settings& options) {
   remove_idle_services(recipe, options);
 }
 
+void define_timers(sdk::recipe& recipe, const shared_registry& shared) {
+  const auto service_and_id = [shared](sdk::txn& txn, const std::string& key) {
+    const auto slash = key.find('/');
+    return std::pair{service_store{txn, *shared, existing_child(txn.mount(), key.substr(0, slash))},
+                     key.substr(slash + 1)};
+  };
+  const auto handler_of = [&](const char* timer) {
+    return [service_and_id, timer](sdk::txn& txn, const std::string& key) {
+      auto [service, id] = service_and_id(txn, key);
+      service.fire(timer, id);
+    };
+  };
+  recipe.on_timer(readmit_timer, handler_of(readmit_timer));
+  for (const auto* timer : {expiry_timer, silence_timer, drain_timer, drain_end_timer}) {
+    const auto length = [service_and_id, timer](sdk::txn& txn, const std::string& key) {
+      auto [service, id] = service_and_id(txn, key);
+      const auto found = service.find(id);
+      return found && found->valid ? service.lease_length(timer, *found) : 0ms;
+    };
+    sdk::on_lease_end(recipe, timer, length, handler_of(timer));
+  }
+}
+
 void define(sdk::recipe& recipe) {
   const auto shared = std::make_shared<const registry>(registry{settings_of(recipe)});
   // Curator takes every child of the mount for a service.
   recipe.hide_private_znode();
   recipe.support_quotas({});  // Its private znodes only name timers, which count anyway.
   serve_methods(recipe, shared);
-  for (const auto* timer :
-       {expiry_timer, silence_timer, readmit_timer, drain_timer, drain_end_timer}) {
-    recipe.on_timer(timer, [shared, timer](sdk::txn& txn, const std::string& key) {
-      const auto slash = key.find('/');
-      service_store{txn, *shared, existing_child(txn.mount(), key.substr(0, slash))}.fire(
-          timer, key.substr(slash + 1));
-    });
-  }
+  define_timers(recipe, shared);
   recipe.while_leading(
       [shared, mount = recipe.options().text("mount")](sdk::leader_context& context) {
         return start_upkeep(context, shared, mount);

@@ -1,6 +1,7 @@
 #include "health_checker.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <vector>
 
 #include <kj/async-io.h>
@@ -125,6 +126,7 @@ void health_checker::schedule(const key& name, troupe::milliseconds delay) {
 void health_checker::start_due_probes() {
   while (const auto next = turns_.start_next()) {
     auto& due = probes_.at(*next);
+    due.started = context_.ports().clock.uptime();
     due.attempt =
         context_.ports()
             .kj_timer
@@ -172,8 +174,26 @@ kj::Promise<std::string> health_checker::get_status_over_tls(kj::Own<kj::AsyncIo
       });
 }
 
+bool health_checker::was_interrupted(const probe& failed) const {
+  const auto age =
+      std::chrono::ceil<troupe::milliseconds>(context_.ports().clock.uptime() - failed.started);
+  return age >= options_.check_timeout &&
+         outages_().extension(options_.check_timeout, age).count() > 0;
+}
+
+/// The result of a repeated attempt always counts, so that an overloaded server still finds
+/// failures.
 void health_checker::finished(const key& name, const std::string& failure) {
   auto& done = probes_.at(name);
+  done.is_repeated = !failure.empty() && !done.is_repeated && was_interrupted(done);
+  schedule(name,
+           done.is_repeated ? troupe::milliseconds{0} : count_result(name.first, done, failure));
+  turns_.remove(name);
+  start_due_probes();
+}
+
+troupe::milliseconds health_checker::count_result(const std::string& service, probe& done,
+                                                  const std::string& failure) {
   done.passes = failure.empty() ? done.passes + 1 : 0;
   done.failures = failure.empty() ? 0 : done.failures + 1;
   const auto stored = done.target.health;
@@ -184,12 +204,10 @@ void health_checker::finished(const key& name, const std::string& failure) {
   // An instance gets as long to start as a running one gets to fail.
   if ((stored != state::failing || failure != done.target.failure) &&
       done.failures * pause_ms >= options_.check_fall * interval_ms)
-    on_verdict_(name.first, done.target, state::failing, failure);
+    on_verdict_(service, done.target, state::failing, failure);
   else if (stored != state::available && done.passes >= (starting ? 1 : options_.check_rise))
-    on_verdict_(name.first, done.target, state::available, {});
-  schedule(name, troupe::milliseconds{pause_ms});
-  turns_.remove(name);
-  start_due_probes();
+    on_verdict_(service, done.target, state::available, {});
+  return troupe::milliseconds{pause_ms};
 }
 
 }  // namespace services

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include <troupe/sdk/foreign_znodes.hpp>
+#include <troupe/sdk/leases.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "idle_services.hpp"
@@ -13,9 +14,9 @@ namespace {
 
 constexpr std::uint32_t max_ejection_factor = 10;
 constexpr std::size_t max_readmissions_at_once = 2;
-constexpr std::int64_t expiry_retry_ms = 5000;
+constexpr troupe::milliseconds expiry_retry{5000};
 /// A drain outlasts its instance by this time at least, and by twice this time at most.
-constexpr std::int64_t drain_memory_ms = 600'000;
+constexpr troupe::milliseconds drain_memory{600'000};
 constexpr std::string_view retired_data = R"({"unavailable":[],"retired":true})";
 
 struct ejection_census {
@@ -76,9 +77,9 @@ instance service_store::open(std::string_view id, troupe::permission wanted) {
 void service_store::inherit_state(instance& added) {
   const auto& id = added.endpoint.id;
   const auto old = find(id);
-  added.draining =
-      old ? old->draining
-          : txn_.find(timer_znode(drain_timer, id)) || txn_.find(timer_znode(drain_end_timer, id));
+  added.draining = old ? old->draining
+                       : sdk::has_lease(txn_, drain_timer, timer_key(id)) ||
+                             sdk::has_lease(txn_, drain_end_timer, timer_key(id));
   if (old && old->health == state::available && old->check == added.check &&
       old->endpoint.address == added.endpoint.address && old->endpoint.port == added.endpoint.port)
     added.health = state::available;
@@ -115,7 +116,7 @@ void service_store::save(const instance& changed) {
 void service_store::remove(const std::string& id) {
   if (sdk::remove_leaf(txn_, existing_child(root_, id))) publish(id, false);
   for (const auto* timer : {expiry_timer, silence_timer})
-    cancel_timer(timer, id);
+    sdk::cancel_lease(txn_, timer, timer_key(id));
 }
 
 void service_store::deregister(const std::string& id) {
@@ -215,43 +216,25 @@ std::string service_store::timer_key(const std::string& id) const {
   return root_.name() + "/" + id;
 }
 
-sdk::znode service_store::timer_znode(std::string_view timer, const std::string& id) const {
-  return txn_.private_data() / timer / sdk::hashed_name(timer_key(id));
-}
-
-void service_store::cancel_timer(std::string_view timer, const std::string& id) {
-  const auto node = timer_znode(timer, id);
-  const auto pending = txn_.find(node);
-  if (!pending) return;
-  txn_.cancel_timer(pending->data.view());
-  txn_.remove_some(node);
-}
-
-void service_store::restart_timer(std::string_view timer, const std::string& id,
-                                  std::int64_t delay_ms) {
-  const auto node = timer_znode(timer, id);
-  if (const auto pending = txn_.find(node)) txn_.cancel_timer(pending->data.view());
-  txn_.put(node, txn_.set_timer(timer, timer_key(id), {txn_.now().ms + delay_ms}));
-}
-
-std::int64_t service_store::lease_ms(std::string_view timer, const instance& of) const {
-  if (timer == expiry_timer) return std::min(of.ttl_ms, max_interval_ms);
-  return timer == silence_timer && of.check == "ttl" ? of.interval_ms * options_.check_fall : 0;
+troupe::milliseconds service_store::lease_length(std::string_view timer, const instance& of) const {
+  if (timer == expiry_timer) return troupe::milliseconds{std::min(of.ttl_ms, max_interval_ms)};
+  const bool applies = timer == silence_timer && of.check == "ttl";
+  return troupe::milliseconds{applies ? of.interval_ms * options_.check_fall : 0};
 }
 
 void service_store::restart_timers(const instance& of) {
   for (const auto* timer : {expiry_timer, silence_timer})
-    if (const auto length = lease_ms(timer, of); length != 0)
-      restart_timer(timer, of.endpoint.id, length);
+    if (const auto length = lease_length(timer, of); length.count() != 0)
+      sdk::renew_lease(txn_, timer, timer_key(of.endpoint.id), length);
 }
 
 void service_store::remember_drain(const std::string& id, bool draining) {
-  cancel_timer(drain_end_timer, id);
+  sdk::cancel_lease(txn_, drain_end_timer, timer_key(id));
   // A leader of release 0.2.0 would not know the timer.
   if (draining && !txn_.has_older_members())
-    restart_timer(drain_timer, id, drain_memory_ms);
+    sdk::renew_lease(txn_, drain_timer, timer_key(id), drain_memory);
   else
-    cancel_timer(drain_timer, id);
+    sdk::cancel_lease(txn_, drain_timer, timer_key(id));
 }
 
 /// A timer has no caller whose permissions could justify deleting other clients' znodes.
@@ -259,23 +242,17 @@ void service_store::expire(instance due) {
   const auto id = due.endpoint.id;
   if (!due.expired) txn_.count(options_.expired);
   if (txn_.child_count(existing_child(root_, id)) == 0) return remove(id);
-  restart_timer(expiry_timer, id, expiry_retry_ms);
+  sdk::renew_lease(txn_, expiry_timer, timer_key(id), expiry_retry);
   due.expired = true;
   save(due);
 }
 
 /// The timer may stem from an earlier registration with the same id.
 void service_store::fire(std::string_view timer, const std::string& id) {
-  const auto pending = txn_.find(timer_znode(timer, id));
-  txn_.remove_some(timer_znode(timer, id));
   auto found = find(id);
-  if (!found && timer == drain_timer) restart_timer(drain_end_timer, id, drain_memory_ms);
+  if (!found && timer == drain_timer)
+    sdk::renew_lease(txn_, drain_end_timer, timer_key(id), drain_memory);
   if (!found || !found->valid) return;
-  // No heartbeat could arrive without a leader, so a new one restarts every lease.
-  if (pending && pending->stat.mzxid.epoch() != txn_.id().epoch() && lease_ms(timer, *found) != 0) {
-    const auto left_ms = term_.start(txn_).ms + lease_ms(timer, *found) - txn_.elapsed().ms;
-    if (left_ms > 0) return restart_timer(timer, id, left_ms);
-  }
   if (timer == drain_timer) {
     remember_drain(id, found->draining);
   } else if (timer == expiry_timer && found->ttl_ms != 0) {

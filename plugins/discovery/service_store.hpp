@@ -16,7 +16,7 @@
 
 namespace services {
 
-/// The timers. Their key is SERVICE/ID.
+/// The timers. Their key is SERVICE/ID. All but `readmit_timer` are leases of the SDK.
 inline constexpr const char* expiry_timer = "expire";
 inline constexpr const char* silence_timer = "silence";
 inline constexpr const char* readmit_timer = "readmit";
@@ -25,25 +25,10 @@ inline constexpr const char* readmit_timer = "readmit";
 inline constexpr const char* drain_timer = "drain";
 inline constexpr const char* drain_end_timer = "drain_end";
 
-/// When the current leader began to serve a mount, in elapsed time.
-class term_clock {
-public:
-  /// The first call in an epoch sets the time.
-  troupe::wall_time start(const sdk::txn& txn) {
-    if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) start_ = txn.elapsed();
-    return start_;
-  }
-
-private:
-  std::optional<std::uint32_t> epoch_;
-  troupe::wall_time start_;
-};
-
 /// What all handlers of a mount share.
 struct registry {
   shared_settings options;
   std::shared_ptr<service_cache> cache = std::make_shared<service_cache>();
-  std::shared_ptr<term_clock> term = std::make_shared<term_clock>();
 };
 using shared_registry = std::shared_ptr<const registry>;
 
@@ -57,8 +42,7 @@ using shared_registry = std::shared_ptr<const registry>;
 class service_store {
 public:
   service_store(sdk::txn& txn, const registry& mount, sdk::znode root)
-      : txn_(txn), options_(*mount.options), cache_(*mount.cache), term_(*mount.term),
-        root_(std::move(root)) {}
+      : txn_(txn), options_(*mount.options), cache_(*mount.cache), root_(std::move(root)) {}
 
   [[nodiscard]] const sdk::znode& root() const noexcept { return root_; }
   [[nodiscard]] std::optional<instance> find(const std::string& id);
@@ -81,6 +65,8 @@ public:
   void set_health(instance checked, state health, const std::string& reason);
   /// Returns whether the instance is ejected now. `view` must be current.
   bool report_failure(instance failed, const service_view& view);
+  /// Returns the time for which `timer` runs after a heartbeat; zero if it does not apply.
+  [[nodiscard]] troupe::milliseconds lease_length(std::string_view timer, const instance& of) const;
   /// Handles one of the timers.
   void fire(std::string_view timer, const std::string& id);
   /// Catches up with the ends of sessions and with ZooKeeper clients. `view` must be current.
@@ -90,19 +76,12 @@ private:
   void publish(const std::string& id, bool withheld);
   void expire(instance due);
   void inherit_state(instance& added);
-  /// Returns the time for which `timer` runs after a heartbeat; zero if it does not apply.
-  [[nodiscard]] std::int64_t lease_ms(std::string_view timer, const instance& of) const;
-  void cancel_timer(std::string_view timer, const std::string& id);
-  void restart_timer(std::string_view timer, const std::string& id, std::int64_t delay_ms);
   void restart_timers(const instance& of);
   [[nodiscard]] std::string timer_key(const std::string& id) const;
-  /// Holds the id of the pending timer.
-  [[nodiscard]] sdk::znode timer_znode(std::string_view timer, const std::string& id) const;
 
   sdk::txn& txn_;
   const settings& options_;
   service_cache& cache_;
-  term_clock& term_;
   const sdk::znode root_;
 };
 

@@ -86,10 +86,7 @@ private:
     const auto names = std::make_shared<std::vector<std::string>>();
     context_.decide(
         "find services",
-        [names, after, term = shared_->term](sdk::txn& txn) {
-          term->start(txn);
-          *names = txn.children(txn.mount(), 100, after);
-        },
+        [names, after](sdk::txn& txn) { *names = txn.children(txn.mount(), 100, after); },
         [this, names, after](error_code error, const std::string&) {
           if (error != error_code::ok) {
             finding_ = context_.start_timer(busy_pause, [this, after] { find_services(after); });

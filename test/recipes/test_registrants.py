@@ -4,6 +4,7 @@
 import hashlib
 import signal
 import subprocess
+import urllib.request
 import warnings
 from typing import Any
 
@@ -72,6 +73,41 @@ class Registrants(MessagingCase):
         self.troupe("service", "register", self.name, "h:1", "--", "true")
         self.expect_weights(2)  # This registration is newer than the deregistration.
 
+    def test_a_deregistration_is_final_after_the_session_has_expired(self) -> None:
+        process = self.start_command("--timeout", "1s")
+        self.troupe("service", "drain", self.name, "h:1")
+        process.send_signal(signal.SIGSTOP)
+        self.expect_weights()
+        self.troupe("service", "deregister", self.name, "h:1", code=3)
+        process.send_signal(signal.SIGCONT)
+        self.expect_notice(process, "has been deregistered")
+        self.assertEqual(self.weights(), [])
+
+    def test_a_command_returns_with_the_weight_that_an_operator_has_set(self) -> None:
+        def reads() -> float:
+            return self.metric("troupe_recipe_calls_total", method="get")
+
+        process = self.start_command("--timeout", "1s")
+        self.troupe("service", "update", self.name, "h:1", "--weight", "0")
+        before = reads()
+        wait_until(lambda: reads() >= before + 2, "the command to read its instance")
+        process.send_signal(signal.SIGSTOP)
+        self.expect_weights()
+        process.send_signal(signal.SIGCONT)
+        self.expect_notice(process, "is registered again")
+        self.assertEqual(self.weights(), [0])
+
+    def test_a_pause_of_the_server_restarts_a_ttl(self) -> None:
+        self.service.register("h", 1, ttl=4)
+        self.server.pause()
+        try:
+            with self.assertRaises(TimeoutError):  # The pause outlasts the TTL.
+                urllib.request.urlopen(f"http://127.0.0.1:{self.http.port}/status", timeout=4.2)
+        finally:
+            self.server.unpause()
+        self.assertEqual(self.weights(), [1])  # The overdue timer precedes the heartbeat.
+        self.service.heartbeat("h:1")
+
     def test_a_library_waits_for_its_id_and_keeps_its_weight(self) -> None:
         first, second = self.connect(), self.connect()
         first.service(self.name).register("h", 1, weight=5)
@@ -128,6 +164,12 @@ class Records(RecordsCase):
         with self.refused("no_node", "has been deregistered"):
             self.register("a", resumes=4294967309)
         self.register("a", resumes=4294967311)
+
+    def test_repeated_deregistrations_share_one_record(self) -> None:
+        digits = hashlib.sha256(b"web/twice").hexdigest()[:16]
+        self.add_record("twice")
+        self.client.service("web").deregister("twice")
+        self.assertEqual(self.kazoo().get(f"{RECORDS}/{digits[0]}")[0].decode().count(digits), 1)
 
     def test_a_znode_keeps_its_newest_records(self) -> None:
         hashes = {str(number): hashlib.sha256(b"web/%d" % number).hexdigest()[:16]

@@ -89,10 +89,9 @@ std::optional<batch_reply> assign_in_call(book& with, const work& what) {
   return reply;
 }
 
-work_done do_work(book& with, const work& what) {
+work_done do_work(book& with, const work& what, const troupe::sdk::outages& outages) {
   work_done done;
   done.clock_offset = with.clock_offset();
-  if (what.up) done.up = what.up->with_decision_at(with.elapsed());
   for (const auto& worker : what.came) {
     if (with.aside().has(with.paths().inbox(worker))) continue;
     if (auto problem = greet(with, worker)) done.problems.push_back(std::move(*problem));
@@ -101,7 +100,7 @@ work_done do_work(book& with, const work& what) {
   take_reports(with, what, done);
   fire_all(with, what);
   if (what.time) {
-    const auto ticked = tick(with, what.timers, done.up.since);
+    const auto ticked = tick(with, what.timers, outages);
     done.time_again = ticked.handled == what.timers;
     done.over_budget = jobs_over_budget(with);
     if (ticked.next) done.wait = std::max<duration>(*ticked.next - with.elapsed(), 0);
@@ -116,7 +115,7 @@ work_done do_work(book& with, const work& what) {
   if (what.preempt) preempt(with, what.limits);
   if (what.balance) {
     auto limits = what.balancing;
-    limits.up_since = done.up.since;
+    limits.outages = outages;
     done.balanced = rebalance(with, limits, what.balance_after).last_worker;
   }
   if (!what.compact.empty()) {

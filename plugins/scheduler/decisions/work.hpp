@@ -8,7 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/runs/uptime.hpp"
+#include <troupe/sdk/outages.hpp>
+
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/history.hpp"
@@ -41,7 +42,6 @@ struct work {
   batch_request batch;
   rebalance_limits balancing;
   std::string balance_after;  ///< a worker
-  std::optional<uptime> up = {};  ///< As of the loop's last decision. Empty means no outage.
 };
 
 struct work_done {
@@ -60,10 +60,9 @@ struct work_done {
   std::vector<std::string> problems;  ///< sentences for the log
   tally seen;
   std::vector<std::string> over_budget = {};  ///< Jobs that need a compaction now.
-  uptime up = {};
 };
 
-work_done do_work(book& with, const work& what);
+work_done do_work(book& with, const work& what, const troupe::sdk::outages& outages = {});
 /// Runs only the batch of `what`, after a call's own changes, and commits it. Returns nothing if
 /// those changes are enough for one decision.
 std::optional<batch_reply> assign_in_call(book& with, const work& what);

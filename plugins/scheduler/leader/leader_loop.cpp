@@ -174,7 +174,6 @@ std::optional<step_batch> leader_loop::next_decision() {
   if (state_ == loop_state::starting || state_ == loop_state::paused) return std::nullopt;
   if (in_flight_ || steps_.empty()) return std::nullopt;
   in_flight_ = steps_.take(state_ == loop_state::isolating);
-  in_flight_->request.up = uptime_;
   return in_flight_;
 }
 
@@ -203,7 +202,6 @@ step_batch leader_loop::finish_decision() {
 void leader_loop::on_committed(const work_done& done, time_point now) {
   const auto request = finish_decision().request;
   steps_.add_remainder(request, done);
-  uptime_ = done.up;
   if (request.bulk && done.bulk_runs.empty())
     effects_.bulk_ended = loop_effects::bulk_outcome{*request.bulk};
   if (request.time) {

@@ -149,7 +149,6 @@ private:
   bool has_stuck_tasks_ = false;  ///< Tasks wait for room at the workers that match them.
   bool is_saturated_ = false;     ///< Tasks wait, and no worker has a free slot.
   duration clock_offset_ = 0;     ///< The offset for which the schedules were last scanned.
-  uptime uptime_;
   std::map<std::string_view, std::string> complaints_;  ///< The last reason of each event.
   loop_effects effects_;
 };

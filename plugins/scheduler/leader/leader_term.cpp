@@ -93,15 +93,17 @@ void leader_term::submit_work(work request) {
   const auto reports = request.reports.size();
   const auto subject = std::make_shared<std::string>();  // A failed decision returns no value.
   const auto polls = polls_.begin_assigning();
+  troupe::sdk::outage_reader outages;
+  if (request.time || request.balance) outages = troupe::sdk::watch_outages(term_.actor);
   term_.transact(
       "work",
       [common = term_.shared.snapshot(), steps = std::move(request), subject, polls,
-       waiters = term_.waiters](troupe::decision_tree& tree) {
+       waiters = term_.waiters, outages](troupe::decision_tree& tree) {
         // The zxid alone stays the same as long as nothing changes.
         const auto seed = tree.next_zxid().value ^ static_cast<std::uint64_t>(tree.now().ms);
         book with{tree, *common, seed};
         KJ_DEFER(*subject = std::move(with.subject));
-        answered_work result{do_work(with, steps)};
+        answered_work result{do_work(with, steps, outages ? outages() : troupe::sdk::outages{})};
         if (result.done.assigned) result.polls = answer_polls(with, *result.done.assigned, polls);
         result.awaits = answer_awaits(with, result.done.seen.ended_runs, *waiters);
         return result;

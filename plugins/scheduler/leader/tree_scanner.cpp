@@ -1,6 +1,9 @@
 #include "leader/tree_scanner.hpp"
 
+#include <chrono>
+
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/outages.hpp>
 
 #include "decisions/nodes/restored_workers.hpp"
 
@@ -32,8 +35,6 @@ void tree_scanner::add_steps(step_kind kind, const names& subjects) {
 }
 
 void tree_scanner::start() {
-  silent_workers_.retry =
-      term_.actor.after(silent_worker_delay, [this] { confirm_silent_workers({}); });
   read_page(start_, "begin", begin_to_lead, [this](const names& workers) {
     add_steps(step_kind::greet, workers);
     scan_inboxes();
@@ -47,6 +48,7 @@ void tree_scanner::start() {
 void tree_scanner::load_zones_and_start(const names& jobs) {
   if (jobs.empty()) {
     loop_.on_started(term_.now());
+    await_silent_workers(term_.now(), silent_worker_delay);
     return advance_();
   }
   const auto read = [jobs](book& with) { return zones_of_all_revisions(with, jobs); };
@@ -100,6 +102,15 @@ void tree_scanner::read_schedules(const std::string& after_job) {
     add_steps(step_kind::fire, page.to_fire);
     if (page.jobs.size() == most_jobs_at_once) return read_schedules(page.jobs.back());
     if (schedules_.finish()) scan_schedules();
+  });
+}
+
+void tree_scanner::await_silent_workers(troupe::monotonic_time since, troupe::milliseconds wait) {
+  silent_workers_.retry = term_.actor.after(wait, [this, since] {
+    const auto age = std::chrono::floor<troupe::milliseconds>(term_.now() - since);
+    const auto more = troupe::sdk::watch_outages(term_.actor)().extension(silent_worker_delay, age);
+    if (more.count() > 0) return await_silent_workers(since, more);
+    confirm_silent_workers({});
   });
 }
 

@@ -50,6 +50,8 @@ private:
   void load_zones_and_start(const names& jobs);
   void read_inboxes(const std::shared_ptr<const names>& inboxes, const inbox_place& from);
   void read_schedules(const std::string& after_job);
+  /// Waits until the workers' sessions have been served for `silent_worker_delay` after `since`.
+  void await_silent_workers(troupe::monotonic_time since, troupe::milliseconds wait);
   void confirm_silent_workers(const std::string& after_worker);
   void log_start_error(const std::string& reason);
   void log_unreadable_jobs(const names& problems) const;

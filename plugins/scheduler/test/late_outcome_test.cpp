@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include "begun.hpp"
-#include "core/runs/uptime.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/runs/failure_event.hpp"
 #include "decisions/workers/restoring.hpp"
@@ -124,7 +123,8 @@ TEST_CASE("timers that came due in the server's outage wait for the worker", "[l
   const auto up_since = f.tree.now().ms;
   const auto tick_after = [&](duration time) {
     f.pass(time);
-    f.decide([&](book& with) { scheduler::tick(with, 10, up_since); });
+    const troupe::sdk::outages outages{troupe::milliseconds{f.tree.now().ms - up_since}};
+    f.decide([&](book& with) { scheduler::tick(with, 10, outages); });
     return f.state("t");
   };
   CHECK(tick_after(0) == s::running);

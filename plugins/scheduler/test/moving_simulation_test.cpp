@@ -92,4 +92,31 @@ TEST_CASE("a task that has waited long enough overtakes a more important one", "
   CHECK(first_served("0s", 300s) == "new.k-1.a");
 }
 
+TEST_CASE("a pause of the server gives workers time to report", "[simulation]") {
+  world test{
+      1, 1, "", "", "  broadcast: { type: broadcast.zab, init_limit: 2m, sync_limit: 1m }\n"};
+  job_definition job;
+  job.name = "j";
+  job.tasks = {sim_task("a")};
+  job.tasks.front().limits.schedule_to_close = 3'000;
+  test.define(job);
+  auto& client = test.ensemble.client(1);
+  REQUIRE(client.open(40s));
+  client.create("/tasks/workers/w1", "slots: 1", troupe::node_kind::ephemeral);
+  test.ensemble.run_for(20s);  // The start of the term restarts the time too.
+  test.start("j", "1");
+  REQUIRE(test.ensemble.run_until([&] { return !client.children("/tasks/inbox/w1").empty(); }));
+  const auto assignment = "/tasks/inbox/w1/" + client.children("/tasks/inbox/w1").front();
+  const auto is_cancelled = [&] {
+    return read_assignment(client.get(assignment).value())->cancelled;
+  };
+  test.ensemble.pause(1);
+  test.ensemble.run_for(4s);
+  test.ensemble.server(1).resume();
+  test.ensemble.run_for(9s);
+  CHECK_FALSE(is_cancelled());
+  test.ensemble.run_for(2s);
+  CHECK(is_cancelled());
+}
+
 }  // namespace

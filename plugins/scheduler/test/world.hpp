@@ -66,11 +66,11 @@ struct world {
                                       const std::string& assignment, const report_text& said)>;
 
   explicit world(std::uint64_t seed, std::uint32_t members = 1, const std::string& options = "",
-                 const std::string& tree_options = "")
+                 const std::string& tree_options = "", const std::string& components = "")
       : ensemble(seed, {.members = members,
                         .components = "  scraper: { type: test.scraper }\n"
                                       "  tasks: { type: recipe.scheduler, mount: /tasks" +
-                                      options + " }\n",
+                                      options + " }\n" + components,
                         .add = [this](troupe::sdk::catalog& types) { types.add(scraper.type()); },
                         .host = true,
                         .plugins = "{ path: " SCHEDULER_PLUGIN " }",

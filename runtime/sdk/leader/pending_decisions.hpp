@@ -46,6 +46,10 @@ public:
     return found;
   }
 
+  /// The lowest token.
+  [[nodiscard]] std::optional<std::uint64_t> oldest() const {
+    return entries_.empty() ? std::nullopt : std::optional{entries_.begin()->first};
+  }
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
   void clear() { entries_.clear(); }
 

@@ -11,6 +11,7 @@
 #include "runtime/sdk/faults/exception_text.hpp"
 #include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/leader/release_ticket.hpp"
+#include "runtime/sdk/server_identity.hpp"
 
 namespace troupe::sdk::detail {
 
@@ -21,11 +22,6 @@ namespace {
 
 /// More than the write window admits at once. Further calls wait, and their clients take turns.
 constexpr std::size_t max_decisions_before_turns = 256;
-
-/// The tree filters events by the watcher's identities. A recipe must receive all of them.
-identities recipe_identity() {
-  return std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
-}
 
 }  // namespace
 
@@ -43,7 +39,7 @@ recipe_driver::recipe_driver(recipe_actor& actor, component_context& context, bl
       lead_(mount_, context.ports.timers,
             [this](read_op op) {
               coordinator_.send(role::coordinator::read{
-                  client_, next_token_, {}, recipe_identity(), std::move(op)});
+                  client_, next_token_, {}, server_identity(), std::move(op)});
               return next_token_++;
             }),
       admission_(context.options),
@@ -101,6 +97,7 @@ adapter::job::resume_result recipe_driver::resume(adapter::run_context* unit,
 void recipe_driver::exit() {
   keeper_.reset();
   restores_.stop();
+  outages_.stop();
   lead_.exit();
   calls_.end_all();
   decisions_.clear();
@@ -425,6 +422,8 @@ void recipe_driver::reconfigure(const option_values& options) {
 }
 
 void recipe_driver::on(const role::broadcast::serving_changed& message) {
+  outages_.on(message);
+  if (message.is_renewal) return;
   // The keeper's read precedes the request for the watch, so a server that is back serves at once.
   if (keeper_) keeper_->on(message);
   if (!message.serving || !message.leading)
@@ -449,6 +448,7 @@ void recipe_driver::begin_term() {
 
 void recipe_driver::step_down() {
   restores_.stop();
+  outages_.stop();
   const bool had_term = lead_.leads();
   const bool was_serving = lead_.step_down() == lead_state::serving;
   if (had_term) decisions_.clear();

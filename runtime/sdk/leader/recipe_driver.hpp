@@ -18,6 +18,7 @@
 #include "runtime/sdk/leader/call_responder.hpp"
 #include "runtime/sdk/leader/call_table.hpp"
 #include "runtime/sdk/leader/leadership.hpp"
+#include "runtime/sdk/leader/outage_watch.hpp"
 #include "runtime/sdk/leader/pending_decisions.hpp"
 #include "runtime/sdk/leader/recipe_declarations.hpp"
 #include "runtime/sdk/leader/recipe_report.hpp"
@@ -58,6 +59,7 @@ public:
   [[nodiscard]] leader::call_responder& responder() noexcept { return responder_; }
   [[nodiscard]] leader::leadership& lead() noexcept { return lead_; }
   [[nodiscard]] leader::restore_runner& restores() noexcept { return restores_; }
+  [[nodiscard]] leader::outage_watch& outage_watch() noexcept { return outages_; }
   [[nodiscard]] const auto& gate() const noexcept { return gate_; }
   [[nodiscard]] const auto& releasing() const noexcept { return releasing_; }
 
@@ -123,6 +125,7 @@ private:
   leader::call_table calls_;
   leader::call_responder responder_;
   leader::pending_decisions decisions_;
+  leader::outage_watch outages_{context_.ports.clock, context_.ports.timers, decisions_};
   /// The ids of the calls that wait for their turn, by client. Some may have ended.
   round_robin_queue<std::uint64_t, std::uint64_t> turns_;
   std::uint64_t outcomes_ = 0;  ///< Of decisions, so far.

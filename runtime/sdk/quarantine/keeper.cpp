@@ -6,15 +6,12 @@
 
 #include "runtime/sdk/quarantine/documents.hpp"
 #include "runtime/sdk/quarantine/wording.hpp"
+#include "runtime/sdk/server_identity.hpp"
 
 namespace troupe::sdk::quarantine {
 namespace {
 
 constexpr nanoseconds reconcile_period = std::chrono::seconds{1};
-
-identities server_identity() {
-  return std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
-}
 
 bool needs_operator(const restriction& found) { return found.state >= restriction_state::parked; }
 

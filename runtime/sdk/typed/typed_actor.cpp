@@ -11,6 +11,7 @@
 #include "runtime/sdk/json/error_results.hpp"
 #include "runtime/sdk/leader/recipe_driver.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
+#include "runtime/sdk/server_identity.hpp"
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
 #include "runtime/sdk/typed/object_survey.hpp"
@@ -284,14 +285,12 @@ void typed_actor::on_private_change(const recipe_change& change) {
 std::uint64_t typed_actor::read_changes(const std::set<std::string>& subtrees,
                                         std::optional<zxid> after) {
   using start = role::tree::read_changes::start;
-  // The tree caches grants by this address, so a list for each read would displace other callers.
-  static const auto reader =
-      std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
   const auto& prefix = *subtrees.begin();
   const bool own = subtrees.size() == 1 && prefix == mount();
   tree_.send(role::tree::read_changes{
-      self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}), reader,
-      own ? page_of_changes_bytes : page_of_tree_bytes, after ? start::after : start::now,
+      self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
+      server_identity(), own ? page_of_changes_bytes : page_of_tree_bytes,
+      after ? start::after : start::now,
       std::vector<std::string>(std::next(subtrees.begin()), subtrees.end()), !own, !own});
   return last_token_;
 }

@@ -65,9 +65,10 @@ private:
   }
 
   [[nodiscard]] bool is_overdue(const task_record& task) const {
-    const auto since = std::max(task.attempts.back().assigned, limits_.up_since);
+    const troupe::milliseconds waited{with_.elapsed() - task.attempts.back().assigned};
     const auto extra = may_wait_for_own_attempt(task) ? own_attempt_wait : 0;
-    return with_.elapsed() - since >= limits_.patience + extra;
+    const troupe::milliseconds patience{limits_.patience + extra};
+    return waited >= patience && limits_.outages.extension(patience, waited).count() == 0;
   }
 
   book& with_;

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/sdk/outages.hpp>
+
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -14,7 +16,7 @@ struct rebalance_limits {
   duration patience = 10'000;
   std::size_t tasks = 64;     ///< moved at most
   std::size_t workers = 256;  ///< looked at
-  instant up_since = 0;       ///< The wait counts from the end of the last outage (uptime.hpp).
+  troupe::sdk::outages outages = {};  ///< They restart the wait.
 };
 
 struct rebalance_reply {

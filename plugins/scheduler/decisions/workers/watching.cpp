@@ -7,7 +7,6 @@
 
 #include "core/runs/attempt.hpp"
 #include "core/runs/stalls.hpp"
-#include "core/runs/uptime.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -88,13 +87,18 @@ void ring(book& with, const task_name& name, task_record& task, reason why) {
   }
 }
 
-/// Whether an outage may have kept the task's worker from reporting, and it may still return.
-bool awaits_worker(const book& with, const task_record& task, instant up_since) {
-  return is_held(task.state) && task.attempts.back().assigned < up_since &&
-         with.elapsed() < up_since + worker_return_time;
+/// Returns how long the task's worker may still report, if an outage may have kept it from that.
+/// The last `worker_return_time` before the alarm count as the worker's lease.
+duration wait_for_worker(const book& with, const task_record& task, instant alarm,
+                         const troupe::sdk::outages& outages) {
+  if (!is_held(task.state)) return 0;
+  const auto since = std::max(task.attempts.back().assigned, alarm - worker_return_time);
+  using troupe::milliseconds;
+  return outages.extension(milliseconds{worker_return_time}, milliseconds{with.elapsed() - since})
+      .count();
 }
 
-void ring_task(book& with, const task_name& name, const std::string& entry, instant up_since) {
+void ring_task(book& with, const task_name& name, const std::string& entry, const troupe::sdk::outages& outages) {
   auto* task = with.task(name);
   const auto folder = with.paths().folder("timers");
   if (task == nullptr || task->timer != entry) return remove_entry(with.tree(), entry, folder);
@@ -105,8 +109,8 @@ void ring_task(book& with, const task_name& name, const std::string& entry, inst
   const auto what = next_alarm(*task, with.definition(name, *task).limits);
   if (!what || what->at > with.elapsed()) {
     rearm(with, name, *task);
-  } else if (awaits_worker(with, *task, up_since)) {
-    arm(with, timer_of(name), up_since + worker_return_time, task->timer);
+  } else if (const auto wait = wait_for_worker(with, *task, what->at, outages); wait > 0) {
+    arm(with, timer_of(name), with.elapsed() + wait, task->timer);
   } else {
     ring(with, name, *task, what->why);
   }
@@ -122,10 +126,10 @@ void ring_run(book& with, const run_name& name, const std::string& entry) {
   arm_promise(with, name.job, name.run, *run);  // it may have come up early
 }
 
-void ring_entry(book& with, const std::string& entry, instant up_since) {
+void ring_entry(book& with, const std::string& entry, const troupe::sdk::outages& outages) {
   const auto owner = owner_of(troupe::base_name(entry));
   if (owner.task) {
-    ring_task(with, *owner.task, entry, up_since);
+    ring_task(with, *owner.task, entry, outages);
   } else if (owner.run) {
     ring_run(with, *owner.run, entry);
   } else if (owner.job && with.trigger(*owner.job) != nullptr &&
@@ -138,14 +142,14 @@ void ring_entry(book& with, const std::string& entry, instant up_since) {
 
 }  // namespace
 
-tick_reply tick(book& with, std::size_t most, instant up_since) {
+tick_reply tick(book& with, std::size_t most, const troupe::sdk::outages& outages) {
   tick_reply reply;
   for (const auto& entry : due_timers(with, most)) {
     if (with.copied >= most_copied) break;  // the next one is due at once
     ++reply.handled;
     with.subject = entry;
     on_behalf_of(entry, [&] {
-      ring_entry(with, entry, up_since);
+      ring_entry(with, entry, outages);
       handle_events(with);
       if (most > 1) return;
       // It is alone, so whatever else is too much for the decision is its doing as well.

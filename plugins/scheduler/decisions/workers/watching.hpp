@@ -7,9 +7,14 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/sdk/outages.hpp>
+
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
+
+/// After an outage, workers have this long to report, before a timer takes their tasks.
+inline constexpr duration worker_return_time = 10'000;
 
 struct tick_reply {
   std::size_t handled = 0;
@@ -19,8 +24,8 @@ struct tick_reply {
 /// Handles at most `most` timers that are due. If that many were handled, there may be more.
 /// One that cannot be handled fails the decision, with an error about its path.
 /// If `most` is 1, so does one whose records cannot be written.
-/// Attempts from before `up_since` get `worker_return_time` first (uptime.hpp).
-tick_reply tick(book& with, std::size_t most, instant up_since = 0);
+/// Attempts from before an outage get `worker_return_time` first.
+tick_reply tick(book& with, std::size_t most, const troupe::sdk::outages& outages = {});
 
 struct sweep_reply {
   std::size_t handled = 0;
