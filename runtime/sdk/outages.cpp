@@ -2,10 +2,6 @@
 
 #include <algorithm>
 
-#include <troupe/sdk/leader_task.hpp>
-
-#include "runtime/sdk/leader/recipe_driver.hpp"
-
 namespace troupe::sdk {
 
 milliseconds outages::extension(milliseconds length, milliseconds age, milliseconds used) const {
@@ -26,14 +22,6 @@ milliseconds outages::extension(milliseconds length, milliseconds age, milliseco
     may_restart = false;
   }
   return has_outage ? std::max(length - used - age, zero) : zero;
-}
-
-outage_reader watch_outages(recipe_actor& actor) {
-  return detail::recipe_driver::of(actor).outage_watch().start();
-}
-
-outage_reader watch_outages(leader_context& context) {
-  return watch_outages(dynamic_cast<recipe_actor&>(context));
 }
 
 }  // namespace troupe::sdk

@@ -8,6 +8,7 @@
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/outages.hpp>
 
+#include "runtime/sdk/leader/recipe_driver.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
 
 namespace troupe::sdk {
@@ -46,6 +47,14 @@ milliseconds extension_of_lease(txn& in, const tree_view::node_facts& lease, mil
 }
 
 }  // namespace
+
+outage_reader watch_outages(recipe_actor& actor) {
+  return detail::recipe_driver::of(actor).outage_watch().start();
+}
+
+outage_reader watch_outages(leader_context& context) {
+  return watch_outages(dynamic_cast<recipe_actor&>(context));
+}
 
 void on_lease_end(recipe& owner, const std::string& name, lease_length length,
                   std::function<void(txn&, const std::string& key)> handler) {

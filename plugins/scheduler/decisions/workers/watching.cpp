@@ -98,7 +98,8 @@ duration wait_for_worker(const book& with, const task_record& task, instant alar
       .count();
 }
 
-void ring_task(book& with, const task_name& name, const std::string& entry, const troupe::sdk::outages& outages) {
+void ring_task(book& with, const task_name& name, const std::string& entry,
+               const troupe::sdk::outages& outages) {
   auto* task = with.task(name);
   const auto folder = with.paths().folder("timers");
   if (task == nullptr || task->timer != entry) return remove_entry(with.tree(), entry, folder);
