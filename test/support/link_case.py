@@ -74,7 +74,7 @@ class LinkCase(unittest.TestCase):
         """Whether the member's readiness check and its log both blame a slow link."""
         status, _, body = self.ensemble.http(member).get("/health/ready")
         return (status == 503 and self.count_logged("quorum_unproven", member) > 0
-                and any(finding["name"] == "not_serving" and "too slow" in finding["message"]
+                and any(finding["name"] == "quorum_unproven" and "slow" in finding["message"]
                         for finding in json.loads(body)["findings"]))
 
     def read_until_closed(self, link: wire.Wire) -> None:
