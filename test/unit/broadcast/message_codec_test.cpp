@@ -140,6 +140,24 @@ TEST_CASE("messages of the ensemble: every kind comes back as it was") {
   }
 }
 
+TEST_CASE("messages of the ensemble: the times of a proof are optional") {
+  const auto sent_again = [](auto body) {
+    return std::get<decltype(body)>(codec::decode(codec::encode({1, body})).value().body);
+  };
+  const monotonic_time time{nanoseconds{7}};
+  CHECK(sent_again(zab::pong{.sent_at = time}).sent_at == time);
+  CHECK(sent_again(zab::leader_accepted{.sent_at = time}).sent_at == time);
+  CHECK(sent_again(zab::join{.last = {}, .has_restarted = true}).has_restarted);
+  const auto ping = sent_again(zab::ping{1, {{time, nanoseconds{8}}}, zxid::of(2, 3)});
+  CHECK(ping.proof.value().pong_sent_at == time);
+  CHECK(ping.proof.value().remaining == nanoseconds{8});
+  CHECK(ping.last == zxid::of(2, 3));
+
+  CHECK_FALSE(sent_again(zab::pong{}).sent_at);
+  CHECK_FALSE(sent_again(zab::leader_accepted{}).sent_at);
+  CHECK_FALSE(sent_again(zab::ping{}).proof);
+}
+
 TEST_CASE("messages of the ensemble: a batch of undo keeps every field", "[undo]") {
   const acl list{{permission_read, {"digest", "a:b"}}};
   const revert_step step{

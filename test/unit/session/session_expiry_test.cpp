@@ -164,6 +164,40 @@ TEST_CASE("sessions: what was told just before the leader was lost is told to th
   }
 }
 
+TEST_CASE("sessions: a member repeats the heartbeats from before the end of its proof") {
+  session_world world{server_mode::follower};
+  const lines repeated{"touched " + std::to_string(own)};
+  world.open(own, 40s);
+  world.pass(5s);
+  world.serve_with_proof(server_mode::follower, 3s);
+  world.touch(own);
+  world.pass(15s);
+  CHECK(world.take().back() == repeated.back());
+  world.serve(server_mode::starting);
+  world.serve_with_proof(server_mode::follower, 3s);
+  CHECK(world.take() == repeated);
+
+  const bool report_has_arrived = GENERATE(false, true);
+  if (report_has_arrived) world.serve_with_proof(server_mode::follower, 10s);
+  world.pass(7s);
+  world.take();
+  world.serve(server_mode::starting);
+  world.serve(server_mode::follower);
+  CHECK(world.take() == (report_has_arrived ? lines{"touched nobody"} : repeated));
+}
+
+TEST_CASE("sessions: the time in which the leader has no proof of a quorum does not count") {
+  leader world;
+  const auto proof = world.serve_with_proof(server_mode::leader, 2s);
+  world.pass(20s);
+  CHECK(world.expired.empty());
+  proof->store(proof->load() + 1h);
+  world.pass(3900ms);
+  CHECK(world.expired.empty());
+  world.pass(500ms);
+  CHECK(world.expired == expiries{own, of_two});
+}
+
 TEST_CASE("sessions: a leader that is replaced tells the next one whom it heard of last") {
   leader world;
   world.pass(5s);

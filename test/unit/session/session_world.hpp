@@ -154,6 +154,20 @@ struct session_world : troupe::test::loop_world {
                                                     mode != server_mode::starting && has_space});
     settle();
   }
+  /// Returns `valid_until`, which lies `length` ahead.
+  auto serve_with_proof(role::broadcast::server_mode mode, nanoseconds length) {
+    auto proof = std::make_shared<std::atomic<monotonic_time>>(ports.clock.now() + length);
+    broadcast.send(role::broadcast::serving_changed{
+        .serving = true,
+        .mode = mode,
+        .leading = mode == role::broadcast::server_mode::leader,
+        .applied = {},
+        .server = server_id{1},
+        .writable = true,
+        .valid_until = proof});
+    settle();
+    return proof;
+  }
   /// What everybody was told since the last call.
   lines take() {
     settle();
