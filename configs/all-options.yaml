@@ -301,10 +301,12 @@ components:
 #    # restarts this time. (duration, from 10ms to 1h)
 #    init_limit: 10s
 #    # How long a leader and a follower or observer wait for each other's messages before they
-#    # disconnect. A leader without a quorum for this long steps down. (duration, from 10ms to 1h;
-#    # members must agree)
+#    # disconnect. A leader without a quorum for this long steps down. A member takes no requests
+#    # while round trips take longer than about this time. (duration, from 10ms to 1h; members must
+#    # agree)
 #    sync_limit: 2s
-#    # How often the leader pings its followers and observers. (duration, from 1ms to 1m)
+#    # How often the leader pings its followers and observers. It pings at least four times in each
+#    # sync_limit. (duration, from 1ms to 1m)
 #    ping_interval: 200ms
 #    # Duration of the leader's lease; 0s for none. For almost this long after a quorum has
 #    # confirmed the leader, it answers syncs and rejected writes without another round trip. A new
@@ -422,8 +424,8 @@ components:
       # members must agree)
       max: 40s
     # Precision of session expiry. A session never expires early, and normally at most one tick
-    # late, or three ticks if its client is connected to a member other than the leader. Elections
-    # and stalls delay expiry further. (duration, from 1ms to 1m)
+    # late, or three ticks if its client has used a member other than the leader. Elections,
+    # stalls and slow links delay expiry further. (duration, from 1ms to 1m)
     tick: 500ms
 
   # ZooKeeper's client protocol, for existing ZooKeeper clients.
