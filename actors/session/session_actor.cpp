@@ -112,7 +112,7 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
 /// have begun before them. The next report has them again.
 ///
 /// A proof shows that the leader has had all reports up to `unnoticed_` before its end. After a
-/// shorter time of serving, even the first report may be lost, with the heartbeats that it repeated.
+/// shorter time of serving, even the first report may be lost, with the heartbeats in it.
 void session_actor::repeat_unconfirmed() {
   auto end = clock_.now();
   if (valid_until_) end = std::min(end, valid_until_->load(std::memory_order_relaxed));
