@@ -114,7 +114,7 @@ private:
   void stop_server(duration length) {
     for (auto& worker : workers_)
       worker.disconnect(length + static_cast<duration>(random_.below(5'000)));
-    server_.pass(length);
+    server_.pause(length);
     if (random_.chance(1, 2)) server_.elect();
     calm_since_ = server_.now();
   }

@@ -3,6 +3,8 @@
 
 #include <functional>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "../desk.hpp"
 #include "decisions/sources/events.hpp"
@@ -26,6 +28,14 @@ public:
     for (const auto& worker : node_names(common.paths.folder("inbox")))
       loop_->add({step_kind::sweep, worker});
     loop_->on_started(monotonic_now());
+    elected_at_ = now();
+    pauses_.clear();
+  }
+
+  /// Time passes while the server's process is stopped.
+  void pause(duration length) {
+    pass(length);
+    pauses_.emplace_back(now(), length);
   }
 
   void commit(const std::function<void(book&)>& decision) {
@@ -56,7 +66,7 @@ public:
     for (int decisions = 0; const auto batch = loop_->next_decision(); ++decisions) {
       MODEL_EXPECT(decisions < 500, "the loop does not come to rest");
       work_done done;
-      commit([&](book& with) { done = do_work(with, batch->request); });
+      commit([&](book& with) { done = do_work(with, batch->request, outages()); });
       loop_->on_committed(done, monotonic_now());
     }
   }
@@ -67,6 +77,14 @@ public:
 private:
   [[nodiscard]] troupe::monotonic_time monotonic_now() const {
     return {troupe::milliseconds{now()}};
+  }
+
+  [[nodiscard]] troupe::sdk::outages outages() const {
+    using troupe::milliseconds;
+    troupe::sdk::outages past{milliseconds{now() - elected_at_}};
+    for (const auto& [end, length] : pauses_)
+      past.pauses.push_back({milliseconds{now() - end}, milliseconds{length}});
+    return past;
   }
 
   void notify() {
@@ -85,6 +103,8 @@ private:
   }
 
   duration keep_runs_;
+  instant elected_at_ = 0;
+  std::vector<std::pair<instant, duration>> pauses_;  ///< Their ends and lengths, in this term.
   std::optional<leader_loop> loop_;
 };
 
