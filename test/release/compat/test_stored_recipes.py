@@ -71,7 +71,14 @@ class Release020(FrozenCase):
 
     def test_sessions_tokens_and_receipts_continue_their_work(self):
         self.open()
-        self.replay(self.expected("writes"), MESSAGES | GENERATED)
+        writes = self.expected("writes")
+        # Before 0.8.0, a last retry ran alone even if no delivery had been lost.
+        for request, frozen in writes:
+            if request[1] == "/recipes/queues/take":
+                for message in frozen["body"].get("messages", []):
+                    if message.get("alone") and "returned the message" in message["reason"]:
+                        message["alone"] = False
+        self.replay(writes, MESSAGES | GENERATED)
 
     def test_a_retry_gets_the_first_result_and_changes_nothing(self):
         self.open()
