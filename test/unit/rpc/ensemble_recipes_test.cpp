@@ -82,7 +82,8 @@ void call_everywhere(std::uint64_t seed, const testing::sim_ensemble_options& ho
     REQUIRE(world.run_until([&] { return one->done(); }, 20s));
     CHECK(one->client().connections() == 1);
   }
-  CHECK(world.client(1).children("/tickets").size() == 15);
+  // A follower may not have applied the last call yet.
+  CHECK(world.client(world.leader().value()).children("/tickets").size() == 15);
   sdk::log::set_level(sdk::log::level::info);
 }
 
