@@ -235,7 +235,7 @@ std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
   std::vector<sdk::option_problem> problems;
   if (options.duration("ping_interval") >= options.duration("sync_limit"))
     problems.push_back({"ping_interval", "members would time out between two pings",
-                        "make it shorter than sync_limit; a tenth of that is usual"});
+                        "make ping_interval shorter than sync_limit; a tenth of that is usual"});
   const auto lease = options.duration("lease");
   if (lease == 0s) return problems;
   if (zab::usable(lease) < 2 * options.duration("ping_interval"))

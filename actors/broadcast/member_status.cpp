@@ -71,8 +71,8 @@ std::string member_status::waiting_for(const zab::overview& overview) const {
 }
 
 role::broadcast::inspection member_status::inspect(std::uint64_t token, const zab::member* core,
-                                                   const serving_state& serving, monotonic_time now,
-                                                   bool lacks_proof) const {
+                                                   const serving_state& serving,
+                                                   monotonic_time now) const {
   role::broadcast::inspection view;
   view.token = token;
   view.ensemble = true;
@@ -86,11 +86,6 @@ role::broadcast::inspection member_status::inspect(std::uint64_t token, const za
   }
   const auto overview = core->look_around();
   if (!serving.announced()) view.waiting_for = waiting_for(overview);
-  if (serving.announced() && lacks_proof) {
-    view.waiting_for = std::string{"a timely answer from "} +
-                       (serving.leads() ? "a quorum" : "a leader that has a quorum") +
-                       ", because the links between the members are slow or down";
-  }
   view.phase = overview.phase;
   view.leader = overview.leader;
   view.epoch = overview.epoch;
@@ -149,6 +144,8 @@ member_status::entries member_status::report(const role::broadcast::inspection& 
       const auto id = std::to_string(learner.server.value);
       all.emplace_back("learner_synced:" + id, bool_text(learner.synced));
       all.emplace_back("learner_lag:" + id, std::to_string(learner.lag));
+      if (learner.synced && learner.ping_age > core->proof_length())
+        all.emplace_back("learner_too_slow_ms:" + id, std::to_string(learner.ping_age.count()));
     }
   }
   add("unresolved_writes", std::to_string(unresolved_writes));

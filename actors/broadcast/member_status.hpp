@@ -31,8 +31,7 @@ public:
 
   [[nodiscard]] role::broadcast::inspection inspect(std::uint64_t token, const zab::member* core,
                                                     const serving_state& serving,
-                                                    monotonic_time now,
-                                                    bool lacks_proof = false) const;
+                                                    monotonic_time now) const;
   /// `view` is the result of `inspect`.
   [[nodiscard]] entries report(const role::broadcast::inspection& view, const zab::member* core,
                                const serving_state& serving, const zab::ensemble_tag& tag,

@@ -54,16 +54,29 @@ bool serving_deadline::prove(monotonic_time until, const sdk::clock& clock) {
   return true;
 }
 
-void serving_deadline::log_lapse() {
+std::string serving_deadline::awaited_proof(const zab::member& core) const {
+  const auto text = [](nanoseconds time) {
+    return std::to_string(std::chrono::duration_cast<milliseconds>(time).count()) + " ms";
+  };
+  const auto view = core.look_around();
+  const auto leader =
+      "the leader, server " + std::to_string(view.leader.value_or(server_id{}).value);
+  const auto delay = ", because the links are slow or down: a round trip takes " +
+                     text(view.round_trip) + ", and sync_limit is " + text(sync_limit_);
+  if (core.leads()) return "a timely answer from a quorum" + delay;
+  if (view.round_trip > sync_limit_) return "a timely answer from " + leader + delay;
+  return leader + ", whose links are slow or down, to get a timely answer from a quorum";
+}
+
+void serving_deadline::log_lapse(const zab::member& core) {
   if (paused_ || !lacks_proof(last_step_) || std::exchange(has_lapsed_, true)) return;
   const auto left_out = lapse_lines_.take(last_step_);
   if (!left_out) return;
   logged_lapse_at_ = last_step_;
-  sdk::log::warning("quorum_unproven",
-                    {{"effect", "this server takes no requests until a recent round trip proves "
-                                "that it belongs to a quorum"},
-                     {"do", "check the delay between the members, or raise sync_limit"},
-                     {"left_out", *left_out}});
+  sdk::log::warning("quorum_unproven", {{"waiting_for", awaited_proof(core)},
+                                        {"effect", "this server takes no requests"},
+                                        {"do", "see docs/operate/troubleshooting.md#slow-links"},
+                                        {"left_out", *left_out}});
 }
 
 }  // namespace troupe::broadcast

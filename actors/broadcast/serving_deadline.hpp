@@ -4,10 +4,13 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include <troupe/base/time.hpp>
 #include <troupe/sdk/log_budget.hpp>
 #include <troupe/sdk/ports.hpp>
+
+#include "actors/broadcast/core/zab/member.hpp"
 
 namespace troupe::broadcast {
 
@@ -34,7 +37,7 @@ public:
   /// The proof has grown. Returns true if a gateway may be waiting for that.
   [[nodiscard]] bool prove(monotonic_time until, const sdk::clock& clock);
   /// Logs the end of the proof, once. Call it at each tick.
-  void log_lapse();
+  void log_lapse(const zab::member& core);
 
   [[nodiscard]] monotonic_time last_step() const noexcept { return last_step_; }
   /// Whether the member must look for its leader again.
@@ -42,6 +45,8 @@ public:
   [[nodiscard]] bool lacks_proof(monotonic_time now) const noexcept {
     return serves_until_ && now > proof_until_;
   }
+  /// Says what a member without a proof waits for. The commands look for "a timely answer" in it.
+  [[nodiscard]] std::string awaited_proof(const zab::member& core) const;
   /// Null unless the member serves, and needs other members for that.
   [[nodiscard]] const deadline& serves_until() const noexcept { return serves_until_; }
 

@@ -199,7 +199,7 @@ void zab_actor::tick() {
     identity_->review(*core_);
   });
   if (phase_ != phase::running) return;
-  deadline_.log_lapse();
+  deadline_.log_lapse(*core_);
   clocks_.tick(*core_);
   watches_.tick(*core_);
   // Storage makes one change of the history at a time.
@@ -479,7 +479,9 @@ void zab_actor::attach(const api::listener& listener) {
 api::inspection zab_actor::inspect(std::uint64_t token) {
   const auto now = ports_.clock.now();
   if (core_) core_->at(now);
-  auto view = status_.inspect(token, core_if_started(), serving_, now, deadline_.lacks_proof(now));
+  auto view = status_.inspect(token, core_if_started(), serving_, now);
+  if (serving_.announced() && deadline_.lacks_proof(now))
+    view.waiting_for = deadline_.awaited_proof(*core_);
   view.lacks_quorum = lacks_quorum();
   return view;
 }

@@ -105,7 +105,8 @@ void time_keeper::log_skew() {
   sdk::log::warning("clock_skewed", {{"skew_ms", std::int64_t{skew.count()}},
                                      {"effect", "the ensemble's time follows only if a quorum's "
                                                 "clocks differ for a minute"},
-                                     {"do", "check this machine's clock and its NTP service"}});
+                                     {"do", "check this machine's clock and its NTP service, "
+                                            "unless the link from the leader is slow"}});
 }
 
 void time_keeper::report(std::vector<std::pair<std::string, std::string>>& facts) const {

@@ -46,7 +46,8 @@ void leader_wait::advance() {
     log::info(
         "clients_turned_away",
         {{"component", component_},
-         {"reason", "this server has had no leader for max_leader_wait; run `troupe status`"}});
+         {"reason", "this server has had no leader, or no proof of a quorum, for max_leader_wait; "
+                    "run `troupe status`"}});
   }
   advanced_();
 }

@@ -31,7 +31,8 @@ reply error_reply(error_code error, std::string reason = {},
 
 reply unavailable_reply() {
   return error_reply(error_code::not_leader,
-                     "this member is starting or has no leader; retry, or use another member");
+                     "this member is starting or has no leader, or its links are too slow; retry, "
+                     "or use another member");
 }
 
 reply error_reply(problem&& error) {

@@ -18,6 +18,7 @@
 #include "runtime/program/cli/default_servers.hpp"
 #include "runtime/program/cli/interrupt.hpp"
 #include "runtime/program/cli/native_feed.hpp"
+#include "runtime/server/compose/health/judge.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -110,6 +111,11 @@ public:
     if (client_.state() == client::session_state::lost)
       throw not_admitted(rejection_text(wish, why));
     const auto failure = "no session at " + all_of(wish.servers) + ": " + why;
+    if (health::awaits_timely_answer(awaited)) {
+      throw not_serving("no session at " + all_of(wish.servers) + ": the server waits for " +
+                            awaited + ". Use another member, or " + health::slow_links_advice,
+                        std::move(facts));
+    }
     if (!awaited.empty()) {
       const char* advice = ". Start any members that are down and try again, or see "
                            "docs/operate/troubleshooting.md";

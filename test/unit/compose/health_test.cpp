@@ -76,6 +76,8 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{}, "serving"},
       {{{"broadcast", "mode", "starting"}}, "starting, not ready: not_serving"},
       {{{"broadcast", "waiting_for", "a timely answer"}}, "degraded, not ready: quorum_unproven"},
+      {{{"broadcast", "waiting_for", "a timely answer"}, {"tree", "clock_skew_ms", "9000"}},
+       "degraded, not ready: quorum_unproven"},
       {{{"broadcast", "commit_pending_ms", "4999"}}, "serving"},
       {{{"broadcast", "commit_pending_ms", "5000"}}, "degraded: writes_stalled"},
       {{{"broadcast", "learner_synced:2", "false"}}, "serving: voter_missing"},

@@ -72,6 +72,7 @@ void follower::describe(overview& to) const {
              : phase_ <= phase::accepted ? "synchronization"
                                          : "broadcast";
   to.leader_silence = shared_.now - heard_;
+  to.round_trip = shared_.now - std::max(answered_pong_at_, began_);
   const auto& log = shared_.log;
   to.lag = transactions_between(log.ends(), log.committed(), log.last());
 }
@@ -382,7 +383,9 @@ outcome follower::take(const ping& message) {
 
 void follower::take_share(const proof_share& share) {
   if (!proof_until_) proof_until_.emplace();
-  if (share.remaining <= nanoseconds{0} || share.pong_sent_at > shared_.now) return;
+  if (share.pong_sent_at > shared_.now) return;
+  answered_pong_at_ = std::max(answered_pong_at_, share.pong_sent_at);
+  if (share.remaining <= nanoseconds{0}) return;
   const auto end = share.pong_sent_at + std::min(share.remaining, shared_.fixed.proof_length());
   if (end <= *proof_until_) return;
   proof_until_ = end;

@@ -140,6 +140,7 @@ private:
   zxid said_durable_;
   monotonic_time began_, heard_;
   std::optional<monotonic_time> proof_until_;
+  monotonic_time answered_pong_at_;  ///< The newest time that the leader has returned.
 };
 
 }  // namespace troupe::broadcast::zab

@@ -277,6 +277,7 @@ void leader::describe(overview& to) const {
              : established()                        ? "broadcast"
                                                     : "synchronization";
   to.holds_lease = pings_.holds_lease();
+  to.round_trip = shared_.now - (proof_until() - shared_.fixed.proof_length());
   to.hosts = pings_.proof().hosts();
   commits_.describe(to);
   for (const auto& each : learners_.all())

@@ -67,6 +67,8 @@ struct overview {
   bool has_space = true;
   nanoseconds commit_pending{0};  ///< How long this member has had proposals, but no commit.
   std::vector<server_id> founding_awaits = {};  ///< The absent voters that a founder needs.
+  /// The age of the newest question to which the leader, or the leader's quorum, has answered.
+  nanoseconds round_trip{0};
   std::vector<host_overview> hosts = {};        ///< Of an established leader, by id.
 };
 

@@ -108,7 +108,7 @@ public:
     facts.setServer(board.server().server.value);
     facts.setMode(to_wire(board.server().mode));
     facts.setZxid(board.applied().value);
-    facts.setWritable(board.server().writable);
+    facts.setWritable(board.server().writable && link_->waiting_for.empty());
     // A trial applies ZooKeeper's transactions, and is in no ensemble that has a level.
     if (!board.server().trial)
       facts.setFeatureLevel(static_cast<std::uint8_t>(board.ensemble_level()));

@@ -40,11 +40,12 @@ void check_service(judgement& judged) {
                "docs/operate/troubleshooting.md#no-leader",
                impact::no_leader);
   } else if (!awaited.empty()) {
-    judged.add("quorum_unproven", severity::warning,
-               "the server takes no requests, and waits for " + awaited,
-               "look for a congested link between the members, or raise sync_limit. See "
-               "docs/operate/troubleshooting.md#slow-links",
-               impact::unready);
+    const bool leads = text_in(judged.broadcast, "mode") == "leader";
+    judged.add("quorum_unproven", leads ? severity::critical : severity::warning,
+               std::string{leads ? "no member takes requests, and the leader"
+                                 : "the server takes no requests, and"} +
+                   " waits for " + awaited,
+               slow_links_advice, impact::unready);
   } else if (amount_in(judged.broadcast, "commit_pending_ms") >= stall_ms &&
              can_store(judged.report)) {
     judged.add(
@@ -102,6 +103,16 @@ void check_followers(judgement& judged) {
                "return it to service before you stop any other member")
           .member = member_in(name);
     } else if (name.starts_with("learner_lag:")) {
+      const auto slow_ms =
+          text_in(judged.broadcast, "learner_too_slow_ms:" + std::to_string(member_in(name).value));
+      if (!slow_ms.empty()) {
+        judged
+            .add("member_lagging", severity::warning,
+                 "needs " + slow_ms + " ms to answer the leader, so it cannot serve clients",
+                 slow_links_advice)
+            .member = member_in(name);
+        continue;
+      }
       const auto lag = amount_in(judged.broadcast, name);
       if (lag <= max_lag_transactions) continue;
       judged

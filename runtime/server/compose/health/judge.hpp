@@ -72,6 +72,15 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"zookeeper_package", "zookeeper_package"},
 });
 
+/// Whether the broadcast's fact `waiting_for` says that the member has no proof of a quorum.
+[[nodiscard]] inline bool awaits_timely_answer(std::string_view waiting_for) {
+  return waiting_for.find("a timely answer") != std::string_view::npos;
+}
+inline constexpr const char* slow_links_advice =
+    "look for a congested link between the members, or raise sync_limit. If only the leader's "
+    "links are slow, stop it, so that the others elect a new one. See "
+    "docs/operate/troubleshooting.md#slow-links";
+
 /// The advice for a server that follows ZooKeeper and does not serve.
 inline constexpr const char* trial_advice =
     "if it is still copying the tree, wait. ZooKeeper is not affected. See "

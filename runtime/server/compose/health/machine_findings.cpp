@@ -178,6 +178,8 @@ void judge_machine(judgement& judged) {
 }
 
 int skew_direction(const member_report& report) {
+  // Behind a slow link, the ensemble's time arrives late, and the clock only seems to be ahead.
+  if (awaits_timely_answer(text_in(status_of_role(report, "broadcast"), "waiting_for"))) return 0;
   const auto skew = amount_in(status_of_role(report, "tree"), "clock_skew_ms");
   if (skew > max_clock_skew_ms) return 1;
   return skew < -max_clock_skew_ms ? -1 : 0;

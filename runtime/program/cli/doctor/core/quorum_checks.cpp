@@ -82,6 +82,7 @@ private:
   }
 
   void add_no_leader() {
+    if (health::awaits_timely_answer(state_.asked->waiting_for)) return;  // It has its own finding.
     add(severity::critical, check::quorum, {state_.asked->id},
         "accepts no writes, and waits for " + state_.asked->waiting_for,
         "if it is still starting, wait. Otherwise start the members that are down. If all run, ask "
