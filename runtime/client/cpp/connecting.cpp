@@ -294,9 +294,11 @@ void session_state_machine::look() {
   }
 }
 
+/// The loss gets a turn of its own. Its listener may destroy the promise whose callback asks here.
 bool session_state_machine::check_deadline() {
-  if (is_overdue()) lose(unconfirmed_);
-  return !over();
+  if (!is_overdue()) return !over();
+  tasks_.add(kj::evalLater([this] { lose(unconfirmed_); }));
+  return false;
 }
 
 void session_state_machine::keep_alive() {

@@ -220,8 +220,9 @@ kj::Promise<recipe_calls::response> recipe_calls::take(response&& answer) {
 
 /// Why the application does not get an answer whose events were told; nothing if it does.
 kj::Maybe<kj::Exception> recipe_calls::refusal(response& answer) {
-  // What it gave went with the session.
-  if (host_ == nullptr || !host_->check_deadline()) return over();
+  if (host_ == nullptr) return over();  // what it gave went with the session
+  // The next attempt finds the session ended, and has the reason.
+  if (!host_->check_deadline()) return KJ_EXCEPTION(DISCONNECTED, "the session is overdue");
   const auto outcome = answer.getOutcome();
   host_->saw({outcome.getZxid()});
   if (outcome.isRefused()) return as_exception(decode(outcome.getRefused()));
