@@ -288,6 +288,7 @@ void session_state_machine::look() {
   case liveness::advice::ping:
     return keep_alive();
   case liveness::advice::reconnect:
+    if (!flights_.empty()) read_limit_.emplace(wanted_.timeout / 5).failed();
     return disconnect();
   case liveness::advice::lost:
     return lose(unconfirmed_);

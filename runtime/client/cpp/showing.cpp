@@ -40,6 +40,7 @@ void session_state_machine::forget_watching_read(const codec::asked& asked) {
 void session_state_machine::answered(const shared_flight& batch, codec::answers&& answers) {
   if (batch->over || !check_deadline()) return;
   liveness_.answered(batch->sent, now(), flights_.size() > 1);
+  adapt_read_limit(*batch, answers);
   if (answers.events > events_seen_ || !held_.empty() || !untold_.empty()) {
     held_.push_back({batch, std::move(answers)});
     return show();

@@ -131,6 +131,21 @@ bool session_state_machine::fits(const flight& batch, std::size_t bytes,
   return !is_write(next.op) || is_write(batch.batch.front());
 }
 
+bool session_state_machine::is_held_back(const flight& batch, const waiting& next) const {
+  if (!read_limit_ || is_write(next.op)) return false;
+  const auto reads = batch.batch.size() + 1;
+  return flights_.size() > restorations_ || read_limit_->clamp(reads) < reads;
+}
+
+void session_state_machine::adapt_read_limit(const flight& batch, const codec::answers& answers) {
+  if (queue_.empty() && !batch.restores) read_limit_.reset();
+  if (!read_limit_ || batch.restores || is_write(batch.batch.front())) return;
+  std::size_t bytes = 0;
+  for (const auto& each : answers.each)
+    bytes += each.read.data.size() + each.read.names.bytes().size();
+  read_limit_->arrived(batch.batch.size(), bytes, now() - batch.sent);
+}
+
 void session_state_machine::flush() {
   while (state_ == session_state::connected && !queue_.empty()) {
     if (const auto size = codec::size_of(queue_.front().op.what) + message_overhead;
@@ -148,13 +163,15 @@ void session_state_machine::flush() {
     }
     auto batch = std::make_shared<flight>();
     std::size_t bytes = 0;
-    while (!queue_.empty() && fits(*batch, bytes, queue_.front())) {
+    while (!queue_.empty() && fits(*batch, bytes, queue_.front()) &&
+           !is_held_back(*batch, queue_.front())) {
       auto& next = queue_.front();
       bytes += codec::size_of(next.op.what);
       batch->batch.push_back(std::move(next.op));
       batch->to.push_back(kj::mv(next.to));
       queue_.pop_front();
     }
+    if (batch->batch.empty()) return;
     send(std::move(batch));
   }
 }
@@ -199,6 +216,7 @@ void session_state_machine::settle(const shared_flight& batch, codec::answers&& 
   std::erase(flights_, batch);
   for (std::size_t i = 0; i < batch->batch.size(); ++i)
     settle_one(batch->batch[i], kj::mv(batch->to[i]), std::move(answers.each[i]));
+  flush_later();  // For the reads that `read_limit_` has held back.
   close_if_idle();
 }
 

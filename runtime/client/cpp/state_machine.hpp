@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include <troupe/base/backoff.hpp>
 #include <troupe/base/prng.hpp>
 #include <troupe/base/standing_watches.hpp>
+#include <troupe/client/batch_limit.hpp>
 #include <troupe/client/settings.hpp>
 #include <troupe/client/suspend_meter.hpp>
 
@@ -145,6 +147,9 @@ private:
   void flush_later();
   void flush();
   [[nodiscard]] bool fits(const flight& batch, std::size_t bytes, const waiting& next) const;
+  /// Whether `read_limit_` keeps `next` out of `batch`, which has not been sent yet.
+  [[nodiscard]] bool is_held_back(const flight& batch, const waiting& next) const;
+  void adapt_read_limit(const flight& batch, const codec::answers& answers);
   void send(shared_flight batch);
   /// The server, or this client, could not make the answers.
   void refused(const shared_flight& batch, const kj::Exception& why);
@@ -198,6 +203,9 @@ private:
   codec::server_facts facts_;
   std::size_t leader_tries_ = 0;  ///< so many servers are passed over that do not lead
   liveness liveness_;
+  /// Set from a connection that has not answered in time, until the queue is empty. On a slow link,
+  /// the answers to all repeated reads would otherwise delay the pings of every later connection.
+  std::optional<batch_limit> read_limit_;
   suspend_meter suspended_;
   standing_watches watches_;
   /// Up to which all events were told. Less than `wanted_.seen` after a write whose events were
