@@ -1,12 +1,12 @@
 #include "assignment_replies.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 #include <vector>
 
 #include "codec/capnp_bytes.hpp"
 #include "core/znodes/text.hpp"
-#include "decisions/calls/native.hpp"
 #include "decisions/nodes/rights.hpp"
 
 namespace scheduler {
@@ -38,20 +38,17 @@ public:
                                      const std::vector<task_name>& new_tasks) {
     const auto inbox = permitted_inbox(poll, worker);
     if (!inbox) return std::nullopt;
-    return encoded<wire::Scheduler::PollResults>([&](auto results) {
-      auto list = results.initAssignments(list_size(*inbox));
-      for (unsigned i = 0; i < list.size(); ++i) {
-        const auto& [name, stored] = (*inbox)[i];
-        put_assignment(name, stored, list[i]);
-        const auto task = task_of(name);
-        if (task && std::ranges::count(new_tasks, *task) > 0)
-          details_.add(*task, poll.caller, list[i]);
-      }
-    });
+    assignment_writer writer{details_, poll.caller, reply_features_of(with_, worker)};
+    const auto is_new = [&](const std::string& name) {
+      const auto task = task_of(name);
+      return task && std::ranges::count(new_tasks, *task) > 0;
+    };
+    return encoded<wire::Scheduler::PollResults>(
+        [&](auto results) { writer.put_inbox(*inbox, is_new, results); });
   }
 
 private:
-  std::optional<std::vector<std::pair<std::string, std::string>>>
+  std::optional<std::vector<inbox_entry>>
   permitted_inbox(const waiting_poll& poll, const std::string& worker) {
     try {
       demand_right(with_.tree(), with_.paths(), poll.caller, right::of_own_worker,
@@ -67,13 +64,67 @@ private:
   std::size_t entries_left_ = 256, bytes_left_ = 256 << 10;
 };
 
+/// Returns false, and writes nothing, if the assignment is corrupt.
+bool put_brief(const inbox_entry& entry, wire::Assignment::Builder to) {
+  const auto assignment = read_assignment(entry.text.view());
+  if (!assignment) return false;
+  to.setName(text_of(entry.name));
+  to.setJob(text_of(assignment->task.job));
+  to.setRun(text_of(assignment->task.run));
+  to.setTask(text_of(assignment->task.task));
+  to.setAttempt(assignment->attempt);
+  to.setFence(assignment->fence);
+  to.setCancelled(assignment->cancelled);
+  to.setBrief(true);
+  return true;
+}
+
 }  // namespace
 
-void put_assignment(const std::string& name, const std::string& stored,
-                    wire::Assignment::Builder to) {
+reply_features reply_features_of(book& with, const std::string& worker) {
+  const auto node = with.tree().node(with.paths().worker(worker));
+  if (!node) return {};
+  const auto record = read_worker(node->data.view());
+  const auto has = [&](std::string_view feature, troupe::feature_level level) {
+    return record && std::ranges::count(record->features, feature) > 0 &&
+           with.tree().has_level(level);
+  };
+  return {.takes_next_tasks = has(next_task_feature, troupe::feature_level::v0_6),
+          .has_brief_polls = has(brief_polls_feature, troupe::feature_level::v0_8)};
+}
+
+void assignment_writer::put_whole(const std::string& name, std::string_view stored,
+                                  wire::Assignment::Builder to) const {
   to.setName(text_of(name));
-  to.setText(data_of(stored));
-  if (const auto assignment = read_assignment(stored)) put_fields(*assignment, to);
+  const auto assignment = read_assignment(stored);
+  if (assignment) put_fields(*assignment, to);
+  // The text repeats the payload.
+  if (!assignment || !is_limited_) to.setText(kj::arrayPtr(stored.data(), stored.size()).asBytes());
+}
+
+void assignment_writer::put_next_task(const task_name& name, std::string_view stored,
+                                      wire::NextTask::Builder to) {
+  put_whole(entry_of(name), stored, to.initAssignment());
+  details_.add(name, caller_, to);
+  bytes_ += to.totalSize().wordCount * sizeof(capnp::word);
+}
+
+void assignment_writer::put_inbox(const std::vector<inbox_entry>& inbox,
+                                  const std::function<bool(const std::string&)>& is_new,
+                                  wire::Scheduler::PollResults::Builder to) {
+  auto list = to.initAssignments(list_size(inbox));
+  std::vector<unsigned> by_age(inbox.size());
+  std::iota(by_age.begin(), by_age.end(), 0U);
+  std::ranges::stable_sort(by_age, {}, [&](unsigned i) { return inbox[i].created; });
+  for (const auto i : by_age) {
+    const auto& entry = inbox[i];
+    const bool delivers = is_new(entry.name) && has_room();
+    if (is_limited_ && !delivers && put_brief(entry, list[i])) continue;
+    put_whole(entry.name, entry.text.view(), list[i]);
+    if (!delivers) continue;
+    if (const auto task = task_of(entry.name)) details_.add(*task, caller_, list[i]);
+    bytes_ += list[i].totalSize().wordCount * sizeof(capnp::word);
+  }
 }
 
 std::optional<task_details> details_writer::read(const task_name& name,

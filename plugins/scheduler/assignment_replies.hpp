@@ -3,19 +3,29 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "codec/result_fields.hpp"
+#include "decisions/calls/native.hpp"
 #include "decisions/workers/assigning.hpp"
 #include "leader/poll_directory.hpp"
 
 namespace scheduler {
 
-void put_assignment(const std::string& name, const std::string& stored,
-                    wire::Assignment::Builder to);
+/// The features of a worker that shape its replies. Each needs a feature level, because an older
+/// gateway would drop its field.
+struct reply_features {
+  bool takes_next_tasks = false;
+  bool has_brief_polls = false;
+};
+
+reply_features reply_features_of(book& with, const std::string& worker);
 
 /// Adds the details that save a worker its call of `describe_task`, up to a limit for each
 /// decision.
@@ -40,6 +50,36 @@ private:
 
   book& with_;
   std::size_t tasks_ = 0, bytes_ = 0;
+};
+
+/// Writes the assignments of one reply. With brief polls, a reply delivers only about as much as
+/// one large task has, because it delays the session's pings on a slow link.
+class assignment_writer {
+public:
+  assignment_writer(details_writer& details, const troupe::identities& caller,
+                    reply_features features)
+      : details_(details), caller_(caller), is_limited_(features.has_brief_polls) {}
+
+  /// Whether the reply may deliver a further task.
+  [[nodiscard]] bool has_room() const noexcept {
+    return !is_limited_ || (bytes_ < max_bytes && !details_.is_full());
+  }
+  void put_next_task(const task_name& name, std::string_view stored, wire::NextTask::Builder to);
+  /// Lists the whole inbox, and delivers the oldest of the entries whose names are new.
+  void put_inbox(const std::vector<inbox_entry>& inbox,
+                 const std::function<bool(const std::string&)>& is_new,
+                 wire::Scheduler::PollResults::Builder to);
+
+private:
+  static constexpr std::size_t max_bytes = 48 << 10;
+
+  void put_whole(const std::string& name, std::string_view stored,
+                 wire::Assignment::Builder to) const;
+
+  details_writer& details_;
+  const troupe::identities& caller_;
+  const bool is_limited_;
+  std::size_t bytes_ = 0;  ///< Of the delivered tasks.
 };
 
 /// A decision's access to the waiting polls.

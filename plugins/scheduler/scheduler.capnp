@@ -342,6 +342,14 @@ struct TaskDetails {
   key @16 :Text $Recipe.addedIn(7);     # The key that the run was started with, if any.
   tenant @17 :Text $Recipe.addedIn(7);
   errorClasses @18 :List(Text) $Recipe.addedIn(7);  # The classes that the task's `errors` name.
+  resultUse @19 :Text $Recipe.addedIn(8);
+  # `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`.
+  # It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
+  # `wait_for_children`, `cron_environment` and `started` are unset too.
+  stdoutMasking @20 :Text $Recipe.addedIn(8);  # As `masking`, for a command's standard output.
+  waitForChildren @21 :Bool $Recipe.addedIn(8);
+  cronEnvironment @22 :Bool $Recipe.addedIn(8);
+  started @23 :Bool $Recipe.addedIn(8);  # A worker has reported the start of the last attempt.
 }
 
 struct EvictionRecord {
@@ -412,6 +420,9 @@ struct Assignment {
   date @15 :Text;               # The date of `fire_time`, as YYYY-MM-DD.
   details @16 :TaskDetails $Recipe.addedIn(7);
   # As in `next` of `report`. Only `poll` sets it, for an assignment that is new to the worker.
+  brief @17 :Bool $Recipe.addedIn(8);
+  # Only the names, `attempt`, `fence` and `cancelled` are set. Do not start such an attempt; a poll
+  # whose `known` lacks its name delivers it. This needs the worker's feature `brief-polls`.
 }
 
 struct NextTask {

@@ -41,34 +41,33 @@ troupe::result<report_text> report_param(wire::Report::Reader from) {
   return report;
 }
 
-/// Below level 6, the reply may pass through a gateway that drops `next`.
-bool takes_next_tasks(book& with, const std::string& worker) {
-  if (!with.tree().has_level(troupe::feature_level::v0_6)) return false;
-  const auto record = read_worker(with.tree().node(with.paths().worker(worker))->data.view());
-  return record && std::ranges::count(record->features, next_task_feature) > 0;
-}
-
-/// Moves this worker's share of the call's batch into the reply, so its poll goes on waiting.
+/// Moves this worker's share of the call's batch into the reply, so its poll goes on waiting,
+/// unless the reply lacks the room for some tasks.
 /// Starts up to `starts` tasks, but no retry, which may have to wait for its earlier attempt.
-void put_next_tasks(call_context& in, const std::string& worker, std::uint32_t starts,
-                    wire::Scheduler::ReportResults::Builder results) {
+void put_next_tasks(call_context& in, const std::string& worker, reply_features features,
+                    std::uint32_t starts, wire::Scheduler::ReportResults::Builder results) {
   const auto share = in.assigned.value().receivers.extract(worker);
   if (share.empty()) return;
   const auto& names = share.mapped();
   auto next = results.initNext(list_size(names));
   details_writer details{in.with};
-  for (unsigned i = 0; i < next.size(); ++i) {
+  assignment_writer writer{details, in.call.who, features};
+  unsigned i = 0;
+  for (; i < next.size() && writer.has_room(); ++i) {
     const auto stored = in.with.tree().node(in.with.paths().assignment(worker, names[i])).value();
-    put_assignment(in.inbox.next.emplace_back(entry_of(names[i])), std::string{stored.data.view()},
-                   next[i].initAssignment());
+    in.inbox.next.push_back(entry_of(names[i]));
     if (const auto* task = starts > 0 ? in.with.task(names[i]) : nullptr;
         task != nullptr && task->attempt == 1) {
       --starts;
       const claim by{worker, task->attempt, task->fence};
       next[i].setStarted(begin(in.with, names[i], by) == hearing::accepted);
     }
-    details.add(names[i], in.call.who, next[i]);
+    writer.put_next_task(names[i], stored.data.view(), next[i]);
   }
+  if (i == next.size()) return;
+  auto delivered = results.disownNext();
+  delivered.truncate(i);
+  results.adoptNext(kj::mv(delivered));
 }
 
 }  // namespace
@@ -109,15 +108,13 @@ void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
   in.with.common().logins->note(in.with.tree(), in.call.session, in.call.who);
   in.with.common().touched->workers.insert(string_of(params.getWorker()));  // For a new login.
   confirm_worker(in.with, string_of(params.getWorker()));
-  auto list = results.initAssignments(list_size(inbox));
   details_writer details{in.with};
-  for (unsigned i = 0; i < list.size(); ++i) {
-    const auto& [name, stored] = inbox[i];
-    in.inbox.listed.insert(name);
-    put_assignment(name, stored, list[i]);
-    if (list[i].getCancelled()) in.inbox.has_cancelled = true;
-    if (in.plan.known.contains(name)) continue;
-    if (const auto task = task_of(name)) details.add(*task, in.call.who, list[i]);
+  assignment_writer{details, in.call.who, reply_features_of(in.with, string_of(params.getWorker()))}
+      .put_inbox(
+          inbox, [&](const std::string& name) { return !in.plan.known.contains(name); }, results);
+  for (const auto listed : results.asReader().getAssignments()) {
+    in.inbox.listed.insert(string_of(listed.getName()));
+    if (listed.getCancelled()) in.inbox.has_cancelled = true;
   }
 }
 
@@ -147,9 +144,11 @@ void serve_report(call_context& in, wire::Scheduler::ReportParams::Reader params
     if (in.with.copied == copied || !is_batch_full(in.with)) continue;
     if (!in.with.tree().is_quota_full(in.with.paths().job(task->job))) in.with.commit();
   }
-  if (in.offer == nullptr || in.inbox.ended.empty() || !takes_next_tasks(in.with, worker)) return;
+  if (in.offer == nullptr || in.inbox.ended.empty()) return;
+  const auto features = reply_features_of(in.with, worker);
+  if (!features.takes_next_tasks) return;
   in.assign();
-  if (in.assigned) put_next_tasks(in, worker, params.getStartNext(), results);
+  if (in.assigned) put_next_tasks(in, worker, features, params.getStartNext(), results);
 }
 
 void serve_append_logs(call_context& in, wire::Scheduler::AppendLogsParams::Reader params,

@@ -55,6 +55,25 @@ class NextTask(unittest.TestCase):
         self.assertEqual(low["assignment"]["task"], "low")
         self.assertEqual(worker.finish(low["assignment"]), [])
 
+    def test_a_brief_poll_or_a_report_delivers_one_large_task(self) -> None:
+        def delivered(tasks: list[Any]) -> list[str]:
+            self.assertEqual([not task["payload"] for task in tasks],
+                             [task["brief"] for task in tasks])
+            return [task["name"] for task in tasks if not task["brief"]]
+
+        self.start(*({"name": name, "payload": "x" * 60_000, "depends_on": ["first"]}
+                     for name in "abc"))
+        worker = HttpWorker(self.api, "ann", slots=3, features=["next-task", "brief-polls"])
+        known = delivered([task["assignment"] for task in worker.finish(*worker.poll())])
+        for count in (1, 2):
+            self.assertEqual(len(known), count)
+            inbox = worker.poll(*known)
+            self.assertEqual(len(inbox), 3)
+            known += delivered(inbox)
+        self.assertEqual(sorted(known), [f"etl.k-1.{name}" for name in "abc"])
+        worker.call("register", slots=3, features=["next-task"])
+        self.assertEqual(len(delivered(worker.poll(known[0]))), 3)
+
     def test_a_report_starts_as_many_first_attempts_as_its_worker_promises(self) -> None:
         def states(tasks: list[Any]) -> list[tuple[bool, str]]:
             return [(task["started"], self.call("describe_task", job="etl", run="k-1",

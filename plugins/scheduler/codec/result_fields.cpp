@@ -126,6 +126,13 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   to.setProgress(data_of(record.progress));
   to.setResult(data_of(record.result));
   if (!record.attempts.empty()) to.setError(text_of(record.attempts.back().error));
+  if (!task.allowed) return;
+  const auto* const kept_result = task.has_dependents ? "whole" : "cut";
+  to.setResultUse(task.definition.discards_result ? "none" : kept_result);
+  to.setStdoutMasking(masking_name(task.allowed_in_stdout));
+  to.setWaitForChildren(task.definition.wait_for_children);
+  to.setCronEnvironment(task.definition.cron_environment);
+  to.setStarted(!record.attempts.empty() && record.attempts.back().started != 0);
 }
 
 void put_fields(const job_status& job, wire::JobFacts::Builder to) {

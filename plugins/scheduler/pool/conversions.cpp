@@ -96,6 +96,7 @@ register_ registration_of(const pool_options& options, ::scheduler::worker_recor
   record.features = attempts::worker_features(options.secrets_dir);
   record.features.emplace_back(::scheduler::handler_feature);
   record.features.emplace_back(::scheduler::next_task_feature);
+  record.features.emplace_back(::scheduler::brief_polls_feature);
   for (const auto& [name, quantity] : options.resources)
     record.capacity[name] = quantity;
   auto text = ::scheduler::write_worker(record);
@@ -151,7 +152,8 @@ assignment_text to_entry(const assignment& received) {
           .env = std::move(env),
           .secrets = received.secrets,
           .fire_time = received.fire_time,
-          .date = received.date};
+          .date = received.date,
+          .is_brief = received.brief};
 }
 
 const task* find_task(const describe_job_result& described, const ::scheduler::task_name& name) {

@@ -53,6 +53,29 @@ TEST_CASE("worker: a command starts only when its start is accepted", "[worker]"
   CHECK(answer_all(table, 1000).start == ids{2});
 }
 
+TEST_CASE("worker: a brief assignment starts nothing, and keeps a known attempt", "[worker]") {
+  const auto brief = [](const char* task, std::uint32_t attempt = 1) {
+    auto assignment = assignment_for(task, attempt);
+    assignment.is_brief = true;
+    return assignment;
+  };
+  attempt_table table{2};
+  table.assigned({assignment_for("a"), brief("b")});
+  CHECK(answer_all(table, 0).start == ids{1});
+  CHECK(table.begin_poll().size() == 1);
+  table.assigned({brief("a"), brief("b")});
+  CHECK(table.step(0).stop.empty());
+  table.assigned({brief("a", 2)});
+  CHECK(table.step(0).stop == ids{1});
+  CHECK(table.begin_poll().empty());  // So the next poll delivers the retry.
+  table.ended(1, success());
+  table.drain();
+  answer_all(table, 0);
+  CHECK_FALSE(table.is_drained(false));  // The worker has yet to return the retry.
+  table.assigned({});
+  CHECK(table.is_drained(false));
+}
+
 TEST_CASE("worker: changes of the progress share a heartbeat, and the last one is sent",
           "[worker]") {
   attempt_table table{1};

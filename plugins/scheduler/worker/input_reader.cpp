@@ -45,6 +45,12 @@ public:
   input_reader(std::shared_ptr<troupe::client::session> session, layout paths, task_name task)
       : session_(std::move(session)), paths_(std::move(paths)), task_(std::move(task)) {}
 
+  kj::Promise<task_inputs> complete(described_task described) {
+    inputs_ = std::move(described.inputs);
+    unread_ = std::move(described.depends_on);
+    return read_results().then([this] { return std::move(inputs_); });
+  }
+
   kj::Promise<task_inputs> read() {
     const auto run = paths_.run(task_.job, task_.run);
     return get(paths_.task(task_))
@@ -136,9 +142,9 @@ private:
 }  // namespace
 
 kj::Promise<task_inputs> read_inputs(std::shared_ptr<troupe::client::session> session, layout paths,
-                                     task_name task) {
+                                     task_name task, std::optional<described_task> described) {
   auto reader = kj::heap<input_reader>(std::move(session), std::move(paths), std::move(task));
-  auto inputs = reader->read();
+  auto inputs = described ? reader->complete(std::move(*described)) : reader->read();
   return inputs.attach(kj::mv(reader));
 }
 

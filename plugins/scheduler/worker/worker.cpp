@@ -50,6 +50,7 @@ worker::worker(worker_settings settings, client::environment around, launcher& c
     : settings_(std::move(settings)), around_(around), commands_(commands), log_(log),
       table_(settings_.record.slots, {.kill_after = settings_.kill_after}) {
   settings_.record.features.emplace_back(next_task_feature);
+  settings_.record.features.emplace_back(brief_polls_feature);
 }
 
 kj::Promise<std::size_t> worker::run() {
@@ -181,10 +182,10 @@ kj::Promise<void> worker::recover(kj::Exception&& error) {
 kj::Promise<void> worker::poll(const std::vector<std::string>& known) {
   const bool is_idle = known.empty() && table_.running() + table_.unreported() == 0;
   return calls_->poll(known, is_idle ? idle_poll_ms : busy_poll_ms)
-      .then([this](const std::vector<assignment_text>& inbox) {
+      .then([this](const received_tasks& inbox) {
         outage_.call_succeeded();
-        table_.assigned(inbox);
-        advance();
+        table_.assigned(inbox.assignments);
+        advance(inbox);
         return poll(table_.begin_poll());
       });
 }
@@ -231,17 +232,17 @@ kj::Promise<void> worker::send_reports(std::vector<outgoing_report> reports) {
   return responses.then([this, reports = std::move(reports)](const report_reply& received) {
     for (std::size_t i = 0; i < reports.size(); ++i)
       table_.responded(reports[i], received.responses[i], now());
-    table_.continued(reports, received.next);
-    advance();
+    table_.continued(reports, received.next.assignments);
+    advance(received.next);
   });
 }
 
 // --------------------------------------------------------------------------------- the commands
 
-void worker::advance() {
+void worker::advance(const received_tasks& received) {
   const auto next = table_.step(now());
   for (const auto id : next.prepare)
-    prepare(id);
+    prepare(id, received);
   for (const auto id : next.start)
     start(id);
   for (const auto id : next.stop)
@@ -265,7 +266,19 @@ void worker::advance() {
   if (table_.is_drained(is_offline_)) drained_->fulfill();
 }
 
-void worker::prepare(attempt_id id) {
+/// The details save the read of the job's definition, which has the payloads of all its tasks.
+kj::Promise<task_inputs> worker::inputs_of(const assignment_text& assignment,
+                                           const received_tasks& received) {
+  auto read = [session = session_, paths = layout{settings_.mount},
+               task = assignment.task](std::optional<described_task> described) {
+    return read_inputs(session, paths, task, std::move(described));
+  };
+  const auto given = received.details.find({entry_of(assignment.task), assignment.fence});
+  if (given != received.details.end()) return read(given->second);
+  return calls_->describe(assignment.task).then(kj::mv(read));
+}
+
+void worker::prepare(attempt_id id, const received_tasks& received) {
   const auto failed = [this, id, session = session_](kj::Exception&& error) {
     if (session->state() != client::session_state::lost)
       table_.unreadable(id, error.getDescription().cStr());
@@ -275,7 +288,7 @@ void worker::prepare(attempt_id id) {
   const auto& task = table_.assignment(id).task;
   // A leader of release 0.2.0 ignores the worker's list of jobs.
   auto read = job_filter{settings_.record.jobs}.admits(task.job)
-                  ? read_inputs(session_, layout{settings_.mount}, task)
+                  ? inputs_of(table_.assignment(id), received)
                   : kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
                                   kj::str("the worker's --job excludes this job; if a server runs "
                                           "release 0.2.0, which ignores that option, upgrade it")};

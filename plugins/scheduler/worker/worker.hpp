@@ -88,8 +88,11 @@ private:
   kj::Promise<void> send_reports(std::vector<outgoing_report> reports);
 
   /// Carries out what the table wants after an event.
-  void advance();
-  void prepare(attempt_id id);
+  /// @param received the tasks that the event has brought
+  void advance(const received_tasks& received = {});
+  void prepare(attempt_id id, const received_tasks& received);
+  kj::Promise<task_inputs> inputs_of(const assignment_text& assignment,
+                                     const received_tasks& received);
   void start(attempt_id id);
   void stop(attempt_id id);
   /// Names an attempt in a message.

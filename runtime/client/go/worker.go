@@ -211,8 +211,7 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	if err != nil {
 		return err
 	}
-	w.polled(known, result.Assignments, isDraining)
-	w.isInboxFinal = isDraining
+	w.isInboxFinal = w.polled(known, result.Assignments, isDraining) && isDraining
 	return nil
 }
 
@@ -225,13 +224,17 @@ func (w *worker) warnIfBlocked() {
 	}
 }
 
-// polled withdraws an attempt that the poll omits only if it was known before the poll.
-func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment, isDraining bool) {
+// polled withdraws an attempt that the poll omits only if it was known before the poll. It returns
+// false if a new attempt is brief; the next poll delivers that one, because it is still unknown.
+func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment, isDraining bool) bool {
 	w.inboxMutex.Lock()
 	defer w.inboxMutex.Unlock()
+	isComplete := true
 	for _, assignment := range listed {
 		key := keyOf(assignment)
-		if task := w.inbox[key]; task == nil && !known[key] {
+		if task := w.inbox[key]; task == nil && !known[key] && assignment.Brief {
+			isComplete = false
+		} else if task == nil && !known[key] {
 			w.inbox[key] = w.start(assignment, assignment.Details, assignment.Cancelled || isDraining)
 		} else if task != nil && assignment.Cancelled {
 			task.cancel(true)
@@ -241,6 +244,7 @@ func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment,
 	for key := range known {
 		w.withdraw(key)
 	}
+	return isComplete
 }
 
 // continued starts the tasks that a final report has returned. A drain leaves them to its poll.
@@ -288,7 +292,7 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 		features += ",secrets,masking"
 	}
 	load := w.load.last.Load().value
-	record := fmt.Sprintf("%sload: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands,next-task\n",
+	record := fmt.Sprintf("%sload: %d\nlabels: %s\ndraining: %t\nfeatures: %s,no-commands,next-task,brief-polls\n",
 		w.offer.lines(), load, strings.Join(options.Labels, ","), isDraining, features)
 	for name, amount := range options.Resources {
 		record += fmt.Sprintf("resource-%s: %d\n", name, amount)

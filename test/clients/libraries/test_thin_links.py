@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """Each library makes progress on a link that needs longer than its timeout for one response."""
 
+import contextlib
 import re
 
+from driver import Driver
 from proxied import ProxiedCase
 from support.api import Api
 from support.case import main
+from support.ports import free_port
+from support.python_package import CuttingProxy
 from support.servers import wait_until
 
 BYTES_PER_S = 200_000
@@ -19,6 +23,12 @@ def numbered(count, size):
 class ThinLinkCase(ProxiedCase):
 
     timeout_s = 3
+
+    @classmethod
+    def setUpClass(cls):
+        cls.native_port = free_port()
+        cls.options = {**cls.options, "native.listen": f"127.0.0.1:{cls.native_port}"}
+        super().setUpClass()
 
     def throttle(self, driver, bytes_per_s=BYTES_PER_S):
         driver.proxy.requests, driver.proxy.bytes_per_s = [], bytes_per_s
@@ -64,6 +74,41 @@ class ThinLinks(ThinLinkCase):
             self.assertLessEqual(min(sizes), 10)
             self.assertGreater(sizes[-1], 16)
         self.play(scenario)
+
+    def start_large_tasks(self, driver, name, count):
+        """Returns the worker, when each task has begun its first attempt."""
+        api, payloads = Api(self.http.port), numbered(count, 60_000)
+        api.call("tasks", "define_job", job={"name": name, "tasks": [
+            {"name": f"t{number}", "payload": payload, "labels": [name]}
+            for number, payload in enumerate(payloads)]}).ok()
+        api.call("tasks", "start_run", job=name, key="1").ok()
+        self.throttle(driver)
+        worker = driver.send("work", label=name, secrets_dir="", concurrency=count)
+        tasks = [worker.next("task") for _ in payloads]
+        self.assertTrue(sorted(task["data"] for task in tasks) == sorted(payloads))
+        self.assertEqual({task["attempt"] for task in tasks}, {1})
+        return worker
+
+    def test_a_worker_gets_each_large_task_once(self):
+        def scenario(driver, name):
+            def polls():
+                return b"".join(driver.proxy.requests).count(b"/tasks/poll")
+
+            count, bytes_before = 8, driver.proxy.throttled_bytes
+            worker = self.start_large_tasks(driver, name, count)
+            goal = polls() + 2
+            wait_until(lambda: polls() >= goal, "a whole poll after the last delivery")
+            self.assertLess(driver.proxy.throttled_bytes - bytes_before, 1.5 * 60_000 * count)
+            for _ in range(count):
+                worker.finish()
+            worker.stop()
+        self.play(scenario)
+
+    def test_an_actor_pool_starts_its_large_tasks(self):
+        driver = self.enterContext(Driver("cpp"))
+        driver.proxy = self.enterContext(contextlib.closing(CuttingProxy(self.native_port)))
+        driver.connect([driver.proxy.url.removeprefix("http://")], session_timeout_s=4).result()
+        self.start_large_tasks(driver, "pool", 12)
 
 
 class ThinLinkFaults(ThinLinkCase):

@@ -51,7 +51,7 @@ class Workers(ScenarioCase):
         client.connect_securely().result()
         for folder, features in (("", "env"), (self.secrets_dir(), "env,secrets,masking")):
             worker = client.work(secrets_dir=folder)
-            wait_until(lambda line=f"features: {features},no-commands,next-task\n":
+            wait_until(lambda line=f"features: {features},no-commands,next-task,brief-polls\n":
                        line in record(), features)
             worker.stop()
 

@@ -29,6 +29,7 @@ struct assignment_text {
   std::vector<std::string> secrets = {};  ///< Only names; the worker has the values.
   std::string fire_time = {};             ///< RFC 3339, in the job's zone. Empty before 0.4.0.
   std::string date = {};                  ///< The date of `fire_time`, as YYYY-MM-DD.
+  bool is_brief = false;  ///< A poll has only named the attempt. This is never stored.
   bool operator==(const assignment_text&) const = default;
 };
 std::string write_assignment(const assignment_text& what);
@@ -56,6 +57,7 @@ troupe::result<report_text> read_report(std::string_view text);
 inline constexpr std::string_view env_feature = "env", secrets_feature = "secrets";
 inline constexpr std::string_view masking_feature = "masking", processes_feature = "processes";
 inline constexpr std::string_view next_task_feature = "next-task";
+inline constexpr std::string_view brief_polls_feature = "brief-polls";
 
 /// Whether `text` is a job's name, or the start of one followed by `*`.
 bool is_job_pattern(std::string_view text) noexcept;

@@ -58,14 +58,14 @@ void register_worker(book& with, const std::string& worker, const std::string& r
   greet(with, worker);
 }
 
-std::vector<std::pair<std::string, std::string>> inbox_of(book& with, const std::string& worker,
-                                                          troupe::session_id session) {
+std::vector<inbox_entry> inbox_of(book& with, const std::string& worker,
+                                  troupe::session_id session) {
   check_owner(with, worker, session);
-  std::vector<std::pair<std::string, std::string>> found;
+  std::vector<inbox_entry> found;
   const auto folder = with.paths().inbox(worker);
   for (const auto& name : with.tree().children(folder))
     if (const auto facts = with.tree().node(folder + "/" + name))
-      found.emplace_back(name, std::string{facts->data.view()});
+      found.push_back({name, facts->data, facts->stat.czxid});
   return found;
 }
 

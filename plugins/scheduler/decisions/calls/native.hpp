@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <troupe/base/ids.hpp>
@@ -17,9 +16,15 @@ namespace scheduler {
 void register_worker(book& with, const std::string& worker, const std::string& record,
                      troupe::session_id session, const troupe::identities& caller = {});
 
-/// What the worker has: names and texts. Only for the session that registered it.
-std::vector<std::pair<std::string, std::string>> inbox_of(book& with, const std::string& worker,
-                                                          troupe::session_id session);
+struct inbox_entry {
+  std::string name;
+  troupe::blob text;
+  troupe::zxid created;
+};
+
+/// What the worker has. Only for the session that registered it.
+std::vector<inbox_entry> inbox_of(book& with, const std::string& worker,
+                                  troupe::session_id session);
 
 /// Refuses the decision unless `session` has registered the worker.
 void check_owner(book& with, const std::string& worker, troupe::session_id session);

@@ -39,12 +39,15 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
     if (with.tree().node(path))
       with.tree().require(with.paths().job(name.job), path, troupe::permission_read, caller);
   const auto parameters = with.tree().node(parameters_path);
-  const auto& job = with.definition(name.job, run->revision).job;
+  const auto& known = with.definition(name.job, run->revision);
+  const auto& job = known.job;
   task_details details{*task, with.definition(name, *task),
                        parameters ? std::string{parameters->data.view()} : std::string{},
                        job.grace};
   if (with.tree().has_level(troupe::feature_level::v0_5))
     details.allowed = allowed_masking(job, details.definition, false);
+  details.allowed_in_stdout = allowed_masking(job, details.definition, true);
+  details.has_dependents = !known.downstream[task->definition].empty();
   details.fanned_out = name.task == details.definition.name &&
                        (details.definition.shards > 0 || !details.definition.each_of.empty());
   details.key = key_of_run(name.run, run->key);

@@ -18,6 +18,8 @@ struct task_details {
   std::optional<masking> allowed = {};
   bool fanned_out = false;            ///< Also before the task has items.
   std::string key = {}, tenant = {};  ///< Of the run.
+  masking allowed_in_stdout = masking::any;
+  bool has_dependents = false;
 };
 
 /// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.

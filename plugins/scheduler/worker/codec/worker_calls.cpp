@@ -13,7 +13,36 @@
 namespace scheduler::worker {
 namespace {
 
+std::vector<std::string> strings_in(capnp::List<capnp::Text>::Reader texts) {
+  std::vector<std::string> strings;
+  for (const auto text : texts)
+    strings.push_back(string_of(text));
+  return strings;
+}
+
+assignment_text assignment_from_fields(wire::Assignment::Reader received) {
+  variables env;
+  for (const auto variable : received.getEnv())
+    env[string_of(variable.getName())] = string_of(variable.getValue());
+  return {.task = {string_of(received.getJob()), string_of(received.getRun()),
+                   string_of(received.getTask())},
+          .attempt = received.getAttempt(),
+          .fence = received.getFence(),
+          .cancelled = received.getCancelled(),
+          .limits = {.start_to_close = received.getTimeoutMs(),
+                     .heartbeat = received.getHeartbeatTimeoutMs()},
+          .payload = string_of(received.getPayload()),
+          .item = string_of(received.getItem()),
+          .env = std::move(env),
+          .secrets = strings_in(received.getSecrets()),
+          .fire_time = string_of(received.getFireTime()),
+          .date = string_of(received.getDate()),
+          .is_brief = received.getBrief()};
+}
+
+/// A leader that serves brief polls sends no text, and the oldest leaders send nothing else.
 assignment_text parse_assignment(wire::Assignment::Reader received) {
+  if (!received.hasText()) return assignment_from_fields(received);
   auto assignment = read_assignment(string_of(received.getText()));
   if (!assignment)
     kj::throwFatalException(
@@ -21,6 +50,34 @@ assignment_text parse_assignment(wire::Assignment::Reader received) {
                       kj::str("the worker cannot parse the assignment ", received.getName().cStr(),
                               "; upgrade the worker, or report this as a bug")});
   return std::move(*assignment);
+}
+
+std::optional<described_task> parse_details(wire::TaskDetails::Reader details) {
+  const auto use = string_of(details.getResultUse());
+  if (use.empty()) return std::nullopt;
+  const auto kept_result = use == "cut" ? result_use::may_be_cut : result_use::whole;
+  return described_task{
+      {.command = string_of(details.getCommand()),
+       .parameters = string_of(details.getParameters()),
+       .upstream = {},
+       .grace = details.getWorkerGraceMs(),
+       .state = details.getState() == "lost" ? task_state::lost : task_state::assigned,
+       .was_started = details.getStarted(),
+       .result = use == "none" ? result_use::discarded : kept_result,
+       .result_masking = masking_named(string_of(details.getMasking())),
+       .stdout_masking = masking_named(string_of(details.getStdoutMasking())),
+       .wait_for_children = details.getWaitForChildren(),
+       .cron_environment = details.getCronEnvironment(),
+       .key = string_of(details.getKey()),
+       .tenant = string_of(details.getTenant())},
+      strings_in(details.getDependsOn())};
+}
+
+void add_received(wire::Assignment::Reader assignment, wire::TaskDetails::Reader details,
+                  received_tasks& to) {
+  const auto& added = to.assignments.emplace_back(parse_assignment(assignment));
+  if (auto described = parse_details(details))
+    to.details[{entry_of(added.task), added.fence}] = std::move(*described);
 }
 
 }  // namespace
@@ -39,8 +96,8 @@ kj::Promise<void> worker_calls::register_worker(const worker_record& record,
   return request.send().ignoreResult();
 }
 
-kj::Promise<std::vector<assignment_text>> worker_calls::poll(const std::vector<std::string>& known,
-                                                             duration timeout) {
+kj::Promise<received_tasks> worker_calls::poll(const std::vector<std::string>& known,
+                                               duration timeout) {
   auto request = scheduler_.castAs<wire::Scheduler>().pollRequest();
   request.initCall().setTimeoutMs(timeout);
   request.setWorker(text_of(worker_));
@@ -48,11 +105,21 @@ kj::Promise<std::vector<assignment_text>> worker_calls::poll(const std::vector<s
   for (unsigned i = 0; i < names.size(); ++i)
     names.set(i, text_of(known[i]));
   return request.send().then([](auto&& response) {
-    std::vector<assignment_text> inbox;
+    received_tasks inbox;
     for (const auto each : response.getAssignments())
-      inbox.push_back(parse_assignment(each));
+      add_received(each, each.getDetails(), inbox);
     return inbox;
   });
+}
+
+kj::Promise<std::optional<described_task>> worker_calls::describe(const task_name& task) {
+  auto request = scheduler_.castAs<wire::Scheduler>().describeTaskRequest();
+  request.setJob(text_of(task.job));
+  request.setRun(text_of(task.run));
+  request.setTask(text_of(task.task));
+  // If the cause of a failure lasts, the reads of the znodes report it.
+  return request.send().then([](auto&& response) { return parse_details(response.getDetails()); },
+                             [](kj::Exception&&) { return std::optional<described_task>{}; });
 }
 
 kj::Promise<report_reply> worker_calls::report(const std::vector<outgoing_report>& reports) {
@@ -71,7 +138,7 @@ kj::Promise<report_reply> worker_calls::report(const std::vector<outgoing_report
     responses.resize(count, report_response::not_understood);
     report_reply reply{std::move(responses), {}};
     for (const auto each : response.getNext())
-      reply.next.push_back(parse_assignment(each.getAssignment()));
+      add_received(each.getAssignment(), each.getDetails(), reply.next);
     return reply;
   });
 }

@@ -1,8 +1,12 @@
 /// The calls that a worker makes to the scheduler.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <capnp/capability.h>
@@ -14,9 +18,15 @@
 
 namespace scheduler::worker {
 
+struct received_tasks {
+  std::vector<assignment_text> assignments;
+  /// The details that came with them, by the assignment's name and fence.
+  std::map<std::pair<std::string, std::uint64_t>, described_task> details;
+};
+
 struct report_reply {
   std::vector<report_response> responses;  ///< One for each report.
-  std::vector<assignment_text> next;
+  received_tasks next;
 };
 
 /// The calls are repeated across connections and leaders while the session lives. A refusal is an
@@ -29,8 +39,9 @@ public:
   kj::Promise<void> register_worker(const worker_record& record, const std::string& takeover_key);
   /// Returns the worker's assignments as soon as their names differ from those in `known`, and at
   /// the latest after `timeout`.
-  kj::Promise<std::vector<assignment_text>> poll(const std::vector<std::string>& known,
-                                                 duration timeout);
+  kj::Promise<received_tasks> poll(const std::vector<std::string>& known, duration timeout);
+  /// Returns nothing if the call fails, or if the leader is too old to return all inputs.
+  kj::Promise<std::optional<described_task>> describe(const task_name& task);
   kj::Promise<report_reply> report(const std::vector<outgoing_report>& reports);
   kj::Promise<void> append_logs(const std::vector<outgoing_log>& batch);
 

@@ -104,8 +104,13 @@ void attempt_table::assigned(const std::vector<assignment_text>& inbox) {
     }
     ++entry;
   }
+  awaits_delivery_ = false;
   for (std::size_t i = 0; i < inbox.size(); ++i) {
     if (is_known[i]) continue;
+    if (inbox[i].is_brief) {
+      awaits_delivery_ = true;
+      continue;
+    }
     auto& one = attempts_[next_id_++] = {inbox[i]};
     if (inbox[i].cancelled) cancel(one);
   }
@@ -439,7 +444,7 @@ std::size_t attempt_table::unreported() const {
 
 bool attempt_table::is_drained(bool is_offline) const {
   if (!draining_ || running() > 0) return false;
-  if (!is_offline) return unreported() == 0;
+  if (!is_offline) return unreported() == 0 && !awaits_delivery_;
   return aborted_ || std::ranges::none_of(
                          attempts_, [](const auto& entry) { return holds_outcome(entry.second); });
 }

@@ -68,6 +68,7 @@ public:
   /// The driver sends a poll. Returns the names of the assignments that the worker knows.
   std::vector<std::string> begin_poll();
   /// `inbox` is that poll's result: everything that the scheduler has assigned to this worker.
+  /// A new attempt that is brief stays unknown, so a later poll delivers it.
   void assigned(const std::vector<assignment_text>& inbox);
   /// The reply to the reports `sent` has returned the tasks `next`. This follows `responded`.
   void continued(const std::vector<outgoing_report>& sent,
@@ -180,6 +181,7 @@ private:
   attempt_id next_id_ = 1;
   std::optional<instant> lost_at_;  ///< Set from the loss of a session to the next registration.
   bool draining_ = false, aborted_ = false;
+  bool awaits_delivery_ = false;  ///< The last poll has named an attempt without delivering it.
 };
 
 }  // namespace scheduler::worker

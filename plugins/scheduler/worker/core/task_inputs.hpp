@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "core/cron/schedule.hpp"
 #include "core/runs/masking_rule.hpp"
@@ -33,6 +34,12 @@ struct task_inputs {
   masking result_masking = masking::any, stdout_masking = masking::any;
   bool wait_for_children = false, cron_environment = false;
   std::string key = {}, tenant = {};  ///< Of the run.
+};
+
+/// What the scheduler returns as a task's details: all inputs but the upstream results.
+struct described_task {
+  task_inputs inputs;
+  std::vector<std::string> depends_on;
 };
 
 }  // namespace scheduler::worker

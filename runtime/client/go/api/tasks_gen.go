@@ -261,9 +261,10 @@ type TasksEndedRun struct {
 
 type TasksTaskDetails struct {
 	// The attempt's number; 0 before the first attempt.
-	Attempt   int64    `json:"attempt"`
-	Command   string   `json:"command"`
-	DependsOn []string `json:"depends_on"`
+	Attempt         int64    `json:"attempt"`
+	Command         string   `json:"command"`
+	CronEnvironment bool     `json:"cron_environment"`
+	DependsOn       []string `json:"depends_on"`
 	// The error message of the last attempt.
 	Error string `json:"error"`
 	// The classes that the task's `errors` name.
@@ -285,9 +286,17 @@ type TasksTaskDetails struct {
 	// Why the task is in that state.
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
+	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
+	// is empty before release 0.8.0 and below level 5, and the next four fields are then unset.
+	ResultUse string `json:"result_use"`
+	// A worker has reported the start of the last attempt.
+	Started bool `json:"started"`
 	// The task's state, such as ready, running, succeeded or dead.
-	State  string `json:"state"`
-	Tenant string `json:"tenant"`
+	State string `json:"state"`
+	// As `masking`, for a command's standard output.
+	StdoutMasking   string `json:"stdout_masking"`
+	Tenant          string `json:"tenant"`
+	WaitForChildren bool   `json:"wait_for_children"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
 	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
@@ -652,9 +661,10 @@ type TasksDescribeTaskParams struct {
 
 type TasksDescribeTaskResult struct {
 	// The attempt's number; 0 before the first attempt.
-	Attempt   int64    `json:"attempt"`
-	Command   string   `json:"command"`
-	DependsOn []string `json:"depends_on"`
+	Attempt         int64    `json:"attempt"`
+	Command         string   `json:"command"`
+	CronEnvironment bool     `json:"cron_environment"`
+	DependsOn       []string `json:"depends_on"`
 	// The error message of the last attempt.
 	Error string `json:"error"`
 	// The classes that the task's `errors` name.
@@ -676,9 +686,17 @@ type TasksDescribeTaskResult struct {
 	// Why the task is in that state.
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
+	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
+	// is empty before release 0.8.0 and below level 5, and the next four fields are then unset.
+	ResultUse string `json:"result_use"`
+	// A worker has reported the start of the last attempt.
+	Started bool `json:"started"`
 	// The task's state, such as ready, running, succeeded or dead.
-	State  string `json:"state"`
-	Tenant string `json:"tenant"`
+	State string `json:"state"`
+	// As `masking`, for a command's standard output.
+	StdoutMasking   string `json:"stdout_masking"`
+	Tenant          string `json:"tenant"`
+	WaitForChildren bool   `json:"wait_for_children"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
 	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
@@ -790,6 +808,9 @@ type TasksPollResult struct {
 
 type TasksAssignment struct {
 	Attempt int64 `json:"attempt"`
+	// Only the names, `attempt`, `fence` and `cancelled` are set. Do not start such an attempt; a poll
+	// whose `known` lacks its name delivers it. This needs the worker's feature `brief-polls`.
+	Brief bool `json:"brief"`
 	// The worker should stop, and report the state `cancelled`.
 	Cancelled bool `json:"cancelled"`
 	// The date of `fire_time`, as YYYY-MM-DD.

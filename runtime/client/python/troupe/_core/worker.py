@@ -78,13 +78,15 @@ class _Attempts:
             inbox = (await self._registration.call_in(
                 session, "poll", known=[name for name, _, _ in known],
                 wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
-        self._is_inbox_final = is_draining
         current = {_key_of(assignment): assignment for assignment in inbox}
+        # The next poll delivers these, because its `known` lacks them.
+        undelivered = {key for key in current.keys() - known if current[key].get("brief")}
+        self._is_inbox_final = is_draining and not undelivered
         with self._mutex():
             for key in known - current.keys():  # The poll may be older than any other attempt.
                 self._withdraw(key)
             for key, assignment in current.items():
-                if key not in known:
+                if key not in known and key not in undelivered:
                     self._polled += key not in self._attempts
                     self._start(assignment, assignment.get("details"))
                 if assignment["cancelled"] and key in self._attempts:

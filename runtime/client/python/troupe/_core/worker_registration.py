@@ -96,7 +96,7 @@ class Registration:
         secrets = "" if self.secrets_dir is None else ",secrets,masking"
         fields: Json = {**self._settings, **self.offer.fields(), "load": load,
                         "draining": "yes" if is_draining else "no",
-                        "features": f"env{secrets},no-commands,next-task"}
+                        "features": f"env{secrets},no-commands,next-task,brief-polls"}
         for resource in fields.pop("resources"):
             fields[f"resource-{resource['name']}"] = resource["amount"]
         return "".join(f"{key}: {','.join(value) if isinstance(value, list) else value}\n"

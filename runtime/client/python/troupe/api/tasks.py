@@ -401,13 +401,19 @@ class TaskDetails:
         level 5.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
+    result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
+        else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields are
+        then unset.
+    started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
+    stdout_masking: As `masking`, for a command's standard output.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
     worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
         0.6.0.
     """
     attempt: int
     command: str
+    cron_environment: bool
     depends_on: list[str]
     error: str
     error_classes: list[str] = _api.empty_list()
@@ -421,8 +427,12 @@ class TaskDetails:
     progress: bytes
     reason: str
     result: bytes
+    result_use: str
+    started: bool
     state: str
+    stdout_masking: str
     tenant: str = ""
+    wait_for_children: bool
     worker_grace_ms: int
     worker_kind: str
 
@@ -771,13 +781,19 @@ class DescribeTaskResult:
         level 5.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
+    result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
+        else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields are
+        then unset.
+    started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
+    stdout_masking: As `masking`, for a command's standard output.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
     worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
         0.6.0.
     """
     attempt: int
     command: str
+    cron_environment: bool
     depends_on: list[str]
     error: str
     error_classes: list[str] = _api.empty_list()
@@ -791,8 +807,12 @@ class DescribeTaskResult:
     progress: bytes
     reason: str
     result: bytes
+    result_use: str
+    started: bool
     state: str
+    stdout_masking: str
     tenant: str = ""
+    wait_for_children: bool
     worker_grace_ms: int
     worker_kind: str = ""
 
@@ -879,6 +899,9 @@ class PollResult:
 @dataclass(frozen=True, kw_only=True)
 class Assignment:
     """
+    brief: Only the names, `attempt`, `fence` and `cancelled` are set. Do not start such an attempt;
+        a poll whose `known` lacks its name delivers it. This needs the worker's feature
+        `brief-polls`.
     cancelled: The worker should stop, and report the state `cancelled`.
     date: The date of `fire_time`, as YYYY-MM-DD.
     details: As in `next` of `report`. Only `poll` sets it, for an assignment that is new to the
@@ -894,6 +917,7 @@ class Assignment:
     timeout_ms: The time limit of this attempt.
     """
     attempt: int
+    brief: bool
     cancelled: bool
     date: str = ""
     details: TaskDetails | None = None

@@ -15,15 +15,18 @@ HAND_WRITTEN = {"read_znode", "write_znode", "delete_znode", "watch", "open_sess
 # The generated code of some language uses each of these types.
 RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json", "JsonNode",
                   "List", "Literal", "Long", "None", "Route", "Sequence", "String", "True"}
+COMMAND_FIELDS = {"cron_environment", "result_use", "started", "stdout_masking",
+                  "wait_for_children"}
 # Fields that shipped result types have gained, with one set for each release that added any.
 # Programs that construct such a type, as tests do, need not give them.
-ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"details"}],
+ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"details"}, {"brief"}],
                 "Caller": [{"grants"}],
                 "CheckBackfillResult": [{"left_out", "left_out_until_ms"}],
                 "ControlResult": [{"followers", "waiting"}],
                 "DescribeRunResult": [{"parameters", "progress", "waiting"}],
                 "DescribeTaskResult": [{"masking"}, {"worker_kind"},
-                                       {"error_classes", "fanned_out", "key", "tenant"}],
+                                       {"error_classes", "fanned_out", "key", "tenant"},
+                                       COMMAND_FIELDS],
                 "DescribeResult": [{"receiver"}, {"durable", "states"}],
                 "GetResult": [{"token"}],
                 "JobFacts": [{"failing", "job_set", "last_success_ms"}, {"held_fire_times"},
@@ -42,7 +45,7 @@ ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"detail
                 "Status": [{"receiver"}],
                 "Summary": [{"durable", "states"}],
                 "TakeResult": [{"stale"}],
-                "TaskDetails": [{"error_classes", "fanned_out", "key", "tenant"}],
+                "TaskDetails": [{"error_classes", "fanned_out", "key", "tenant"}, COMMAND_FIELDS],
                 "WorkerFacts": [{"features"}, {"hung", "hung_slots", "stalled"}],
                 "View": [{"gap"}],
                 "ViewsResult": [{"restored"}]}

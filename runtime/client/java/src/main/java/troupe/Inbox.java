@@ -44,15 +44,22 @@ final class Inbox {
     return List.copyOf(withdrawn);
   }
 
-  /** Only an attempt that was {@code known} before the poll is withdrawn if the poll omits it. */
-  synchronized void polled(Set<Key> known, List<Tasks.Assignment> listed) {
+  /**
+   * Only an attempt that was {@code known} before the poll is withdrawn if the poll omits it.
+   * Returns false if a new attempt is brief. The next poll delivers it, as it is still unknown.
+   */
+  synchronized boolean polled(Set<Key> known, List<Tasks.Assignment> listed) {
+    boolean isComplete = true;
     var gone = new HashSet<>(known);
     for (var assigned : listed) {
       var key = new Key(assigned);
-      if (!gone.remove(key)) start(assigned, assigned.details());
+      boolean isNew = !gone.remove(key);
+      if (isNew && assigned.brief()) isComplete = false;
+      if (isNew && !assigned.brief()) start(assigned, assigned.details());
       if (assigned.cancelled() && attempts.containsKey(key)) attempts.get(key).cancel();
     }
     gone.forEach(this::withdraw);
+    return isComplete;
   }
 
   /** During a drain, the next poll delivers the tasks, so that they bring no further ones. */

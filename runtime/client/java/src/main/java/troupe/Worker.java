@@ -189,8 +189,8 @@ public final class Worker extends Loop {
         .waitMs(isDraining == isInboxFinal ? POLL_MS : 0);
     var polls = new Tasks(current.idling(
         () -> isBusy || isStopping() || load.value() != sentLoad), component);
-    inbox.polled(known, callIn(current, unused -> polls.poll(request)).assignments());
-    isInboxFinal = isDraining;
+    var listed = callIn(current, unused -> polls.poll(request)).assignments();
+    isInboxFinal = inbox.polled(known, listed) && isDraining;
   }
 
   private void warnIfBlocked() {
@@ -238,7 +238,7 @@ public final class Worker extends Loop {
   private String asRecord(boolean isDraining, long value) {
     return offer.lines() + "labels: " + String.join(",", labels) + "\ndraining: " + isDraining
         + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking")
-        + ",no-commands,next-task\nload: " + value + "\n"
+        + ",no-commands,next-task,brief-polls\nload: " + value + "\n"
         + resources.stream().map(each -> "resource-" + each.name() + ": " + each.amount() + "\n")
             .collect(joining())
         + (jobs == null || jobs.isEmpty() ? "" : "jobs: " + String.join(",", jobs) + "\n");

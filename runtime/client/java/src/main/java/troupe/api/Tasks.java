@@ -329,21 +329,31 @@ public final class Tasks {
    *   below level 5.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
+   * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
+   *   and else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields
+   *   are then unset.
+   * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
+   * @param stdoutMasking As `masking`, for a command's standard output.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
    * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
    *   release 0.6.0.
    */
-  public record TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-      List<String> errorClasses, boolean fannedOut, byte[] item, long items, String key,
-      String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
-      byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
+  public record TaskDetails(long attempt, String command, boolean cronEnvironment,
+      List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
+      byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
+      byte[] progress, String reason, byte[] result, String resultUse, boolean started,
+      String state, String stdoutMasking, String tenant, boolean waitForChildren,
+      long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
-    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, state, "", workerGraceMs, workerKind);
+    public TaskDetails(long attempt, String command, boolean cronEnvironment,
+        List<String> dependsOn, String error, byte[] item, long items, String masking,
+        byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
+        String resultUse, boolean started, String state, String stdoutMasking,
+        boolean waitForChildren, long workerGraceMs, String workerKind) {
+      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
+          masking, parameters, payload, progress, reason, result, resultUse, started, state,
+          stdoutMasking, "", waitForChildren, workerGraceMs, workerKind);
     }
   }
 
@@ -903,35 +913,51 @@ public final class Tasks {
    *   below level 5.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
+   * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
+   *   and else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields
+   *   are then unset.
+   * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
+   * @param stdoutMasking As `masking`, for a command's standard output.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
    * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
    *   release 0.6.0.
    */
-  public record DescribeTaskResult(long attempt, String command, List<String> dependsOn,
-      String error, List<String> errorClasses, boolean fannedOut, byte[] item, long items,
-      String key, String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
-      byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
+  public record DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
+      List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
+      byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
+      byte[] progress, String reason, byte[] result, String resultUse, boolean started,
+      String state, String stdoutMasking, String tenant, boolean waitForChildren,
+      long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
-        byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", "", parameters,
-          payload, progress, reason, result, state, "", workerGraceMs, "");
+    public DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
+        List<String> dependsOn, String error, byte[] item, long items, byte[] parameters,
+        byte[] payload, byte[] progress, String reason, byte[] result, String resultUse,
+        boolean started, String state, String stdoutMasking, boolean waitForChildren,
+        long workerGraceMs) {
+      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
+          "", parameters, payload, progress, reason, result, resultUse, started, state,
+          stdoutMasking, "", waitForChildren, workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, state, "", workerGraceMs, "");
+    public DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
+        List<String> dependsOn, String error, byte[] item, long items, String masking,
+        byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
+        String resultUse, boolean started, String state, String stdoutMasking,
+        boolean waitForChildren, long workerGraceMs) {
+      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
+          masking, parameters, payload, progress, reason, result, resultUse, started, state,
+          stdoutMasking, "", waitForChildren, workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, state, "", workerGraceMs, workerKind);
+    public DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
+        List<String> dependsOn, String error, byte[] item, long items, String masking,
+        byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
+        String resultUse, boolean started, String state, String stdoutMasking,
+        boolean waitForChildren, long workerGraceMs, String workerKind) {
+      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
+          masking, parameters, payload, progress, reason, result, resultUse, started, state,
+          stdoutMasking, "", waitForChildren, workerGraceMs, workerKind);
     }
   }
 
@@ -1042,6 +1068,9 @@ public final class Tasks {
   public record PollResult(List<Assignment> assignments) {}
 
   /**
+   * @param brief Only the names, `attempt`, `fence` and `cancelled` are set. Do not start such an
+   *   attempt; a poll whose `known` lacks its name delivers it. This needs the worker's feature
+   *   `brief-polls`.
    * @param cancelled The worker should stop, and report the state `cancelled`.
    * @param date The date of `fire_time`, as YYYY-MM-DD.
    * @param details As in `next` of `report`. Only `poll` sets it, for an assignment that is new to
@@ -1056,24 +1085,24 @@ public final class Tasks {
    * @param text The following fields, as ZooKeeper clients find them in the inbox.
    * @param timeoutMs The time limit of this attempt.
    */
-  public record Assignment(long attempt, boolean cancelled, String date, TaskDetails details,
-      List<Variable> env, @Json(unsigned = true) long fence, String fireTime,
+  public record Assignment(long attempt, boolean brief, boolean cancelled, String date,
+      TaskDetails details, List<Variable> env, @Json(unsigned = true) long fence, String fireTime,
       long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
       List<String> secrets, String task, byte[] text, long timeoutMs) {
     /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean cancelled, long fence, long heartbeatTimeoutMs,
-        byte[] item, String job, String name, byte[] payload, String run, String task, byte[] text,
-        long timeoutMs) {
-      this(attempt, cancelled, "", null, List.of(), fence, "", heartbeatTimeoutMs, item, job, name,
-          payload, run, List.of(), task, text, timeoutMs);
+    public Assignment(long attempt, boolean brief, boolean cancelled, long fence,
+        long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
+        String task, byte[] text, long timeoutMs) {
+      this(attempt, brief, cancelled, "", null, List.of(), fence, "", heartbeatTimeoutMs, item, job,
+          name, payload, run, List.of(), task, text, timeoutMs);
     }
     /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean cancelled, String date, List<Variable> env, long fence,
-        String fireTime, long heartbeatTimeoutMs, byte[] item, String job, String name,
-        byte[] payload, String run, List<String> secrets, String task, byte[] text,
-        long timeoutMs) {
-      this(attempt, cancelled, date, null, env, fence, fireTime, heartbeatTimeoutMs, item, job,
-          name, payload, run, secrets, task, text, timeoutMs);
+    public Assignment(long attempt, boolean brief, boolean cancelled, String date,
+        List<Variable> env, long fence, String fireTime, long heartbeatTimeoutMs, byte[] item,
+        String job, String name, byte[] payload, String run, List<String> secrets, String task,
+        byte[] text, long timeoutMs) {
+      this(attempt, brief, cancelled, date, null, env, fence, fireTime, heartbeatTimeoutMs, item,
+          job, name, payload, run, secrets, task, text, timeoutMs);
     }
   }
 
