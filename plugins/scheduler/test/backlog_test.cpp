@@ -5,9 +5,11 @@
 #include <algorithm>
 
 #include "backlog_desk.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/sources/backlog_source.hpp"
 #include "decisions/workers/restoring.hpp"
+#include "decisions/workers/unmatched.hpp"
 
 namespace scheduler_tests::backlog_rules {
 namespace {
@@ -277,6 +279,24 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   f.ring();
   CHECK(f.execute(9) == run_keys{"future"});
   CHECK(f.status().restored == 0);
+}
+
+TEST_CASE("the tasks of a mistyped label do not hold back the corrected runs", "[backlog]") {
+  backlog_desk f;
+  f.definition.tasks[0].needs.labels = {"typo"};
+  f.define();
+  f.start_many("r", 20);
+  CHECK(f.execute(1).empty());
+  REQUIRE(f.status().in_line == 16);
+  f.definition.tasks[0].needs.labels = {};
+  f.define();
+  f.ring();
+  CHECK(f.status().in_line == 12);
+  CHECK_THAT(f.explain(), Contains("wait for a busy worker"));
+  CHECK(f.execute(20).size() == 16);
+  const auto unmatched = f.decide(
+      [](book& with) { return find_unmatched_jobs(with, classes_after(with, {}, most_classes)); });
+  CHECK_THAT(unmatched.at("j"), Contains("earlier definition, so cancel them"));
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ std::string why_earlier_tasks_wait(book& with, const std::string& job) {
   for (const auto& name : with.tree().children_after(parent, prefix, max_classes)) {
     if (!name.starts_with(prefix)) break;
     const auto path = std::string{parent}.append("/").append(name);
+    if (is_outdated_class(with, job, path)) continue;
     const auto stored = look_into(with, path).what.obstacle;
     if (const auto missing = missing_worker(path, stored); !missing.empty())
       return "no worker can take the tasks of earlier runs: " + missing;

@@ -163,6 +163,17 @@ std::size_t count_in_class(book& with, const std::string& path, std::size_t enou
 
 }  // namespace
 
+bool is_outdated_class(book& with, const std::string& job, const std::string& path) {
+  const auto* record = with.job(job);
+  if (record == nullptr || record->revision <= 1) return false;
+  auto kind = decode_class(with.tree().node(path).value().data.view());
+  if (!kind) return false;  // A batch quarantines the class.
+  kind->needs.kind = kind_of_class(path).value_or(worker_kind::any);
+  kind->needs.needs.erase(suspect_resource);
+  const auto& demands = with.definition(job, record->revision).demands;
+  return std::ranges::find(demands, kind->needs) == demands.end();
+}
+
 std::size_t count_ready(book& with, const std::string& job, std::size_t enough) {
   const auto parent = with.paths().folder("ready"), prefix = job + ".";
   std::size_t count = 0;
@@ -170,7 +181,8 @@ std::size_t count_ready(book& with, const std::string& job, std::size_t enough) 
     const auto next = with.tree().children_after(parent, after, 1);
     if (next.empty() || !next.front().starts_with(prefix)) break;
     after = next.front();
-    count += count_in_class(with, std::string{parent}.append("/").append(after), enough - count);
+    const auto path = std::string{parent}.append("/").append(after);
+    if (!is_outdated_class(with, job, path)) count += count_in_class(with, path, enough - count);
   }
   return count;
 }

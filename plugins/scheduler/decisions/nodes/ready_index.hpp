@@ -49,7 +49,11 @@ waiting_class look_into(book& with, const std::string& path);
 /// Lists at most `most` of its tasks per priority.
 void list_first(book& with, waiting_class& which, std::size_t most);
 
-/// Counts the job's ready tasks, but stops at `enough` or more.
+/// Whether no task of the job's newest revision has the demand of the existing class at `path`.
+bool is_outdated_class(book& with, const std::string& job, const std::string& path);
+
+/// Counts the job's ready tasks, but stops at `enough` or more. It leaves out the outdated classes,
+/// because those do not show that workers are short for new runs.
 std::size_t count_ready(book& with, const std::string& job, std::size_t enough);
 
 /// How long tasks have waited, of all classes after `after`, or of as many as one decision can look

@@ -58,7 +58,11 @@ unmatched_jobs find_unmatched_jobs(book& with, const std::vector<std::string>& c
       const auto kind = look_into(with, path).what;
       const auto reason = mismatch_of_class(path, kind, capacity);
       const auto* const job = reason.empty() ? nullptr : with.job(kind.job);
-      if (job != nullptr && !job->paused) found.emplace(kind.job, reason);
+      if (job == nullptr || job->paused) continue;
+      if (is_outdated_class(with, kind.job, path))
+        found.emplace(kind.job, reason + "; these runs have an earlier definition, so cancel them");
+      else
+        found.insert_or_assign(kind.job, reason);
     } catch (const troupe::decision_refused&) {
       continue;  // A corrupt record is quarantined, which is a finding of its own.
     }
