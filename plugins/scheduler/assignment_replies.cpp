@@ -48,8 +48,8 @@ public:
   }
 
 private:
-  std::optional<std::vector<inbox_entry>>
-  permitted_inbox(const waiting_poll& poll, const std::string& worker) {
+  std::optional<std::vector<inbox_entry>> permitted_inbox(const waiting_poll& poll,
+                                                          const std::string& worker) {
     try {
       demand_right(with_.tree(), with_.paths(), poll.caller, right::of_own_worker,
                    {"workers", worker});

@@ -99,8 +99,8 @@ class ThinLinks(ThinLinkCase):
             goal = polls() + 2
             wait_until(lambda: polls() >= goal, "a whole poll after the last delivery")
             self.assertLess(driver.proxy.throttled_bytes - bytes_before, 1.5 * 60_000 * count)
-            for _ in range(count):
-                worker.finish()
+            for payload in numbered(count, 60_000):
+                worker.finish(message=payload)
             worker.stop()
         self.play(scenario)
 

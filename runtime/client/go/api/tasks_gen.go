@@ -287,7 +287,8 @@ type TasksTaskDetails struct {
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
 	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
-	// is empty before release 0.8.0 and below level 5, and the next four fields are then unset.
+	// is empty before release 0.8.0 and below level 5, where `stdout_masking`, `wait_for_children`,
+	// `cron_environment` and `started` are unset too.
 	ResultUse string `json:"result_use"`
 	// A worker has reported the start of the last attempt.
 	Started bool `json:"started"`
@@ -687,7 +688,8 @@ type TasksDescribeTaskResult struct {
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
 	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
-	// is empty before release 0.8.0 and below level 5, and the next four fields are then unset.
+	// is empty before release 0.8.0 and below level 5, where `stdout_masking`, `wait_for_children`,
+	// `cron_environment` and `started` are unset too.
 	ResultUse string `json:"result_use"`
 	// A worker has reported the start of the last attempt.
 	Started bool `json:"started"`

@@ -402,8 +402,8 @@ class TaskDetails:
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
-        else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields are
-        then unset.
+        else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
+        `wait_for_children`, `cron_environment` and `started` are unset too.
     started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
     stdout_masking: As `masking`, for a command's standard output.
@@ -413,7 +413,7 @@ class TaskDetails:
     """
     attempt: int
     command: str
-    cron_environment: bool
+    cron_environment: bool = False
     depends_on: list[str]
     error: str
     error_classes: list[str] = _api.empty_list()
@@ -427,12 +427,12 @@ class TaskDetails:
     progress: bytes
     reason: str
     result: bytes
-    result_use: str
-    started: bool
+    result_use: str = ""
+    started: bool = False
     state: str
-    stdout_masking: str
+    stdout_masking: str = ""
     tenant: str = ""
-    wait_for_children: bool
+    wait_for_children: bool = False
     worker_grace_ms: int
     worker_kind: str
 
@@ -782,8 +782,8 @@ class DescribeTaskResult:
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
-        else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields are
-        then unset.
+        else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
+        `wait_for_children`, `cron_environment` and `started` are unset too.
     started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
     stdout_masking: As `masking`, for a command's standard output.
@@ -793,7 +793,7 @@ class DescribeTaskResult:
     """
     attempt: int
     command: str
-    cron_environment: bool
+    cron_environment: bool = False
     depends_on: list[str]
     error: str
     error_classes: list[str] = _api.empty_list()
@@ -807,12 +807,12 @@ class DescribeTaskResult:
     progress: bytes
     reason: str
     result: bytes
-    result_use: str
-    started: bool
+    result_use: str = ""
+    started: bool = False
     state: str
-    stdout_masking: str
+    stdout_masking: str = ""
     tenant: str = ""
-    wait_for_children: bool
+    wait_for_children: bool = False
     worker_grace_ms: int
     worker_kind: str = ""
 
@@ -917,7 +917,7 @@ class Assignment:
     timeout_ms: The time limit of this attempt.
     """
     attempt: int
-    brief: bool
+    brief: bool = False
     cancelled: bool
     date: str = ""
     details: TaskDetails | None = None

@@ -330,8 +330,8 @@ public final class Tasks {
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
-   *   and else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields
-   *   are then unset.
+   *   and else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
+   *   `wait_for_children`, `cron_environment` and `started` are unset too.
    * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
    * @param stdoutMasking As `masking`, for a command's standard output.
@@ -346,14 +346,21 @@ public final class Tasks {
       String state, String stdoutMasking, String tenant, boolean waitForChildren,
       long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
-    public TaskDetails(long attempt, String command, boolean cronEnvironment,
-        List<String> dependsOn, String error, byte[] item, long items, String masking,
-        byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
-        String resultUse, boolean started, String state, String stdoutMasking,
-        boolean waitForChildren, long workerGraceMs, String workerKind) {
-      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
-          masking, parameters, payload, progress, reason, result, resultUse, started, state,
-          stdoutMasking, "", waitForChildren, workerGraceMs, workerKind);
+    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
+      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
+          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          workerGraceMs, workerKind);
+    }
+    /** Leaves the components of later releases empty. */
+    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
+        List<String> errorClasses, boolean fannedOut, byte[] item, long items, String key,
+        String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
+        byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
+      this(attempt, command, false, dependsOn, error, errorClasses, fannedOut, item, items, key,
+          masking, parameters, payload, progress, reason, result, "", false, state, "", tenant,
+          false, workerGraceMs, workerKind);
     }
   }
 
@@ -914,8 +921,8 @@ public final class Tasks {
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
-   *   and else `cut`. It is empty before release 0.8.0 and below level 5, and the next four fields
-   *   are then unset.
+   *   and else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
+   *   `wait_for_children`, `cron_environment` and `started` are unset too.
    * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
    * @param stdoutMasking As `masking`, for a command's standard output.
@@ -930,34 +937,37 @@ public final class Tasks {
       String state, String stdoutMasking, String tenant, boolean waitForChildren,
       long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
-        List<String> dependsOn, String error, byte[] item, long items, byte[] parameters,
-        byte[] payload, byte[] progress, String reason, byte[] result, String resultUse,
-        boolean started, String state, String stdoutMasking, boolean waitForChildren,
-        long workerGraceMs) {
-      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
-          "", parameters, payload, progress, reason, result, resultUse, started, state,
-          stdoutMasking, "", waitForChildren, workerGraceMs, "");
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
+        byte[] result, String state, long workerGraceMs) {
+      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", "",
+          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
-        List<String> dependsOn, String error, byte[] item, long items, String masking,
-        byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
-        String resultUse, boolean started, String state, String stdoutMasking,
-        boolean waitForChildren, long workerGraceMs) {
-      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
-          masking, parameters, payload, progress, reason, result, resultUse, started, state,
-          stdoutMasking, "", waitForChildren, workerGraceMs, "");
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs) {
+      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
+          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
-        List<String> dependsOn, String error, byte[] item, long items, String masking,
-        byte[] parameters, byte[] payload, byte[] progress, String reason, byte[] result,
-        String resultUse, boolean started, String state, String stdoutMasking,
-        boolean waitForChildren, long workerGraceMs, String workerKind) {
-      this(attempt, command, cronEnvironment, dependsOn, error, List.of(), false, item, items, "",
-          masking, parameters, payload, progress, reason, result, resultUse, started, state,
-          stdoutMasking, "", waitForChildren, workerGraceMs, workerKind);
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
+        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
+      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
+          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          workerGraceMs, workerKind);
+    }
+    /** Leaves the components of later releases empty. */
+    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
+        List<String> errorClasses, boolean fannedOut, byte[] item, long items, String key,
+        String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
+        byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
+      this(attempt, command, false, dependsOn, error, errorClasses, fannedOut, item, items, key,
+          masking, parameters, payload, progress, reason, result, "", false, state, "", tenant,
+          false, workerGraceMs, workerKind);
     }
   }
 
@@ -1090,18 +1100,26 @@ public final class Tasks {
       long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
       List<String> secrets, String task, byte[] text, long timeoutMs) {
     /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean brief, boolean cancelled, long fence,
-        long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
-        String task, byte[] text, long timeoutMs) {
-      this(attempt, brief, cancelled, "", null, List.of(), fence, "", heartbeatTimeoutMs, item, job,
+    public Assignment(long attempt, boolean cancelled, long fence, long heartbeatTimeoutMs,
+        byte[] item, String job, String name, byte[] payload, String run, String task, byte[] text,
+        long timeoutMs) {
+      this(attempt, false, cancelled, "", null, List.of(), fence, "", heartbeatTimeoutMs, item, job,
           name, payload, run, List.of(), task, text, timeoutMs);
     }
     /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean brief, boolean cancelled, String date,
+    public Assignment(long attempt, boolean cancelled, String date, List<Variable> env, long fence,
+        String fireTime, long heartbeatTimeoutMs, byte[] item, String job, String name,
+        byte[] payload, String run, List<String> secrets, String task, byte[] text,
+        long timeoutMs) {
+      this(attempt, false, cancelled, date, null, env, fence, fireTime, heartbeatTimeoutMs, item,
+          job, name, payload, run, secrets, task, text, timeoutMs);
+    }
+    /** Leaves the components of later releases empty. */
+    public Assignment(long attempt, boolean cancelled, String date, TaskDetails details,
         List<Variable> env, long fence, String fireTime, long heartbeatTimeoutMs, byte[] item,
         String job, String name, byte[] payload, String run, List<String> secrets, String task,
         byte[] text, long timeoutMs) {
-      this(attempt, brief, cancelled, date, null, env, fence, fireTime, heartbeatTimeoutMs, item,
+      this(attempt, false, cancelled, date, details, env, fence, fireTime, heartbeatTimeoutMs, item,
           job, name, payload, run, secrets, task, text, timeoutMs);
     }
   }
