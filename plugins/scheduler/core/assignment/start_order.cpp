@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <numeric>
+#include <tuple>
 
 namespace scheduler {
 
@@ -29,6 +30,25 @@ std::vector<planned_start> start_order(std::span<const std::int32_t> priorities,
     follows_overtaking = overtakes;
   }
   return order;
+}
+
+std::set<std::string_view> leading_kinds(std::vector<ranked_head> heads, std::size_t count) {
+  const auto is_more_important = [](const ranked_head& a, const ranked_head& b) {
+    return std::tie(b.matters, a.since, a.kind) < std::tie(a.matters, b.since, b.kind);
+  };
+  const auto is_more_urgent = [&](const ranked_head& a, const ranked_head& b) {
+    return a.priority != b.priority ? a.priority > b.priority : is_more_important(a, b);
+  };
+  std::set<std::string_view> kinds;
+  const auto add_first = [&](const auto& is_before) {
+    const auto end = heads.begin() + static_cast<std::ptrdiff_t>(std::min(count, heads.size()));
+    std::partial_sort(heads.begin(), end, heads.end(), is_before);
+    for (auto head = heads.begin(); head != end; ++head)
+      kinds.insert(head->kind);
+  };
+  add_first(is_more_important);
+  add_first(is_more_urgent);
+  return kinds;
 }
 
 }  // namespace scheduler

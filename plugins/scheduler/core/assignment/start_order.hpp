@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
+#include <string_view>
 #include <vector>
 
 namespace scheduler {
@@ -21,5 +23,16 @@ struct planned_start {
 /// @param follows_overtaking whether the previous start has overtaken a task
 std::vector<planned_start> start_order(std::span<const std::int32_t> priorities,
                                        bool follows_overtaking);
+
+/// The first task of one priority in one class.
+struct ranked_head {
+  std::string_view kind;  ///< The name of the class, which breaks ties.
+  std::int64_t matters = 0, since = 0;
+  std::int32_t priority = 0;
+};
+
+/// Returns the classes that may have a task among the first `count` starts. Each of those starts
+/// takes the most important or the most urgent of the remaining tasks.
+std::set<std::string_view> leading_kinds(std::vector<ranked_head> heads, std::size_t count);
 
 }  // namespace scheduler

@@ -103,12 +103,15 @@ const worker_index::ranking& worker_index::candidates_for(const open_task& task)
   return *rarest;
 }
 
-closest_worker worker_index::closest(const open_task& task, std::size_t enough_slots) {
+closest_worker worker_index::closest(const open_task& task, std::size_t enough_slots,
+                                     std::set<const open_worker*>* fitting) {
   closest_worker best;
   const auto consider = [&](const open_worker& worker) {
     const auto reason = compare(task, worker);
     if (is_closer(reason, best.reason)) best = {reason, worker.id};
-    if (reason == obstacle::none) best.free_slots += worker.slots;
+    if (reason != obstacle::none) return;
+    best.free_slots += worker.slots;
+    if (fitting != nullptr) fitting->insert(&worker);
   };
   const auto best_if_full = task.needs->apart.empty() ? obstacle::slots : obstacle::apart;
   for (const auto* worker : candidates_for(task)) {

@@ -46,7 +46,9 @@ public:
   [[nodiscard]] const worker_totals& totals() const noexcept { return totals_; }
 
   /// Stops once it has found `enough_slots` for the task.
-  closest_worker closest(const open_task& task, std::size_t enough_slots);
+  /// @param fitting gets the workers whose slots it has counted
+  closest_worker closest(const open_task& task, std::size_t enough_slots,
+                         std::set<const open_worker*>* fitting = nullptr);
   /// Adds the workers among which `count` such tasks find their best places.
   void shortlist(const open_task& task, std::size_t count, id_set& ids);
   /// Adds the least loaded workers until there are `size`.

@@ -275,6 +275,7 @@ std::size_t size_in_backlog(const backlog_run& run) {
 
 void add_to_backlog(book& with, const std::string& job, backlog_run run) {
   TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_7), "every leader knows backlogs");
+  with.common().touched->queues.insert(job);
   auto& record = trigger_of(with, job).backlog;
   if (record.size() == 0) {
     create_closed_parents(with, with.paths().backlog(job) + "/runs");
@@ -303,6 +304,7 @@ void move_in_backlog(book& with, const std::string& job, backlog_run run, backlo
                      instant time) {
   TROUPE_CHECK(run.state != backlog_state::in_line && to != backlog_state::scheduled,
                "a run in line stays there, and a start time comes only once");
+  with.common().touched->queues.insert(job);
   backlog_orders orders{with, job};
   orders.erase(run);
   run.state = to;

@@ -73,6 +73,7 @@ std::string add_ready(book& with, const task_name& name, const task_record& task
     what.needs.needs[suspect_resource] = units;
   const auto path = class_for(with, what);
   if (path.empty()) return {};
+  with.common().touched->queues.insert(name.job);
   return append(with.tree(), path + "/" + std::to_string(task.priority),
                 entry_name(task.ready, name));
 }
@@ -87,7 +88,10 @@ instant next_try(const task_record& task, instant now) noexcept {
 
 void remove_ready(book& with, task_record& task) {
   if (task.place.empty()) return;
-  remove_entry(with.tree(), task.place, with.paths().folder("ready"));
+  const auto ready = with.paths().folder("ready");
+  const auto below = task.place.substr(std::min(ready.size() + 1, task.place.size()));
+  with.common().touched->queues.insert(below.substr(0, below.find('.')));  // The job's name.
+  remove_entry(with.tree(), task.place, ready);
   task.place.clear();
 }
 

@@ -50,8 +50,10 @@ void advance_backlogs(book& with) {
     const auto* known = working_definition(with, job);
     if (known != nullptr && known->job.overlap.backlog > 0) jobs.insert(job);
   }
-  for (const auto& job : jobs)
+  for (const auto& job : jobs) {
+    with.common().touched->queues.insert(job);  // A free slot may let a further run leave.
     advance_backlog(with, job, 0);
+  }
 }
 
 void feed_class(book& with, const class_record& kind, std::size_t free_slots) {

@@ -1,7 +1,9 @@
 #include "decisions/workers/assigning.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -26,9 +28,9 @@ constexpr std::size_t alternatives_kept = 4;
 /// Names of waiting tasks that one batch lists, about.
 constexpr std::size_t most_listed = 6'000;
 
-void note_obstacle(book& with, const waiting_class& which, obstacle what) {
+void note_obstacle(book& with, const waiting_class& which, std::string_view obstacle) {
   auto record = which.what;
-  record.obstacle = what == obstacle::none ? "" : std::string{to_string(what)};
+  record.obstacle = obstacle;
   if (record == which.what) return;
   if (with.subject.empty()) with.subject = which.path;
   must(with.tree().set_data(which.path, encode(record), troupe::any_version), "write", which.path);
@@ -85,9 +87,27 @@ std::vector<candidate> in_start_order(const std::vector<candidate>& all, bool fo
   return ordered;
 }
 
+/// Returns nothing if a requeued task is older than one ahead of it, so that the first task of a
+/// priority does not bound the importance of the others.
+std::optional<known_queue> queue_of(const waiting_class& kind, std::size_t fed_slots) {
+  known_queue queue{{}, fed_slots};
+  for (const auto& task : kind.first) {
+    if (queue.heads.empty() || queue.heads.back().priority != task.priority)
+      queue.heads.push_back({task.priority, task.since});
+    if (task.since < queue.heads.back().since) return std::nullopt;
+  }
+  return queue;
+}
+
+std::string_view obstacle_name(const kind_verdict& verdict) {
+  const auto reason = verdict.full_pool.empty() ? verdict.closest.reason : obstacle::pool;
+  return reason == obstacle::none ? "" : to_string(reason);
+}
+
 /// The heads of all these classes; what matters most first.
+/// @param starts only so many of the first starts count, before the pools' limits apply
 std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class>& classes,
-                                     std::size_t most) {
+                                     std::size_t most, std::size_t starts) {
   std::vector<candidate> all;
   for (const auto& one : classes) {
     for (const auto& head : one.first)
@@ -100,6 +120,7 @@ std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class
   });
   all = in_start_order(
       all, std::ranges::any_of(classes, [](const auto& kind) { return kind.what.is_overtaken; }));
+  if (all.size() > starts) all.resize(starts);
   // What a pool has no room for does not keep others from being looked at.
   std::map<std::string, std::size_t> room;
   std::erase_if(all, [&](const candidate& one) {
@@ -126,6 +147,7 @@ std::string explanation_of(const std::vector<alternative>& all,
 }
 
 /// Examines the queued kinds, assigns their first tasks, and records why the others wait.
+/// It reads an unchanged kind only if that may get one of the free slots.
 class assignment_batch {
 public:
   assignment_batch(book& with, const batch_limits& limits, match_cache& cache)
@@ -134,39 +156,149 @@ public:
   /// Returns the number of assigned tasks.
   std::size_t run() {
     window_ = planning_window(limits_.tasks, cache_.workers().totals());
-    for (const auto& name : cache_.queued_kinds(limits_.classes)) {
-      examine(name);
-      if (listed_ >= most_listed || requeued_ >= limits_.tasks || cache_.is_exhausted()) break;
+    mount_room_ = room_in_pool(with_, std::string{all_tasks}, unlimited);
+    for (const auto* kind : cache_.queued_kinds(limits_.classes)) {
+      if (!examine_from_cache(*kind)) examine(std::string{kind->name});
+      if (is_over_budget()) break;
     }
-    if (fitting_.empty()) return 0;
-    std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
-    const auto room = room_in_pool(with_, std::string{all_tasks}, window_);
-    auto chosen = candidates_of(with_, fitting_, room);
-    trim_lookahead(chosen, limits_.tasks);
-    hand_out_all(chosen, workers_for(chosen));
+    if (fitting_.empty() && unread_.empty()) return 0;
+    hand_out_all(best_plan());
+    mount_room_ = room_in_pool(with_, std::string{all_tasks}, unlimited);
     if (assigned_ > 0) record_overtaking();
     for (const auto& [id, tasks] : receivers_)
       cache_.refresh_worker(with_, id);
     for (const auto& kind : fitting_)
       examine_again(kind);
+    for (const auto* kind : unread_)
+      examine_again(*kind);
     return assigned_;
   }
 
   std::map<std::string, std::vector<task_name>> take_receivers() { return std::move(receivers_); }
 
 private:
-  kind_verdict judge(const class_record& kind, std::size_t enough_slots) {
-    const auto closest = cache_.workers().closest(task_of_kind(kind), enough_slots);
-    if (is_mismatch(closest.reason)) return {kind_state::unmatched, closest};
-    if (closest.reason != obstacle::none) return {kind_state::crowded, closest};
-    for (const auto& pool : {kind.needs.pool, std::string{all_tasks}})
-      if (room_in_pool(with_, pool, 1) == 0) return {kind_state::pool_full, closest, pool};
-    return {kind_state::fitting, closest};
+  static constexpr std::size_t unlimited = std::numeric_limits<std::size_t>::max();
+
+  /// It points into `fitting_`.
+  struct start_plan {
+    std::vector<candidate> chosen;
+    std::vector<open_task> tasks;
+    assignment given;
+    std::vector<open_worker> workers;
+  };
+
+  [[nodiscard]] bool is_over_budget() const {
+    return listed_ >= most_listed || requeued_ >= limits_.tasks || cache_.is_exhausted();
+  }
+
+  kind_verdict judge(const class_record& kind, std::size_t enough_slots,
+                     std::set<const open_worker*>* fitting = nullptr) {
+    auto closest = cache_.workers().closest(task_of_kind(kind), enough_slots, fitting);
+    if (is_mismatch(closest.reason)) return {kind_state::unmatched, std::move(closest)};
+    if (closest.reason != obstacle::none) return {kind_state::crowded, std::move(closest)};
+    if (room_in_pool(with_, kind.needs.pool, 1) == 0)
+      return {kind_state::pool_full, std::move(closest), kind.needs.pool};
+    if (mount_room_ == 0)
+      return {kind_state::pool_full, std::move(closest), std::string{all_tasks}};
+    return {kind_state::fitting, std::move(closest)};
+  }
+
+  std::size_t slots_for(const class_record& kind, const kind_verdict& verdict) {
+    return room_in_pool(with_, kind.needs.pool, std::min(mount_room_, verdict.closest.free_slots));
   }
 
   void conclude(const std::string& name, const waiting_class& kind, const kind_verdict& verdict) {
-    note_obstacle(with_, kind, verdict.full_pool.empty() ? verdict.closest.reason : obstacle::pool);
-    cache_.record(name, kind.what, verdict, verdict.state == kind_state::fitting && progressed_);
+    auto record = kind.what;
+    record.obstacle = obstacle_name(verdict);
+    note_obstacle(with_, kind, record.obstacle);
+    cache_.record(name, record, verdict, verdict.state == kind_state::fitting && progressed_);
+  }
+
+  /// Returns false if the kind's znode needs another obstacle.
+  bool keep_waiting(const cached_kind& kind, const kind_verdict& verdict, bool ends_turn) {
+    if (verdict.state == kind_state::fitting || obstacle_name(verdict) != kind.record.obstacle)
+      return false;
+    cache_.keep_waiting(kind, verdict, ends_turn);
+    return true;
+  }
+
+  /// Returns false if the kind has to be read.
+  bool examine_from_cache(const cached_kind& kind) {
+    if (!kind.queue || kind.record.is_overtaken || !with_.aside().scopes().empty()) return false;
+    const auto verdict = judge(kind.record, limits_.tasks, &wanted_workers_);
+    if (verdict.state != kind_state::fitting) return keep_waiting(kind, verdict, false);
+    if (slots_for(kind.record, verdict) > kind.queue->fed_slots) return false;
+    unread_.push_back(&kind);
+    return true;
+  }
+
+  /// Returns how many tasks of the fitting kinds could start at most.
+  std::size_t possible_starts() {
+    std::size_t slots = 0, pool_room = 0;
+    for (const auto* worker : wanted_workers_)
+      slots += worker->slots;
+    std::set<std::string_view> pools;
+    for (const auto& kind : fitting_)
+      pools.insert(kind.what.needs.pool);
+    for (const auto* kind : unread_)
+      pools.insert(kind->record.needs.pool);
+    for (const auto pool : pools)
+      pool_room += room_in_pool(with_, std::string{pool}, slots);
+    return std::min({slots, pool_room, mount_room_});
+  }
+
+  /// Reads the kinds that may have one of the first `starts`. Returns false if the cache was wrong.
+  bool read_leading_kinds(std::size_t starts) {
+    std::vector<ranked_head> heads;
+    const auto now = with_.elapsed();
+    for (const auto* kind : unread_)
+      for (const auto& [priority, since] : kind->queue.value().heads)
+        heads.push_back({kind->name, importance_of(priority, now - since, with_.common().growth),
+                         since, priority});
+    const auto names = leading_kinds(std::move(heads), starts);
+    std::vector<const cached_kind*> leading;
+    std::erase_if(unread_, [&](const cached_kind* kind) {
+      if (names.contains(kind->name)) leading.push_back(kind);
+      return !leading.empty() && leading.back() == kind;
+    });
+    bool was_right = true;
+    for (const auto* kind : leading) {
+      const auto expected = kind->queue.value().heads;
+      const auto count = fitting_.size();
+      examine(std::string{kind->name});
+      if (fitting_.size() == count || !kind->queue || kind->queue->heads != expected)
+        was_right = false;
+    }
+    return was_right;
+  }
+
+  start_plan plan_for(std::size_t starts) {
+    std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
+    start_plan plan;
+    plan.chosen = candidates_of(with_, fitting_, std::min(mount_room_, window_), starts);
+    if (plan.chosen.empty()) return plan;
+    trim_lookahead(plan.chosen, limits_.tasks);
+    plan.workers = workers_for(plan.chosen);
+    for (const auto& task : plan.chosen)
+      plan.tasks.push_back(task_of_kind(task.of->what, task.matters));
+    plan.given = place(with_, plan.chosen, plan.tasks, plan.workers);
+    return plan;
+  }
+
+  /// If the first tasks take all free slots, no later task can get one, so the other kinds stay
+  /// unread.
+  start_plan best_plan() {
+    const auto starts = unread_.empty() ? unlimited : possible_starts();
+    if (starts < limits_.tasks && read_leading_kinds(starts) && !unread_.empty()) {
+      auto plan = plan_for(starts);
+      const auto is_placed = [](const auto& worker) { return worker.has_value(); };
+      if (std::cmp_equal(std::ranges::count_if(plan.given, is_placed), starts)) return plan;
+    }
+    for (const auto* kind : std::exchange(unread_, {})) {
+      examine(std::string{kind->name});
+      if (is_over_budget()) break;  // The others stay queued.
+    }
+    return plan_for(unlimited);
   }
 
   void examine(const std::string& name) {
@@ -178,17 +310,18 @@ private:
       listed_ += kind.listed;
       return;
     }
-    const auto verdict = judge(kind.what, limits_.tasks);
+    const auto verdict = judge(kind.what, limits_.tasks, &wanted_workers_);
     if (verdict.state != kind_state::unmatched && !kind_of_class(name)) return requeue(name, kind);
     if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
     cache_.record(name, kind.what, verdict, true);
-    const auto slots = room_in_pool(with_, std::string{all_tasks}, verdict.closest.free_slots);
-    feed_class(with_, kind.what, room_in_pool(with_, kind.what.needs.pool, slots));
+    const auto slots = slots_for(kind.what, verdict);
+    feed_class(with_, kind.what, slots);
     if (is_planned_ahead(kind.what.needs) && verdict.closest.free_slots >= limits_.tasks)
       list_heads(with_, kind, window_, window_);
     else
       list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
     listed_ += kind.listed;
+    cache_.set_queue(name, with_.aside().scopes().empty() ? queue_of(kind, slots) : std::nullopt);
     fitting_.push_back(std::move(kind));
   }
 
@@ -242,6 +375,16 @@ private:
     if (!progressed_ || !cache_.is_exhausted()) conclude(name, kind, judge(kind.what, 1));
   }
 
+  void examine_again(const cached_kind& kind) {
+    if (progressed_ && cache_.is_exhausted()) return;
+    const auto verdict = judge(kind.record, 1);
+    if (keep_waiting(kind, verdict, true)) return;
+    const std::string name = kind.name;
+    const auto path = with_.paths().folder("ready") + "/" + name;
+    if (!with_.tree().node(path)) return cache_.forget(name);
+    conclude(name, look_into(with_, path), verdict);
+  }
+
   worker_index::id_set shortlist(const std::vector<candidate>& chosen) {
     worker_index::id_set ids;
     const auto open = cache_.workers().totals().workers - cache_.workers().totals().full;
@@ -278,21 +421,20 @@ private:
     return workers;
   }
 
-  void hand_out_all(const std::vector<candidate>& chosen, const std::vector<open_worker>& workers) {
-    std::vector<open_task> tasks;
-    for (const auto& task : chosen)
-      tasks.push_back(task_of_kind(task.of->what, task.matters));
-    const auto given = place(with_, chosen, tasks, workers);
+  void hand_out_all(const start_plan& plan) {
+    const auto& chosen = plan.chosen;
+    const auto& given = plan.given;
     const auto count = std::min(chosen.size(), limits_.tasks);  // The others only reserve slots.
     for (std::size_t i = 0; i < count && with_.copied < most_copied; ++i) {
       if (!given[i]) continue;
       const auto& name = chosen[i].which->name;
       auto* task = task_at(*chosen[i].which);
       if (task == nullptr || is_stopping(with_, name.job, name.run)) continue;
-      const auto& worker = workers[*given[i]].id;
-      const auto why = explain(tasks, workers, given, i, alternatives_kept);
-      on_behalf_of(chosen[i].of->path,
-                   [&] { hand_out(with_, name, *task, worker, explanation_of(why, workers)); });
+      const auto& worker = plan.workers[*given[i]].id;
+      const auto why = explain(plan.tasks, plan.workers, given, i, alternatives_kept);
+      on_behalf_of(chosen[i].of->path, [&] {
+        hand_out(with_, name, *task, worker, explanation_of(why, plan.workers));
+      });
       receivers_[worker].push_back(name);
       overtaken_.erase(chosen[i].which);
       if (chosen[i].overtakes != nullptr)
@@ -306,7 +448,11 @@ private:
   const batch_limits& limits_;
   match_cache& cache_;
   std::size_t window_ = 0;  ///< The number of tasks to plan for.
+  std::size_t mount_room_ = 0;  ///< In the pool of all tasks.
   std::vector<waiting_class> fitting_;
+  std::vector<const cached_kind*> unread_;  ///< They fit too, by the cache alone.
+  /// The workers that fit any of both. The pointers are valid until a worker is read again.
+  std::set<const open_worker*> wanted_workers_;
   std::map<std::string, std::vector<task_name>> receivers_;
   /// The tasks that this batch has overtaken and has not assigned, with their classes.
   std::map<const waiting_class::one*, const waiting_class*> overtaken_;

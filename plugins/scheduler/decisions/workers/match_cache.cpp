@@ -59,17 +59,24 @@ void match_cache::list_everything(book& with, change_set& changes) {
     changes.kinds.insert(std::move(name));
 }
 
+auto match_cache::kinds_of_job(const std::string& job) {
+  // The names begin with the job's name and a dot, which is the character before the slash.
+  return std::pair{kinds_.lower_bound(job + "."), kinds_.lower_bound(job + "/")};
+}
+
 void match_cache::queue_kinds(const change_set& changes) {
-  for (const auto& name : changes.kinds) {
-    const auto& kind = kinds_.try_emplace(name, cached_kind{name, ++turns_}).first->second;
+  const auto queue_anew = [this](cached_kind& kind) {
+    kind.queue.reset();
     queue_.emplace(kind.turn, &kind);
-  }
-  for (const auto& job : changes.jobs) {
-    const auto prefix = job + ".";
-    for (auto kind = kinds_.lower_bound(prefix);
-         kind != kinds_.end() && kind->first.starts_with(prefix); ++kind)
-      queue_.emplace(kind->second.turn, &kind->second);
-  }
+  };
+  for (const auto& name : changes.kinds)
+    queue_anew(kinds_.try_emplace(name, cached_kind{name, ++turns_}).first->second);
+  for (const auto& job : changes.jobs)
+    for (auto [kind, end] = kinds_of_job(job); kind != end; ++kind)
+      queue_anew(kind->second);
+  for (const auto& job : changes.queues)
+    for (auto [kind, end] = kinds_of_job(job); kind != end; ++kind)
+      kind->second.queue.reset();
   if (changes.pools.empty()) return;
   for (const auto& [turn, kind] : by_state_[kind_state::pool_full])
     if (changes.pools.contains(kind->verdict.full_pool)) queue_.emplace(turn, kind);
@@ -115,25 +122,25 @@ void match_cache::queue_fitting_kinds() {
   queue_.insert(fitting.begin(), fitting.end());
 }
 
-std::vector<std::string> match_cache::queued_kinds(std::size_t limit) const {
-  std::vector<std::string> names;
-  for (auto kind = queue_.begin(); kind != queue_.end() && names.size() < limit; ++kind)
-    names.push_back(kind->second->name);
-  return names;
+std::vector<const cached_kind*> match_cache::queued_kinds(std::size_t limit) const {
+  std::vector<const cached_kind*> kinds;
+  for (auto kind = queue_.begin(); kind != queue_.end() && kinds.size() < limit; ++kind)
+    kinds.push_back(kind->second);
+  return kinds;
 }
 
-match_cache::cached_kind& match_cache::unlist(const std::string& name) {
-  last_read_.kinds.insert(name);
-  auto& kind = kinds_.at(name);
+void match_cache::unlist(const cached_kind& kind) {
   const auto removed = queue_.erase(kind.turn);
   TROUPE_CHECK(removed == 1, "only a queued kind is examined");
   by_state_[kind.verdict.state].erase(kind.turn);
-  return kind;
 }
 
 void match_cache::record(const std::string& name, const class_record& kind, kind_verdict verdict,
                          bool queued) {
-  auto& cached = unlist(name);
+  last_read_.kinds.insert(name);
+  auto& cached = kinds_.at(name);
+  unlist(cached);
+  if (verdict.state == kind_state::inactive) cached.queue.reset();
   cached.record = kind;
   cached.verdict = std::move(verdict);
   if (queued) {
@@ -143,9 +150,27 @@ void match_cache::record(const std::string& name, const class_record& kind, kind
   by_state_[cached.verdict.state].emplace(cached.turn, &cached);
 }
 
+void match_cache::keep_waiting(const cached_kind& kind, kind_verdict verdict, bool ends_turn) {
+  TROUPE_CHECK(kind.queue && verdict.state != kind_state::fitting,
+               "only an unchanged kind waits without being read");
+  // The other verdicts rest on the workers alone, which `last_read_` already has.
+  if (verdict.state == kind_state::pool_full) last_read_.kinds.insert(kind.name);
+  unlist(kind);
+  auto& cached = kinds_.at(kind.name);
+  cached.verdict = std::move(verdict);
+  if (ends_turn) cached.turn = ++turns_;
+  by_state_[cached.verdict.state].emplace(cached.turn, &cached);
+}
+
+void match_cache::set_queue(const std::string& name, std::optional<known_queue> queue) {
+  kinds_.at(name).queue = std::move(queue);
+}
+
 void match_cache::forget(const std::string& name) {
-  unlist(name);
-  kinds_.erase(name);
+  last_read_.kinds.insert(name);
+  const auto kind = kinds_.find(name);
+  unlist(kind->second);
+  kinds_.erase(kind);
 }
 
 bool match_cache::has_work() const noexcept {

@@ -30,6 +30,25 @@ struct kind_verdict {
   std::string full_pool = {};
 };
 
+/// What a batch has listed of a kind's tasks. It holds until they or their job's backlog change.
+struct known_queue {
+  struct head {
+    std::int32_t priority = 0;
+    instant since = 0;
+    bool operator==(const head&) const = default;
+  };
+  std::vector<head> heads;    ///< The first task of each priority.
+  std::size_t fed_slots = 0;  ///< The backlog has supplied tasks for so many free slots.
+};
+
+struct cached_kind {
+  std::string name;
+  std::uint64_t turn = 0;  ///< Unique; the key in the cache's orders.
+  class_record record = {};
+  kind_verdict verdict = {};
+  std::optional<known_queue> queue = {};
+};
+
 inline open_task task_of_kind(const class_record& kind, importance matters = 1) {
   return {matters, kind.weight, &kind.needs, kind.job};
 }
@@ -51,9 +70,13 @@ public:
   bool verify_worker(book& with, const std::string& id);
 
   /// The kinds to examine, beginning with the one whose last turn is longest ago.
-  [[nodiscard]] std::vector<std::string> queued_kinds(std::size_t limit) const;
+  [[nodiscard]] std::vector<const cached_kind*> queued_kinds(std::size_t limit) const;
   /// Stores the outcome of an examination. A kind that stays queued goes to the end.
   void record(const std::string& name, const class_record& kind, kind_verdict verdict, bool queued);
+  /// The same for a kind that waits for the reason that its znode has, and that was not read.
+  /// @param ends_turn whether the kind has competed for a slot, and so goes to the end
+  void keep_waiting(const cached_kind& kind, kind_verdict verdict, bool ends_turn);
+  void set_queue(const std::string& name, std::optional<known_queue> queue);
   void forget(const std::string& name);
   void queue_fitting_kinds();
 
@@ -64,12 +87,6 @@ public:
   [[nodiscard]] bool is_exhausted() const noexcept { return workers_.comparisons >= 65'536; }
 
 private:
-  struct cached_kind {
-    std::string name;
-    std::uint64_t turn = 0;  ///< Unique; the key in `queue_` and `by_state_`.
-    class_record record = {};
-    kind_verdict verdict = {};
-  };
   using kinds_by_turn = std::map<std::uint64_t, const cached_kind*>;
 
   void take_changes(book& with, change_set changes);
@@ -77,7 +94,8 @@ private:
   void list_everything(book& with, change_set& changes);
   void queue_kinds(const change_set& changes);
   void queue_affected(kind_state state, const std::string& worker_id);
-  cached_kind& unlist(const std::string& name);
+  void unlist(const cached_kind& kind);
+  auto kinds_of_job(const std::string& job);
 
   worker_index workers_;
   worker_parser parser_;
