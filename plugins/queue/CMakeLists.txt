@@ -12,7 +12,7 @@ troupe_add_plugin(
   queue
   DEFAULT_COMPONENT "queues: { type: recipe.queue, mount: /troupe/queues }"
   SOURCES activity_log.cpp component.cpp consuming.cpp deliveries.cpp holder_index.cpp inspection.cpp
-          lease.cpp message.cpp methods.cpp queue_store.cpp reviewer.cpp upkeep.cpp
+          lease.cpp message.cpp methods.cpp purge.cpp purge_marks.cpp queue_store.cpp reviewer.cpp upkeep.cpp
           core/curator_frame.cpp core/message_names.cpp core/receipt.cpp core/review_schedule.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::queues
@@ -21,7 +21,7 @@ troupe_add_plugin(
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json plugin_queue_structs
   TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp
         test/activity_test.cpp test/foreign_clients_test.cpp test/fuzz/curator_frame_fuzz.cpp
-        test/consumer_core_test.cpp test/lease_test.cpp test/queue_model_test.cpp)
+        test/consumer_core_test.cpp test/lease_test.cpp test/purge_test.cpp test/queue_model_test.cpp)
 
 if(TROUPE_PLUGIN_SHIPPED AND TARGET Troupe::server)
   add_subdirectory(client)

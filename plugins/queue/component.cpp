@@ -10,6 +10,7 @@
 #include "consuming.hpp"
 #include "inspection.hpp"
 #include "methods.hpp"
+#include "purge.hpp"
 #include "upkeep.hpp"
 
 namespace queues {
@@ -91,6 +92,7 @@ void define(sdk::recipe& recipe, const layout_choice& writes_leases) {
   serve_methods(recipe, options);
   serve_consumers(recipe, options);
   serve_inspection(recipe, options);
+  define_purge(recipe, options);
   define_upkeep(recipe, options);
 }
 

@@ -215,6 +215,19 @@ void scan_ready(queue_store& queue, std::string after, const answer& found, std:
   }
 }
 
+/// The same for dead letters.
+template <class Visit>
+void scan_dead(sdk::txn& txn, queue_store& queue, const std::string& after, const answer& found,
+               Visit visit) {
+  const auto max_purged = queue.purges().cutoff(state::dead) != 0 ? max_batch : 0;
+  for (const auto& id :
+       txn.children(queue.parent(state::dead), found.missing() + max_purged, after)) {
+    auto next = queue.is_purged(state::dead, id) ? message{.id = id, .is_purged = true}
+                                                 : queue.find(state::dead, id).value();
+    if (!found.has_room(next) || !visit(std::move(next))) return;
+  }
+}
+
 /// A neighbour that has crashed the consumer once could now make this message a dead letter. After
 /// ordinary failures, nothing points to a crash, and running alone would only leave slots idle.
 bool is_last_retry_after_loss(const settings& options, const message& ready) {
@@ -223,12 +236,19 @@ bool is_last_retry_after_loss(const settings& options, const message& ready) {
 }
 
 /// Moves the next ready messages into `taken`. Returns the number of messages that it has removed,
-/// including the expired and malformed ones.
+/// including the purged, expired and malformed ones.
 std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queue, answer& taken,
                        std::size_t skip_limit) {
   const auto now_ms = txn.elapsed().ms;
   std::size_t removed = 0;
+  bool has_met_purged = false;
   scan_ready(queue, {}, taken, skip_limit, [&](message&& next) {
+    if (next.is_purged) {
+      queue.discard(state::ready, next.id);
+      queue.purges().note_deleted(state::ready);
+      has_met_purged = true;
+      return ++removed < max_batch && queue.has_budget();
+    }
     const bool is_expired = next.expires_at_ms != 0 && next.expires_at_ms <= now_ms;
     const bool is_alone =
         !is_expired && (is_taken_alone(next) || is_last_retry_after_loss(options, next));
@@ -246,6 +266,7 @@ std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queu
     }
     return ++removed < max_batch && !is_alone && queue.has_budget();
   });
+  if (has_met_purged) queue.purges().save(txn);
   return removed;
 }
 
@@ -285,25 +306,27 @@ void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader par
   txn.wait_for(queue.parent(state::ready), sdk::wake::one_per_child);
 }
 
+/// A run skips a limited number of purged messages. Its note is the id of the last one.
 void peek(sdk::txn& txn, const settings& options, Queues::PeekParams::Reader params,
           Queues::PeekResults::Builder results) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
   queue.require(troupe::permission_read);
   queue.require_exists();
   answer found{queue.checked_batch(params.getMax())};
-  if (params.getDead()) {
-    for (const auto& id : txn.children(queue.parent(state::dead), found.missing(),
-                                       sdk::view_of(params.getAfter()))) {
-      auto next = queue.find(state::dead, id).value();
-      if (!found.has_room(next)) break;
-      found.add(std::move(next));
-    }
-  } else {
-    scan_ready(queue, params.getAfter(), found, max_skipped, [&](message&& next) {
-      found.add(std::move(next));
-      return true;
-    });
-  }
+  auto after = txn.previous_note();
+  if (after.empty()) after = sdk::view_of(params.getAfter());
+  std::size_t purged = 0;
+  const auto visit = [&](message&& next) {
+    after = next.id;
+    if (next.is_purged) return ++purged < max_batch;
+    found.add(std::move(next));
+    return true;
+  };
+  if (params.getDead())
+    scan_dead(txn, queue, after, found, visit);
+  else
+    scan_ready(queue, after, found, max_skipped, visit);
+  if (found.empty() && purged == max_batch) return txn.run_again(after);
   found.write(results);
   if (found.empty()) return;
   const auto following = params.getDead()

@@ -13,6 +13,11 @@
 
 namespace queues {
 
+/// A message has exactly one znode, below the parent of its state, unless a lease holds it. Ready
+/// messages are in the format of kazoo or Curator, whose clients take them directly. The others are
+/// private records.
+enum class state : std::uint8_t { ready, in_flight, delayed, blocked, dead };
+
 /// Set while a message is in flight.
 struct delivery_info {
   consumer_id consumer = {};
@@ -36,6 +41,7 @@ struct message {
   bool is_corrupt = false;  ///< Its znode holds no valid record, and `data` is what it holds.
   delivery_info delivery = {};
   std::uint8_t losses = 0;  ///< The deliveries that ended with a reason of `is_loss`, up to 2.
+  bool is_purged = false;   ///< Only `id` is set. The clean-up has not yet deleted its znode.
 };
 
 /// These two reasons are part of the format. The leaders of all releases write them.

@@ -11,6 +11,7 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/message_names.hpp"
+#include "purge.hpp"
 #include "queue_store.hpp"
 #include "schemas/queue.capnp.h"
 #include "upkeep.hpp"
@@ -38,6 +39,13 @@ void prepare_put(sdk::txn& txn, const settings& options, queue_store& queue) {
   sdk::require_share(txn, queue_limit(txn, options));
   txn.ensure(private_queues(txn));
   txn.ensure(options.curator ? queue.root() : queue.claims());
+}
+
+/// Returns the size that counts for `max_messages`. Far from that limit, it saves a lookup.
+std::size_t size_before_put(const settings& options, queue_store& queue, std::size_t added) {
+  const auto stored = queue.size();
+  if (stored + added <= options.max_messages) return stored;
+  return stored - std::min(stored, queue.purges().remaining());
 }
 
 message checked_message(sdk::txn& txn, const settings& options, const queue_store& queue,
@@ -90,7 +98,7 @@ void put(sdk::txn& txn, const settings& options, Queues::PutParams::Reader param
   const auto all = messages_of(params, queue);
   prepare_put(txn, options, queue);
   auto ids = results.initIds(static_cast<unsigned>(all.size()));
-  auto size = queue.size();
+  auto size = size_before_put(options, queue, all.size());
   // A queue that is created again remembers no ids.
   const auto dedup_prefix =
       queue.name() + "/" + std::to_string(txn.find(queue.root()).value().stat.czxid.value) + "/";
@@ -118,11 +126,12 @@ void put(sdk::txn& txn, const settings& options, Queues::PutParams::Reader param
 void put_from_recipe(sdk::txn& txn, const settings& options, const troupe::recipe_message& sent) {
   queue_store queue{txn, options, sent.target};
   queue.require(troupe::permission_create);
-  if (sent.check_only) return;
-  prepare_put(txn, options, queue);
   sdk::txn::check_limit("max_message_bytes", sent.data.size(), options.max_message_bytes,
                         queue.root());
-  sdk::txn::check_limit("max_messages", queue.size() + 1, options.max_messages, queue.root());
+  if (sent.check_only) return;
+  prepare_put(txn, options, queue);
+  sdk::txn::check_limit("max_messages", size_before_put(options, queue, 1) + 1,
+                        options.max_messages, queue.root());
   queue.enqueue({.id = queue.new_id(default_priority),
                  .data = std::string{sent.data},
                  .put_at_ms = txn.now().ms});
@@ -174,6 +183,14 @@ void purge(sdk::txn& txn, const settings& options, Queues::PurgeParams::Reader p
   start_purge(txn, queue, params.getDead());
 }
 
+void await_purge(sdk::txn& txn, const settings& options, Queues::AwaitPurgeParams::Reader params,
+                 Queues::AwaitPurgeResults::Builder results) {
+  queue_store queue{txn, options, sdk::view_of(params.getQueue())};
+  queue.require(troupe::permission_delete);
+  results.setDone(!queue.purges().is_active());
+  if (!results.getDone()) txn.wait_for(queue.purges().node());
+}
+
 /// Returns the ids of up to `limit` dead letters, in the order of their puts. Ids sort by priority
 /// first, so this merges the ids of each priority.
 std::vector<std::string> oldest_dead_ids(sdk::txn& txn, const settings& options,
@@ -208,8 +225,9 @@ void redrive(sdk::txn& txn, const settings& options, Queues::RedriveParams::Read
   queue.require(troupe::permission_delete);
   queue.require(troupe::permission_create);
   queue.require_exists();
-  for (const auto& id :
-       oldest_dead_ids(txn, options, queue, queue.checked_batch(params.getMax()))) {
+  const auto max = queue.checked_batch(params.getMax());
+  if (clean_up_first(txn, queue, true)) return;
+  for (const auto& id : oldest_dead_ids(txn, options, queue, max)) {
     if (!queue.has_budget()) break;
     auto revived = queue.find(state::dead, id).value();
     queue.remove(state::dead, revived);
@@ -230,6 +248,7 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   queue.require(troupe::permission_delete);
   queue.require_exists();
   queue.require_one_format();
+  if (clean_up_first(txn, queue, false)) return;
   // A purge leaves a message with children, so the advice below would not help.
   for (const auto& id : queue.ready_ids({}, 1))
     sdk::require_no_children(txn, existing_child(queue.parent(state::ready), id));
@@ -252,6 +271,7 @@ void serve_methods(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::putRequest, options, put);
   recipe.serve(&methods::statsRequest, options, stats);
   recipe.serve(&methods::purgeRequest, options, purge);
+  recipe.serve(&methods::awaitPurgeRequest, options, await_purge);
   recipe.serve(&methods::redriveRequest, options, redrive);
   recipe.serve(&methods::listRequest, options, list);
   recipe.serve(&methods::deleteRequest, options, erase);

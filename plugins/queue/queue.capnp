@@ -140,7 +140,9 @@ interface Queues {
   purge @7 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, dead :Bool)
         -> (messages :UInt32) $Recipe.sessionless;
   # Deletes the ready, delayed and blocked messages, or the dead letters, and returns their number.
-  # A long queue is purged in the background; later messages are kept.
+  # Later messages and those in flight are kept. The memory of a long queue is freed in the
+  # background. Until then, ZooKeeper clients can get purged messages, and below feature level 8
+  # all consumers can.
 
   redrive @8 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, max :UInt32 = 500)
           -> (moved :UInt32, remaining :UInt32) $Recipe.sessionless;
@@ -173,6 +175,11 @@ interface Queues {
                   receipts :List(Text) $Recipe.jsonRequired, visibilityMs :Int64)
              -> (stale :List(Text)) $Recipe.sessionless;
   # Like `extend`, for a batch. Stale receipts are returned, and the others take effect.
+
+  awaitPurge @15 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired) -> (done :Bool)
+             $Recipe.sessionless;
+  # Waits until the memory of the queue's purged messages is free. `done` is false if the wait is
+  # over before that. Below feature level 8, it does not wait.
 }
 
 struct StoredMessage {

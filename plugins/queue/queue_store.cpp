@@ -243,6 +243,7 @@ std::optional<message> queue_store::find_ready(const std::string& id) {
       entry->data.size() > max_data_bytes + frame_bytes)
     return std::nullopt;
   if (!options_.curator && is_claimed(id)) return std::nullopt;
+  if (purges().covers(state::ready, entry->stat)) return message{.id = id, .is_purged = true};
   if (!txn_.allows(node, troupe::permission_read, txn_.caller())) return std::nullopt;
 
   auto found = read_details(id);
@@ -391,7 +392,11 @@ void queue_store::bury(message failed) {
 void queue_store::finish(const message& gone) {
   if (gone.group.empty()) return;
   const auto marker = marker_of(gone.group);
-  const auto next = txn_.children(parent(state::blocked), 1, marker.name());
+  // The name of a blocked message has the zxid of its znode, so this skips the purged ones.
+  auto after = marker.name();
+  if (const auto cutoff = purges().cutoff(state::blocked))
+    append_number(after += '-', cutoff, zxid_digits);
+  const auto next = txn_.children(parent(state::blocked), 1, after);
   if (next.empty() || !next.front().starts_with(marker.name())) {
     txn_.remove_some(marker);
     return;
@@ -417,6 +422,7 @@ std::optional<std::int64_t> queue_store::review(const std::string& id) {
   const auto known = read(existing_child(details(), id));
   if (!known) return std::nullopt;
   if (const auto entry = txn_.find(existing_child(ready_parent(), id))) {
+    if (purges().covers(state::ready, entry->stat) && !is_claimed(id)) return std::nullopt;
     if (known->expires_at_ms > txn_.elapsed().ms) return known->expires_at_ms;
     if (known->expires_at_ms == 0 || entry->stat.num_children > 0 || is_claimed(id))
       return std::nullopt;

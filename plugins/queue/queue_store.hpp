@@ -1,6 +1,7 @@
 /// The znodes of one queue, and the moves of a message between its states.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,14 +11,10 @@
 #include <troupe/sdk/txn.hpp>
 
 #include "message.hpp"
+#include "purge_marks.hpp"
 #include "settings.hpp"
 
 namespace queues {
-
-/// A message has exactly one znode, below the parent of its state, unless a lease holds it. Ready
-/// messages are in the format of kazoo or Curator, whose clients take them directly. The others are
-/// private records.
-enum class state : std::uint8_t { ready, in_flight, delayed, blocked, dead };
 
 /// The timers' key is the queue's name, a slash and the message's id.
 inline constexpr const char* visibility_timer = "visibility";
@@ -56,9 +53,22 @@ public:
   void require_exists();
   /// Returns `max`, or refuses the call if that is no valid size of a batch.
   [[nodiscard]] std::size_t checked_batch(std::uint32_t max) const;
+  /// Includes the purged messages that still have a znode, as does `size`.
   [[nodiscard]] std::size_t count(state of);
   /// All messages, including dead letters.
   [[nodiscard]] std::size_t size();
+  [[nodiscard]] std::size_t count_unpurged(state of) {
+    const auto stored = count(of);
+    return stored - std::min(stored, purges().remaining(of));
+  }
+  [[nodiscard]] purge_marks& purges() {
+    return purges_ ? *purges_ : purges_.emplace(txn_, existing_child(private_, "purge"));
+  }
+  /// `name` is that of a znode that exists.
+  [[nodiscard]] bool is_purged(state in, std::string_view name) {
+    return purges().cutoff(in) != 0 &&
+           purges().covers(in, txn_.find(existing_child(parent(in), name)).value().stat);
+  }
   /// Whether the transaction has room for another move.
   [[nodiscard]] bool has_budget() const noexcept;
 
@@ -68,7 +78,7 @@ public:
   [[nodiscard]] std::vector<std::string> ready_ids(std::string_view after, std::size_t limit);
   /// Returns nothing if the message does not exist, or is not for the caller: kazoo has claimed it,
   /// its ACL forbids it, Curator has delayed it, or it exceeds the limits. Of several items in a
-  /// znode, returns the first.
+  /// znode, returns the first. The caller must check `is_purged`.
   [[nodiscard]] std::optional<message> find_ready(const std::string& id);
   /// Whether a ready message has no ACL that could hide it from a reader of the queue.
   [[nodiscard]] bool is_shared(const std::string& id);
@@ -148,9 +158,10 @@ private:
   const sdk::znode root_, entries_, private_;
   std::size_t bytes_written_ = 0;
   std::uint32_t suffixes_ = 0;
-  /// These three are read at their first use, so that a batch looks them up once.
+  /// These four are read at their first use, so that a batch looks them up once.
   std::optional<std::uint32_t> next_sequence_;
   std::optional<bool> has_claims_, has_details_;
+  std::optional<purge_marks> purges_;
 };
 
 /// The private parent of all queues' private znodes.

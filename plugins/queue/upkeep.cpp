@@ -1,9 +1,6 @@
 #include "upkeep.hpp"
 
 #include <algorithm>
-#include <array>
-#include <locale>
-#include <sstream>
 #include <string>
 #include <utility>
 
@@ -24,9 +21,7 @@ std::int64_t ready_message_age_ms(sdk::txn& txn, queue_store& queue, const std::
   return std::max<std::int64_t>(txn.elapsed().ms - txn.elapsed_at(put, {queue.put_time(id)}).ms, 0);
 }
 
-constexpr const char* purge_timer = "purge";
 constexpr const char* release_timer = "release";
-constexpr std::size_t upkeep_page = 200;
 
 /// Splits at the first slash, which no name contains.
 std::pair<std::string, std::string> split_key(std::string_view key) {
@@ -59,7 +54,7 @@ void end_delay(sdk::txn& txn, const settings& options, const std::string& key) {
   auto due = queue.find(state::delayed, id);
   // Curator's own delayed messages are among the ready ones.
   if (!due && options.curator) wake_consumer(txn, queue);
-  if (!due) return;
+  if (!due || queue.is_purged(state::delayed, id)) return;
   queue.remove(state::delayed, *due);
   if (due->is_corrupt) return queue.bury(*std::move(due));
   queue.schedule(*std::move(due));
@@ -86,54 +81,6 @@ void release_messages(sdk::txn& txn, const settings& options, const std::string&
     after.clear();
   }
   txn.start_batch(release_timer, session + "/" + after);
-}
-
-// ---------------------------------------------------------------- purge
-
-/// Blocked messages come first, because the end of a group's first message unblocks the next one.
-constexpr std::array purge_order{state::blocked, state::delayed, state::ready, state::dead};
-
-struct purge_position {
-  std::uint64_t cutoff = 0;  ///< Znodes of later transactions are kept.
-  std::size_t stage = 0;     ///< An index into `purge_order`.
-  std::string after = {};
-};
-
-/// Returns whether the stage is finished.
-bool purge_page(sdk::txn& txn, queue_store& queue, purge_position& at) {
-  const auto from = purge_order.at(at.stage);
-  const auto parent = queue.parent(from);
-  const auto names = from == state::ready ? queue.ready_ids(at.after, upkeep_page)
-                                          : txn.children(parent, upkeep_page, at.after);
-  for (const auto& name : names) {
-    if (!queue.has_budget()) return false;
-    at.after = name;
-    const auto stat = txn.find(sdk::znode{parent.path() + "/" + name}).value().stat;
-    const bool claimed = txn.find(sdk::znode{queue.claims().path() + "/" + name}).has_value();
-    const bool has_foreign_data = from == state::ready && stat.num_children > 0;
-    if (stat.czxid.value < at.cutoff && !claimed && !has_foreign_data) queue.discard(from, name);
-  }
-  return names.size() < upkeep_page;
-}
-
-void continue_purge(sdk::txn& txn, queue_store& queue, purge_position at) {
-  while (purge_page(txn, queue, at)) {
-    if (purge_order.at(at.stage) == state::ready || purge_order.at(at.stage) == state::dead) return;
-    at = {at.cutoff, at.stage + 1};
-  }
-  txn.start_batch(purge_timer, queue.name() + "/" + std::to_string(at.cutoff) + " " +
-                                   std::to_string(at.stage) + "/" + at.after);
-}
-
-void resume_purge(sdk::txn& txn, const settings& options, const std::string& key) {
-  const auto [name, rest] = split_key(key);
-  const auto [numbers, after] = split_key(rest);
-  purge_position at{.after = after};
-  std::istringstream fields{numbers};
-  fields.imbue(std::locale::classic());
-  fields >> at.cutoff >> at.stage;
-  queue_store queue{txn, options, name};
-  continue_purge(txn, queue, at);
 }
 
 // ---------------------------------------------------------------- idle queues
@@ -251,7 +198,7 @@ void define_findings(sdk::recipe& recipe, const shared_settings& options) {
       {"queue_dead_letters", "dead letters",
        "run `troupe queue list`, and then redrive or purge them"},
       [options](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
-        const auto dead = queue_store{txn, *options, name}.count(state::dead);
+        const auto dead = queue_store{txn, *options, name}.count_unpurged(state::dead);
         if (dead == 0) return std::nullopt;
         return sdk::object_trouble{.count = dead,
                                    .sentence = "The queue " + name + " has " +
@@ -304,17 +251,14 @@ void wake_consumer(sdk::txn& txn, const queue_store& queue) {
   if (const auto found = txn.find(ready)) txn.put(ready, found->data.view());
 }
 
-void start_purge(sdk::txn& txn, queue_store& queue, bool dead) {
-  continue_purge(txn, queue, {txn.id().value, dead ? purge_order.size() - 1 : 0});
-}
-
 message_counts count_messages(sdk::txn& txn, queue_store& queue) {
-  const auto count = [&](state of) { return static_cast<std::uint32_t>(queue.count(of)); };
+  const auto count = [&](state of) { return static_cast<std::uint32_t>(queue.count_unpurged(of)); };
   const auto claimed =
       std::min(count(state::ready), static_cast<std::uint32_t>(txn.child_count(queue.claims())));
   message_counts counted{count(state::ready) - claimed, count(state::in_flight) + claimed,
                          count(state::delayed), count(state::blocked), count(state::dead)};
-  if (const auto first = queue.ready_ids({}, 1); !first.empty())
+  if (const auto first = queue.ready_ids({}, 1);
+      !first.empty() && !queue.is_purged(state::ready, first.front()))
     counted.next_age_ms = ready_message_age_ms(txn, queue, first.front());
   return counted;
 }
@@ -329,7 +273,6 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
   recipe.on_timer(lease_timer, with_options(end_lease));
   recipe.on_timer(delay_timer, with_options(end_delay));
   recipe.on_timer(release_timer, with_options(release_messages));
-  recipe.on_timer(purge_timer, with_options(resume_purge));
   recipe.on_session_end([options](sdk::txn& txn, troupe::session_id session) {
     release_messages(txn, *options, std::to_string(session.value));
   });

@@ -1,5 +1,5 @@
-/// The work on queues that no call does: timeouts, ended sessions, purges, what ZooKeeper clients
-/// leave behind, and gauges.
+/// The work on queues that no call does: timeouts, ended sessions, what ZooKeeper clients leave
+/// behind, and gauges.
 #pragma once
 
 #include <chrono>
@@ -19,14 +19,12 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options);
 
 /// Runs one waiting `take` again.
 void wake_consumer(sdk::txn& txn, const queue_store& queue);
-/// Deletes the waiting messages, or the dead letters: some at once, and the rest in the background.
-void start_purge(sdk::txn& txn, queue_store& queue, bool dead);
 
 struct message_counts {
   std::uint32_t ready = 0, in_flight = 0, delayed = 0, blocked = 0, dead = 0;
   std::int64_t next_age_ms = 0;
 };
-/// A message that kazoo has claimed counts as in flight.
+/// A message that kazoo has claimed counts as in flight. Purged messages do not count.
 [[nodiscard]] message_counts count_messages(sdk::txn& txn, queue_store& queue);
 
 }  // namespace queues

@@ -39,6 +39,27 @@ class Takes(BatchCase):
         self.assertEqual((second["stale"], self.counts()), ([b], {"ready": 0, "in_flight": 2}))
 
 
+class Purges(BatchCase):
+
+    def fill(self):
+        for _ in range(10):
+            self.queue.put_many(["old"] * 500)
+
+    def test_a_purge_takes_effect_at_once(self):
+        self.fill()
+        self.assertEqual(self.queue.purge(), 5000)
+        self.queue.put("later")
+        self.assertEqual(drain(self.queue), [b"later"])
+
+    def test_the_command_returns_after_the_clean_up_also_in_a_full_quota(self):
+        self.fill()
+        observer, path = self.kazoo(), f"{MOUNT}/{self.name}"
+        self.troupe("quota-set", path, "--hard-bytes", "0", "--hard-nodes", "0")
+        self.assertEqual(self.json("queue", "purge", self.name), {"messages": 5000})
+        self.assertEqual(observer.exists(f"{path}/entries").numChildren, 0)
+        self.troupe("queue", "delete", self.name)
+
+
 class FeatureLevel3(BatchCase):
     options = {"broadcast.max_level": "3", "clients.super_digest": servers.SUPER_DIGEST}
 
@@ -54,6 +75,14 @@ class FeatureLevel3(BatchCase):
         self.admin.set(f"{self.private}/in_flight/{first}", b"garbage")
         consumer.close()
         wait_until(lambda: drain(self.queue) == [b"b"], "the release")
+
+    def test_a_purge_stores_no_cut_off(self):
+        for _ in range(4):
+            self.queue.put_many(["old"] * 500, delay=HOUR)
+        before = self.admin.exists(self.private).cversion
+        self.assertEqual(self.json("queue", "purge", self.name), {"messages": 2000})
+        wait_until(lambda: self.queue.stats().delayed == 0, "the clean-up")
+        self.assertEqual(self.admin.exists(self.private).cversion, before)
 
     def test_the_old_layout_is_written_and_only_acks_in_a_take_are_refused(self):
         self.queue.put_many(["a", "b", "c"])

@@ -188,7 +188,14 @@ int peek_messages(recipe_client& client, const arguments& given) {
 }
 
 int purge_queue(recipe_client& client, const arguments& given) {
-  return client.print_fields(client.call("purge", {{"queue", given.queue}, {"dead", given.dead}}));
+  const auto results = client.call("purge", {{"queue", given.queue}, {"dead", given.dead}});
+  try {
+    client.call("await_purge", {{"queue", given.queue}, {"wait_ms", -1}});
+  } catch (const cli::recipe_refusal& refusal) {
+    // Servers before release 0.8.0 lack the method.
+    if (refusal.error != troupe::error_code::unimplemented) throw;
+  }
+  return client.print_fields(results);
 }
 
 int delete_queue(recipe_client& client, const arguments& given) {

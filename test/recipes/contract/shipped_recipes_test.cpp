@@ -147,6 +147,7 @@ TEST_CASE("recipe.queue") {
       {"take", frees, R"({"queue": "jobs", "acks": ["${take/messages/0/receipt}"]})"},
       {"put", adds, R"({"queue": "old", "data": "d"})"},
       {"purge", frees, R"({"queue": "old"})"},
+      {"await_purge", reads, R"({"queue": "old"})"},
       {"delete", frees, R"({"queue": "old"})"},
   };
   contract.garbage = {"garbage", "jobs/queue-x"};

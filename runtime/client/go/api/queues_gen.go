@@ -35,6 +35,12 @@ func (c Queues) Activity(ctx context.Context, p QueuesActivityParams) (QueuesAct
 	return Send[QueuesActivityResult](ctx, c.Caller, c.route("activity", false), p)
 }
 
+// AwaitPurge: Waits until the memory of the queue's purged messages is free. `done` is false if the
+// wait is over before that. Below feature level 8, it does not wait.
+func (c Queues) AwaitPurge(ctx context.Context, p QueuesAwaitPurgeParams) (QueuesAwaitPurgeResult, error) {
+	return Send[QueuesAwaitPurgeResult](ctx, c.Caller, c.route("await_purge", false), p)
+}
+
 // Delete: Deletes a queue that has no messages and no dead letters.
 func (c Queues) Delete(ctx context.Context, p QueuesDeleteParams) error {
 	return Do(ctx, c.Caller, c.route("delete", false), p)
@@ -78,7 +84,9 @@ func (c Queues) Peek(ctx context.Context, p QueuesPeekParams) (QueuesPeekResult,
 }
 
 // Purge: Deletes the ready, delayed and blocked messages, or the dead letters, and returns their
-// number. A long queue is purged in the background; later messages are kept.
+// number. Later messages and those in flight are kept. The memory of a long queue is freed in the
+// background. Until then, ZooKeeper clients can get purged messages, and below feature level 8 all
+// consumers can.
 func (c Queues) Purge(ctx context.Context, p QueuesPurgeParams) (QueuesPurgeResult, error) {
 	return Send[QueuesPurgeResult](ctx, c.Caller, c.route("purge", false), p)
 }
@@ -155,6 +163,16 @@ type QueuesTraffic struct {
 	Failed  int64 `json:"failed"`
 	Put     int64 `json:"put"`
 	StartMs int64 `json:"start_ms"`
+}
+
+type QueuesAwaitPurgeParams struct {
+	Queue string `json:"queue"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type QueuesAwaitPurgeResult struct {
+	Done bool `json:"done"`
 }
 
 type QueuesDeleteParams struct {

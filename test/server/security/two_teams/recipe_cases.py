@@ -100,7 +100,7 @@ def queues():
             Call("list", {}, lists=True)], [
             taken("extend", visibility_ms=600_000), taken("ack"), queue("take"), taken("nack"),
             queue("take"), batch("extend_many"), batch("release"),
-            queue("redrive"), queue("purge"), queue("delete")]
+            queue("redrive"), queue("purge"), queue("await_purge"), queue("delete")]
 
 
 def services():

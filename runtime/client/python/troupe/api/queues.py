@@ -35,6 +35,17 @@ class Queues(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "activity", ActivityResult, {"queue": queue})
 
     @_api.method
+    def await_purge(self, *, queue: str,
+                    wait_ms: int | None = None) -> _api.Request[AwaitPurgeResult]:
+        """Waits until the memory of the queue's purged messages is free. `done` is false if the
+        wait is over before that. Below feature level 8, it does not wait.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "await_purge", AwaitPurgeResult, {
+            "queue": queue, "wait_ms": wait_ms})
+
+    @_api.method
     def delete(self, *, queue: str, wait_ms: int | None = None) -> _api.Request[None]:
         """Deletes a queue that has no messages and no dead letters.
 
@@ -111,7 +122,9 @@ class Queues(_api.Calls[_api.CallerT]):
     def purge(self, *, dead: bool | None = None, queue: str,
               wait_ms: int | None = None) -> _api.Request[PurgeResult]:
         """Deletes the ready, delayed and blocked messages, or the dead letters, and returns their
-        number. A long queue is purged in the background; later messages are kept.
+        number. Later messages and those in flight are kept. The memory of a long queue is freed in
+        the background. Until then, ZooKeeper clients can get purged messages, and below feature
+        level 8 all consumers can.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -220,6 +233,11 @@ class Traffic:
     failed: int
     put: int
     start_ms: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class AwaitPurgeResult:
+    done: bool
 
 
 @dataclass(frozen=True, kw_only=True)

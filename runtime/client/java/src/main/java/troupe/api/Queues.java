@@ -37,6 +37,14 @@ public final class Queues {
     return route("activity", false).send(caller, params, ActivityResult.class);
   }
 
+  /**
+   * Waits until the memory of the queue's purged messages is free. `done` is false if the wait is
+   * over before that. Below feature level 8, it does not wait.
+   */
+  public AwaitPurgeResult awaitPurge(AwaitPurgeParams params) {
+    return route("await_purge", false).send(caller, params, AwaitPurgeResult.class);
+  }
+
   /** Deletes a queue that has no messages and no dead letters. */
   public void delete(DeleteParams params) {
     route("delete", false).send(caller, params, Empty.class);
@@ -91,7 +99,9 @@ public final class Queues {
 
   /**
    * Deletes the ready, delayed and blocked messages, or the dead letters, and returns their number.
-   * A long queue is purged in the background; later messages are kept.
+   * Later messages and those in flight are kept. The memory of a long queue is freed in the
+   * background. Until then, ZooKeeper clients can get purged messages, and below feature level 8
+   * all consumers can.
    */
   public PurgeResult purge(PurgeParams params) {
     return route("purge", false).send(caller, params, PurgeResult.class);
@@ -169,6 +179,17 @@ public final class Queues {
    * @param failed Deliveries that have ended with a `nack`, a timeout or the end of a session.
    */
   public record Traffic(long acked, long delivered, long failed, long put, long startMs) {}
+
+  public static final class AwaitPurgeParams {
+    private String queue;
+    private Long waitMs;
+    /** Required. */
+    public AwaitPurgeParams queue(String value) { queue = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public AwaitPurgeParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record AwaitPurgeResult(boolean done) {}
 
   public static final class DeleteParams {
     private String queue;
