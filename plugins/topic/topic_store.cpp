@@ -200,10 +200,14 @@ bool topic_store::erase() {
   return true;
 }
 
-std::int64_t topic_store::append(std::string_view data) {
+void topic_store::check_size(std::string_view data) const {
   sdk::txn::check_limit("max_message_bytes", data.size(), options_.max_message_bytes, root_);
   sdk::txn::check_limit("the retention's max_bytes", data.size(),
                         static_cast<std::uint64_t>(limits().max_bytes), root_);
+}
+
+std::int64_t topic_store::append(std::string_view data) {
+  check_size(data);
   txn_.require_room();
   txn_.create(message_node(next_), data);
   txn_.count(options_.published);

@@ -85,6 +85,8 @@ public:
   /// Returns false if stray znodes have filled the transaction; call it again in the next one.
   [[nodiscard]] bool erase();
 
+  /// Refuses the call if the data is too large for a message.
+  void check_size(std::string_view data) const;
   /// These two take effect with `save`.
   void set_retention(const retention& own) { own_ = own; }
   std::int64_t append(std::string_view data);

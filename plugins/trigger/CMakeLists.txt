@@ -15,8 +15,8 @@ troupe_add_plugin(
   trigger
   DEFAULT_COMPONENT "triggers: { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }"
   SOURCES announcements.cpp capture.cpp component.cpp dispatcher.cpp finding_relay.cpp methods.cpp
-          owner_survey.cpp ownership.cpp proxy_client.cpp receiver_tester.cpp receivers.cpp rule.cpp
-          webhook.cpp webhook_signer.cpp core/receiver_queue.cpp ${parser_sources}
+          owner_survey.cpp ownership.cpp pacing.cpp proxy_client.cpp receiver_tester.cpp receivers.cpp
+          rule.cpp webhook.cpp webhook_signer.cpp core/receiver_queue.cpp ${parser_sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::triggers
   LIBRARIES nlohmann_json::nlohmann_json OpenSSL::Crypto

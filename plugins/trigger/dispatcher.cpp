@@ -1,7 +1,6 @@
 #include "dispatcher.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 #include <vector>
 
@@ -11,6 +10,7 @@
 
 #include "announcements.hpp"
 #include "ownership.hpp"
+#include "pacing.hpp"
 #include "rule.hpp"
 
 namespace triggers {
@@ -26,32 +26,16 @@ constexpr std::size_t max_actions_at_once = 32;
 /// Every job can have an announcing rule, and each call of a webhook takes a socket.
 constexpr std::size_t max_announcing_calls = 100;
 constexpr std::size_t max_error_bytes = 500;
-constexpr std::int64_t minute_ms = 60'000, max_retry_delay_ms = 5 * minute_ms;
-constexpr milliseconds busy_pause{200}, owner_pause{10'000};
-
-/// Returns the actions that the rule may still take in this minute. Pauses it if there are none.
-std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
-  if (limited.max_per_minute == 0) return max_actions_at_once;
-  // An earlier release may have stored the time of a clock that was ahead.
-  if (std::abs(txn.elapsed().ms - limited.minute_start_ms) >= minute_ms) {
-    limited.minute_start_ms = txn.elapsed().ms;
-    limited.actions_in_minute = 0;
-  }
-  if (limited.actions_in_minute < limited.max_per_minute)
-    return limited.max_per_minute - limited.actions_in_minute;
-  pause_for(txn, limited,
-            std::string{paused_as_loop} + " (" + std::to_string(limited.max_per_minute) +
-                ") actions, which looks like a loop; remove its cause or raise the limit, then "
-                "resume the rule");
-  txn.count(options.loops);
-  return 0;
-}
+constexpr std::int64_t max_retry_delay_ms = 5 * minute_ms;
+constexpr milliseconds busy_pause{200}, owner_pause{10'000}, max_destination_pause{5'000};
+/// Begins the last error of a rule whose destination is full or quarantined.
+constexpr std::string_view waits_for_destination = "waiting for the destination: ";
 
 void complete(sdk::txn& txn, const settings& options, rule& of, const sdk::znode& event) {
+  count_action(txn, of);
   txn.remove(event);
   txn.count(options.done);
   ++of.done;
-  ++of.actions_in_minute;
   of.attempts = 0;
   of.retry_at_ms = 0;
   of.last_error.clear();
@@ -117,6 +101,20 @@ void read_outgoing(sdk::txn& txn, const settings& options, const rule& of,
   }
 }
 
+/// One error code stands for a full destination and for an event that is too large. Only the latter
+/// also fails the destination's check.
+void send_event(sdk::txn& txn, troupe::recipe_message message, dispatcher::step& found) {
+  try {
+    txn.send(message);
+  } catch (const troupe::decision_refused& refusal) {
+    if (refusal.error() != error_code::limit_exceeded) throw;
+    message.check_only = true;
+    txn.send(message);
+    found.is_destination_full = true;
+    throw;
+  }
+}
+
 /// Fills `found` as it goes, so that a refusal can be charged to its event.
 void act(sdk::txn& txn, const settings& options, const std::string& name, std::size_t batch,
          dispatcher::step& found) {
@@ -137,7 +135,11 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     return;
   }
   const auto minute = acting->minute_start_ms;
-  const auto ids = txn.children(pending, std::min(batch, allowance(txn, options, *acting)));
+  const auto allowed = allowance(txn, options, *acting);
+  found.retry_in = pacing_delay(txn, *acting);
+  if (found.retry_in.count() > 0) return;
+  found.shows_wait = acting->last_error.starts_with(waits_for_destination);
+  const auto ids = txn.children(pending, std::min(batch, allowed));
   for (const auto& id : ids) {
     const auto event = txn.find(pending / id).value().data;
     if (objection.empty()) objection = event_objection(txn, *acting, event.view());
@@ -158,7 +160,7 @@ void act(sdk::txn& txn, const settings& options, const std::string& name, std::s
     auto message = acting->message(options);
     message.id = id;
     message.data = event.view();
-    txn.send(message);
+    send_event(txn, message, found);
     complete(txn, options, *acting, pending / id);
   }
   save_rule(txn, *acting);
@@ -256,11 +258,15 @@ void dispatcher::stepped(const std::string& name, const step& found, error_code 
   if (error != error_code::ok) {
     // Only the refusal of a single action shows which event has caused it.
     if (std::exchange(running.batch, 1) > 1) return start_later(name, milliseconds{0});
-    // A receiver's quarantine is no fault of the event, so it uses up no attempt.
-    if (sdk::is_temporary(error) || error == error_code::quarantined || found.event_id.empty())
-      return start_later(name, busy_pause);
-    return record(name, {found.event_id}, {why.empty() ? std::string{to_string(error)} : why});
+    if (sdk::is_temporary(error) || found.event_id.empty()) return start_later(name, busy_pause);
+    const auto reason = why.empty() ? std::string{to_string(error)} : why;
+    // These are no fault of the event, so they use no attempt.
+    if (found.is_destination_full || error == error_code::quota_exceeded ||
+        error == error_code::not_read_only || error == error_code::quarantined)
+      return wait_for_destination(name, found, reason);
+    return record(name, {found.event_id}, {reason});
   }
+  running.destination_pause = {};
   if (!found.event_id.empty()) running.batch = std::min(2 * running.batch, max_actions_at_once);
   if (running.again || !found.event_id.empty())
     restart(name);
@@ -270,6 +276,23 @@ void dispatcher::stepped(const std::string& name, const step& found, error_code 
     lanes_.erase(name);
   else
     release(name);
+}
+
+void dispatcher::wait_for_destination(const std::string& name, const step& found,
+                                      const std::string& reason) {
+  auto& pause = lanes_.at(name).destination_pause;
+  pause = std::clamp(2 * pause, busy_pause, max_destination_pause);
+  if (found.shows_wait) return start_later(name, pause);
+  context_.decide(
+      "note wait",
+      [name, reason](sdk::txn& txn) {
+        auto waiting = find_rule(txn, name);
+        if (!waiting) return;
+        waiting->last_error =
+            std::string{waits_for_destination} + reason.substr(0, max_error_bytes);
+        save_rule(txn, *waiting);
+      },
+      [this, name, pause](error_code, const std::string&) { start_later(name, pause); });
 }
 
 void dispatcher::call_webhook(const std::string& name, const step& found) {

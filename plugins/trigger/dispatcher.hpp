@@ -39,6 +39,8 @@ public:
     std::vector<outgoing_event> events;  ///< For the webhook.
     bool is_retry = false;               ///< The first event has failed before.
     bool is_named = false;               ///< `webhook` is a receiver's name, and not a URL.
+    bool is_destination_full = false;    ///< It has refused an event that it could take later.
+    bool shows_wait = false;             ///< The rule's last error says so already.
     troupe::milliseconds retry_in{0};
   };
 
@@ -48,6 +50,7 @@ private:
     bool again = false;        ///< The rule or its events have changed meanwhile.
     bool posts_alone = false;  ///< A summary has failed, perhaps because of its first event.
     std::size_t batch = 1;
+    troupe::milliseconds destination_pause{0};  ///< Grows while the destination is full.
     sdk::timer retry;
     kj::Promise<void> call = nullptr;
   };
@@ -64,6 +67,8 @@ private:
   void start(const std::string& name);
   void stepped(const std::string& name, const step& found, troupe::error_code error,
                const std::string& why);
+  /// Tries again later, and stores the reason once for each wait.
+  void wait_for_destination(const std::string& name, const step& found, const std::string& reason);
   /// Queues an announcing rule instead, if too many of those are calling their webhooks.
   void call_webhook(const std::string& name, const step& found);
   void start_queued();

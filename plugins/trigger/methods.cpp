@@ -9,6 +9,7 @@
 #include "capture.hpp"
 #include "core/path_pattern.hpp"
 #include "ownership.hpp"
+#include "pacing.hpp"
 #include "rule.hpp"
 #include "webhook.hpp"
 
@@ -81,8 +82,11 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
   }
   defined->take_definition(params.getRule());
   set_owner(txn, *defined, caller_of(txn));
-  if (defined->paused != paused_by_request && !defined->paused.starts_with(paused_as_loop))
+  if (!defined->paused.empty() && defined->paused != paused_by_request &&
+      !defined->paused.starts_with(paused_as_loop)) {
     defined->paused.clear();
+    begin_catch_up(txn, *defined);
+  }
   defined->retry_at_ms = 0;
   check_definition(txn, options, *defined);
   txn.ensure(node);
@@ -101,9 +105,15 @@ void write_status(sdk::txn& txn, const settings& options, rule shown, api::Statu
     if (!shown.announces)
       shown.paused += "; to become the rule's owner, an administrator can define it again";
   }
+  const auto pending = txn.child_count(pending_events(txn, shown));
+  if (pending > 0 && pacing_delay(txn, shown).count() > 0) {
+    shown.last_error = "waiting for the next minute: the rule delivers its backlog at "
+                       "max_per_minute (" +
+                       std::to_string(shown.max_per_minute) + ")";
+  }
   shown.write_status(status);
   status.setOwner(owner_name(shown));
-  status.setPending(static_cast<std::uint32_t>(txn.child_count(pending_events(txn, shown))));
+  status.setPending(static_cast<std::uint32_t>(pending));
   status.setDead(static_cast<std::uint32_t>(txn.child_count(dead_letters(txn, shown))));
 }
 
@@ -184,6 +194,7 @@ void resume_rule(sdk::txn& txn, const settings& options, Triggers::ResumeParams:
   begin_delegation(txn, changed);
   changed.paused.clear();
   changed.retry_at_ms = changed.minute_start_ms = 0;
+  begin_catch_up(txn, changed);
   save_rule(txn, changed);
   if (changed.kind == action::receiver)
     txn.after_commit([signal = options.resumed, name = changed.target] { signal->send(name); });
@@ -228,6 +239,7 @@ void redrive(sdk::txn& txn, const settings& options, Triggers::RedriveParams::Re
   results.setRemaining(static_cast<std::uint32_t>(txn.child_count(letters)));
   of.attempts = 0;
   of.retry_at_ms = 0;
+  if (results.getMoved() > 0) begin_catch_up(txn, of);
   save_rule(txn, of);
 }
 

@@ -133,6 +133,7 @@ std::optional<rule> read_rule(sdk::txn& txn, std::string_view name) {
   found.retry_at_ms = stored.getRetryAtMs();
   found.minute_start_ms = stored.getMinuteStartMs();
   found.actions_in_minute = stored.getActionsInMinute();
+  found.backlog = stored.getBacklog();
   return found;
 }
 
@@ -175,6 +176,7 @@ void save_rule(sdk::txn& txn, const rule& changed) {
     record.setRetryAtMs(changed.retry_at_ms);
     record.setMinuteStartMs(changed.minute_start_ms);
     record.setActionsInMinute(changed.actions_in_minute);
+    record.setBacklog(changed.backlog);
   });
 }
 

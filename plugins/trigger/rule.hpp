@@ -55,6 +55,8 @@ struct rule {
   std::int64_t retry_at_ms = 0;
   std::int64_t minute_start_ms = 0;
   std::uint32_t actions_in_minute = 0;
+  /// While the rule catches up, the events that its minute began with, and otherwise zero.
+  std::uint32_t backlog = 0;
   bool is_stored = false;  ///< It was read from a valid record.
   /// Another recipe adds the events, which are about the job at `path`. Such a rule watches no
   /// znode, does not count for `max_rules`, and exists only while it has events or is paused.

@@ -28,7 +28,8 @@ struct Rule {
   maxAttempts @7 :UInt32 = 10;
   # Failed actions after which an event becomes a dead letter; 0: no limit.
   maxPerMinute @8 :UInt32 = 10000;
-  # More actions in a minute count as a loop, and pause the rule; 0: no limit.
+  # More actions in a minute count as a loop, and pause the rule; 0: no limit. The backlog after a
+  # resume or an outage is delivered at this rate instead.
   receiver @9 :Text $Recipe.addedIn(5);
   # The action: post the event to this receiver of the deployment file.
 }
@@ -122,4 +123,5 @@ struct StoredRule {
   retryAtMs @6 :Int64;
   minuteStartMs @7 :Int64;
   actionsInMinute @8 :UInt32;
+  backlog @9 :UInt32;
 }

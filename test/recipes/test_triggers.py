@@ -94,6 +94,30 @@ class Actions(TriggerCase):
         paths = self.create("a", "b")
         self.assertCountEqual([parameters.take()["path"] for _ in paths], paths)
 
+    def test_a_full_job_delays_its_events(self):
+        self.client.recipe("tasks").define_job(
+            job={"name": self.name, "overlap": "allow", "max_active": 1, "tasks": [{"name": "a"}]})
+        self.define(job=self.name, max_attempts=1)
+        for batch in range(11):
+            self.client.transaction(*({"op": "create", "path": f"{self.root}/{batch}-{number}"}
+                                      for number in range(100)))
+        self.wait_for(done=1001, pending=99, dead=0)
+        wait_until(lambda: "waiting events" in self.triggers.describe(self.name).last_error,
+                   "the reason")
+        self.wait_for(pending=99, dead=0)
+        self.triggers.delete(self.name)
+        self.troupe("tasks", "delete", self.name)
+
+    def test_a_full_quota_delays_events(self):
+        queue = f"/troupe/queues/{self.name}"
+        self.client.queue(self.name).put("{}")
+        self.troupe("quota-set", queue, "--hard-nodes", "0")
+        self.define(queue=self.name, max_attempts=1)
+        self.create("a")
+        wait_until(lambda: "quota" in self.triggers.describe(self.name).last_error, "the reason")
+        self.troupe("quota-set", queue, "--hard-nodes", "100")
+        self.wait_for(done=1, dead=0, last_error="")
+
     def test_the_commands(self):
         def trigger(command, *words, **options):
             return self.troupe("trigger", command, self.name, *words, **options).stdout

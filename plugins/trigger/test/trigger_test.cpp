@@ -5,10 +5,13 @@
 #include <vector>
 
 #include <kj/compat/http.h>
+#include <kj/encoding.h>
 
+#include <troupe/testing/memory_tree.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
 #include "component.hpp"
+#include "rule.hpp"
 #include "schemas/topic.capnp.h"
 #include "schemas/trigger.capnp.h"
 
@@ -31,8 +34,9 @@ struct world : troupe::testing::recipe_fixture {
   explicit world(const std::string& options = {}, std::uint64_t seed = 1)
       : recipe_fixture(
             seed, triggers::register_types, "/triggers", "type: recipe.trigger" + options,
-            "  queues: { type: recipe.queue, mount: /troupe/queues, max_messages: 200 }\n"
-            "  topics: { type: recipe.topic, mount: /troupe/topics }\n",
+            "  queues: { type: recipe.queue, mount: /troupe/queues, max_messages: 200,\n"
+            "            max_message_bytes: 1KiB }\n"
+            "  topics: { type: recipe.topic, mount: /troupe/topics, max_message_bytes: 1KiB }\n",
             "{ path: " QUEUE_PLUGIN " }, { path: " TOPIC_PLUGIN " }") {}
 
   template <class Fill>
@@ -55,6 +59,30 @@ struct world : troupe::testing::recipe_fixture {
 
   troupe::testing::sim_client& client() { return ensemble().client(ensemble().leader().value()); }
 
+  /// Defines the rule "r" for the znodes that `fire` creates.
+  void define_limited(std::uint32_t max_per_minute, const char* webhook = nullptr) {
+    REQUIRE(define("r", "/n*", [&](auto rule) {
+              webhook == nullptr ? rule.setQueue("q") : rule.setWebhook(webhook);
+              rule.setMaxPerMinute(max_per_minute);
+            }) == error_code::ok);
+  }
+  void fire(int events) {
+    for (; events > 0; --events)
+      client().create("/n" + std::to_string(++fired));
+  }
+  /// Takes the events from the queue as a ZooKeeper client does, and returns their number.
+  int consume() {
+    const auto entries = client().children("/troupe/queues/q/entries");
+    for (const auto& entry : entries)
+      client().remove("/troupe/queues/q/entries/" + entry);
+    return static_cast<int>(entries.size());
+  }
+  std::int64_t done() { return on_rule(&methods::describeRequest)->getStatus().getDone(); }
+  std::string paused() { return on_rule(&methods::describeRequest)->getStatus().getPaused(); }
+  std::string last_error() {
+    return on_rule(&methods::describeRequest)->getStatus().getLastError();
+  }
+
   /// Returns one field of each event in the queue, after the rules have had time to act.
   texts queued(const std::string& name) {
     run_for(1s);
@@ -75,6 +103,8 @@ struct world : troupe::testing::recipe_fixture {
       all.push_back(field(std::string{troupe::sdk::view_of(message.getData())}, name));
     return all;
   }
+
+  int fired = 0;
 };
 
 /// Answers the first requests with status 503.
@@ -161,6 +191,128 @@ TEST_CASE("too many actions pause a rule, and too many events become a gap", "[s
   test.on_rule(&methods::resumeRequest);
   CHECK(test.queued("path") == texts{"/n0", "/n1", "/n2", "/n3", "/n4", ""});
   CHECK(test.queued("event").back() == "gap");
+}
+
+TEST_CASE("a full queue delays events, and uses no attempts", "[simulation]") {
+  world test;
+  test.define("r", "/n*", [](auto rule) {
+    rule.setQueue("q");
+    rule.setMaxAttempts(1);
+  });
+  test.fire(205);
+  test.run_for(20s);
+  CHECK(test.on_rule(&methods::describeRequest)->getStatus().getPending() == 5);
+  CHECK_THAT(test.last_error(), Catch::Contains("waiting for") && Catch::Contains("max_messages"));
+  CHECK(test.consume() == 200);
+  test.run_for(5s);
+  CHECK(test.queued("path") == texts{"/n201", "/n202", "/n203", "/n204", "/n205"});
+  CHECK(test.last_error().empty());
+}
+
+TEST_CASE("an event that is too large for its destination becomes a dead letter", "[simulation]") {
+  world test;
+  const bool is_topic = GENERATE(false, true);
+  test.define("r", "/n*", [&](auto rule) {
+    is_topic ? rule.setTopic("t") : rule.setQueue("q");
+    rule.setMaxAttempts(1);
+  });
+  test.client().create("/n-large", std::string(2000, 'x'));
+  test.fire(1);
+  test.run_for(1s);
+  CHECK(test.on_rule(&methods::describeRequest)->getStatus().getDead() == 1);
+  CHECK(test.done() == 1);
+}
+
+TEST_CASE("the backlog at a resume is paced, also beside new events", "[simulation]") {
+  world test;
+  test.define_limited(10);
+  test.on_rule(&methods::pauseRequest);
+  test.fire(25);
+  test.run_for(1s);
+  test.on_rule(&methods::resumeRequest);
+  test.run_for(1s);
+  CHECK_THAT(test.last_error(), Catch::Contains("max_per_minute (10)"));
+  test.ensemble().crash(test.ensemble().leader().value());
+  for (int minute = 1; minute <= 4; ++minute) {
+    test.run_for(30s);
+    REQUIRE(test.done() == 10 * minute);
+    test.fire(6);
+    test.run_for(30s);
+  }
+  test.run_for(2min);
+  CHECK((test.done() == 49 && test.paused().empty()));
+  test.fire(11);  // The rule has caught up.
+  test.run_for(1s);
+  CHECK_THAT(test.paused(), Catch::Contains("loop"));
+}
+
+TEST_CASE("the backlog of an outage is paced", "[simulation]") {
+  world test{", webhook_hosts: [hook]"};
+  test.define_limited(10, "http://hook/x");
+  const hook_server hook{test.ensemble().world(), GENERATE(2U, 7U)};
+  test.fire(25);
+  test.run_for(5min);
+  CHECK((test.done() == 25 && test.paused().empty()));
+}
+
+TEST_CASE("redriven dead letters are paced", "[simulation]") {
+  world test{", webhook_hosts: [hook]"};
+  test.define("r", "/n*", [](auto rule) {
+    rule.setWebhook("http://hook/x");
+    rule.setMaxAttempts(1);
+    rule.setMaxPerMinute(10);
+  });
+  const hook_server hook{test.ensemble().world(), 25};
+  test.fire(26);
+  test.run_for(2min);
+  REQUIRE(test.on_rule(&methods::redriveRequest)->getMoved() == 25);
+  test.run_for(3min);
+  CHECK((test.done() == 26 && test.paused().empty()));
+}
+
+TEST_CASE("a loop that is resumed with a backlog pauses within a minute", "[simulation]") {
+  world test;
+  test.define_limited(10);
+  test.on_rule(&methods::pauseRequest);
+  test.fire(GENERATE(1, 25));
+  test.run_for(1s);
+  test.on_rule(&methods::resumeRequest);
+  for (int round = 0; round < 15; ++round) {
+    test.run_for(1s);
+    test.fire(test.consume());
+  }
+  CHECK_THAT(test.paused(), Catch::Contains("loop"));
+  CHECK(test.done() == 10);
+}
+
+TEST_CASE("a loop that keeps filling its queue is paused", "[simulation]") {
+  world test;
+  test.define_limited(700);
+  test.fire(210);
+  for (int round = 0; round < 5; ++round) {
+    test.run_for(6s);
+    test.fire(test.consume() * 3 / 2);
+  }
+  CHECK_THAT(test.paused(), Catch::Contains("loop"));
+}
+
+TEST_CASE("a rule's stored backlog keeps its format") {
+  // This sample never changes.
+  const auto frozen = kj::decodeHex(kj::StringPtr{
+      "000000001e0000000000000007000200000000000000000000000000000000000000000000000000"
+      "00000000030000000000000000000000e803000000000000a8610000000000000400000004000400"
+      "00000000000000000000000000000000000000000000000000000000000000000000000000000000"
+      "0c000000010008000000000000000000000000000000000000000000000000000000000000000000"
+      "1d000000120000001d0000001a000000000000000000000019000000120000000000000000000000"
+      "00000000000000000000000000000000000000000000000072000000000000002f61000000000000"
+      "7100000000000000"});
+  troupe::testing::memory_tree tree;
+  tree.run([&](auto& view) {
+    troupe::sdk::txn in{view, "/triggers"};
+    in.put(triggers::rule_record(in, "r"), {frozen.asChars().begin(), frozen.size()});
+    const auto stored = triggers::find_rule(in, "r").value();
+    CHECK((stored.actions_in_minute == 3 && stored.backlog == 25'000));
+  });
 }
 
 TEST_CASE("a burst of events for one rule causes no gap", "[simulation]") {

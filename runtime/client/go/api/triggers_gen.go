@@ -104,7 +104,8 @@ type TriggersDefineParams struct {
 	Job string `json:"job,omitempty"`
 	// Failed actions after which an event becomes a dead letter; 0: no limit. Default: 10.
 	MaxAttempts *int64 `json:"max_attempts,omitempty"`
-	// More actions in a minute count as a loop, and pause the rule; 0: no limit. Default: 10000.
+	// More actions in a minute count as a loop, and pause the rule; 0: no limit. The backlog after a
+	// resume or an outage is delivered at this rate instead. Default: 10000.
 	MaxPerMinute *int64 `json:"max_per_minute,omitempty"`
 	Name         string `json:"name"`
 	// The changes that fire the rule. Empty: all.
@@ -143,7 +144,8 @@ type TriggersDescribeResult struct {
 	LastError string `json:"last_error"`
 	// Failed actions after which an event becomes a dead letter; 0: no limit. Default: 10.
 	MaxAttempts int64 `json:"max_attempts"`
-	// More actions in a minute count as a loop, and pause the rule; 0: no limit. Default: 10000.
+	// More actions in a minute count as a loop, and pause the rule; 0: no limit. The backlog after a
+	// resume or an outage is delivered at this rate instead. Default: 10000.
 	MaxPerMinute int64  `json:"max_per_minute"`
 	Name         string `json:"name"`
 	// The changes that fire the rule. Empty: all.
@@ -187,7 +189,8 @@ type TriggersStatus struct {
 	LastError string `json:"last_error"`
 	// Failed actions after which an event becomes a dead letter; 0: no limit. Default: 10.
 	MaxAttempts int64 `json:"max_attempts"`
-	// More actions in a minute count as a loop, and pause the rule; 0: no limit. Default: 10000.
+	// More actions in a minute count as a loop, and pause the rule; 0: no limit. The backlog after a
+	// resume or an outage is delivered at this rate instead. Default: 10000.
 	MaxPerMinute int64  `json:"max_per_minute"`
 	Name         string `json:"name"`
 	// The changes that fire the rule. Empty: all.

@@ -36,7 +36,8 @@ class Triggers(_api.Calls[_api.CallerT]):
         max_attempts: Failed actions after which an event becomes a dead letter; 0: no limit.
             Default: 10.
         max_per_minute: More actions in a minute count as a loop, and pause the rule; 0: no limit.
-            Default: 10000.
+            The backlog after a resume or an outage is delivered at this rate instead. Default:
+            10000.
         on: The changes that fire the rule. Empty: all.
         path: A pattern for znode paths. `*`, `?` and `[a-z]` match within a name, and `**` any
             number of names.
@@ -151,8 +152,8 @@ class DescribeResult:
     job: The action: start a run of this job, with the event as its parameters.
     max_attempts: Failed actions after which an event becomes a dead letter; 0: no limit. Default:
         10.
-    max_per_minute: More actions in a minute count as a loop, and pause the rule; 0: no limit.
-        Default: 10000.
+    max_per_minute: More actions in a minute count as a loop, and pause the rule; 0: no limit. The
+        backlog after a resume or an outage is delivered at this rate instead. Default: 10000.
     on: The changes that fire the rule. Empty: all.
     owner: The caller that has defined the rule, such as `user:ann`, `x509:CN=ann` or `ip:10.0.0.7`.
     path: A pattern for znode paths. `*`, `?` and `[a-z]` match within a name, and `**` any number
@@ -197,8 +198,8 @@ class Status:
     job: The action: start a run of this job, with the event as its parameters.
     max_attempts: Failed actions after which an event becomes a dead letter; 0: no limit. Default:
         10.
-    max_per_minute: More actions in a minute count as a loop, and pause the rule; 0: no limit.
-        Default: 10000.
+    max_per_minute: More actions in a minute count as a loop, and pause the rule; 0: no limit. The
+        backlog after a resume or an outage is delivered at this rate instead. Default: 10000.
     on: The changes that fire the rule. Empty: all.
     owner: The caller that has defined the rule, such as `user:ann`, `x509:CN=ann` or `ip:10.0.0.7`.
     path: A pattern for znode paths. `*`, `?` and `[a-z]` match within a name, and `**` any number

@@ -120,7 +120,8 @@ public final class Triggers {
     /** Failed actions after which an event becomes a dead letter; 0: no limit. Default: 10. */
     public DefineParams maxAttempts(long value) { maxAttempts = value; return this; }
     /**
-     * More actions in a minute count as a loop, and pause the rule; 0: no limit. Default: 10000.
+     * More actions in a minute count as a loop, and pause the rule; 0: no limit. The backlog after
+     * a resume or an outage is delivered at this rate instead. Default: 10000.
      */
     public DefineParams maxPerMinute(long value) { maxPerMinute = value; return this; }
     /** Required. */
@@ -163,7 +164,7 @@ public final class Triggers {
    * @param maxAttempts Failed actions after which an event becomes a dead letter; 0: no limit.
    *   Default: 10.
    * @param maxPerMinute More actions in a minute count as a loop, and pause the rule; 0: no limit.
-   *   Default: 10000.
+   *   The backlog after a resume or an outage is delivered at this rate instead. Default: 10000.
    * @param on The changes that fire the rule. Empty: all.
    * @param owner The caller that has defined the rule, such as `user:ann`, `x509:CN=ann` or
    *   `ip:10.0.0.7`.
@@ -204,7 +205,7 @@ public final class Triggers {
    * @param maxAttempts Failed actions after which an event becomes a dead letter; 0: no limit.
    *   Default: 10.
    * @param maxPerMinute More actions in a minute count as a loop, and pause the rule; 0: no limit.
-   *   Default: 10000.
+   *   The backlog after a resume or an outage is delivered at this rate instead. Default: 10000.
    * @param on The changes that fire the rule. Empty: all.
    * @param owner The caller that has defined the rule, such as `user:ann`, `x509:CN=ann` or
    *   `ip:10.0.0.7`.
