@@ -12,7 +12,7 @@ namespace {
 /// Its key is the queue's name, a slash and a `purge_position`.
 constexpr const char* purge_batch = "purge";
 /// The SDK would run many smaller steps back to back, ahead of other calls.
-constexpr std::size_t purge_page_size = 500;
+constexpr std::size_t purge_step_size = 500;
 
 /// Blocked messages come first, because the end of a group's first message unblocks the next one.
 constexpr std::array purge_order{state::blocked, state::delayed, state::ready, state::dead};
@@ -36,12 +36,13 @@ struct purge_position {
   }
 };
 
-/// Returns whether the stage is finished.
-bool purge_page(sdk::txn& txn, queue_store& queue, purge_position& at) {
+/// Looks at up to `budget` messages, and deducts them. Returns whether the stage is finished.
+bool purge_page(sdk::txn& txn, queue_store& queue, purge_position& at, std::size_t& budget) {
   const auto from = purge_order.at(at.stage);
   const auto parent = queue.parent(from);
-  const auto names = from == state::ready ? queue.ready_ids(at.after, purge_page_size)
-                                          : txn.children(parent, purge_page_size, at.after);
+  const auto names = from == state::ready ? queue.ready_ids(at.after, budget)
+                                          : txn.children(parent, budget, at.after);
+  budget -= names.size();
   for (const auto& name : names) {
     if (!queue.has_budget()) return false;
     at.after = name;
@@ -52,14 +53,15 @@ bool purge_page(sdk::txn& txn, queue_store& queue, purge_position& at) {
     queue.discard(from, name);
     queue.purges().note_deleted(from);
   }
-  if (names.size() == purge_page_size) return false;
+  if (budget == 0) return false;
   queue.purges().end(from, at.cutoff);
   return true;
 }
 
 void continue_purge(sdk::txn& txn, queue_store& queue, purge_position at) {
   bool is_done = false;
-  while (!is_done && purge_page(txn, queue, at)) {
+  auto budget = purge_step_size;
+  while (!is_done && purge_page(txn, queue, at, budget)) {
     is_done = purge_order.at(at.stage) == state::ready || at.stage == dead_stage;
     at = {at.cutoff, at.stage + 1};
   }
@@ -94,7 +96,8 @@ bool clean_up_first(sdk::txn& txn, queue_store& queue, bool only_dead) {
     if (cutoff == 0) continue;
     auto at = purge_position::parse(txn.previous_note());
     if (at.cutoff != cutoff || at.stage != stage) at = {cutoff, stage};
-    purge_page(txn, queue, at);
+    auto budget = purge_step_size;
+    purge_page(txn, queue, at, budget);
     queue.purges().save(txn);
     txn.run_again(at.text());
     return true;
