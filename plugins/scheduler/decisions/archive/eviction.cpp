@@ -22,7 +22,7 @@ constexpr std::size_t max_eviction_cost = 3'000;
 /// The limits of a batch: its records and segments, the runs in a page, the tasks of one run.
 constexpr std::size_t max_evicted_records = 300, eviction_page_runs = 500, max_evicted_tasks = 300;
 constexpr std::size_t surplus_page_runs = 200;
-constexpr std::size_t max_measured_folders = 256;
+constexpr std::size_t max_measured_folders = 256, max_sorted_runs = 5'000;
 /// The estimates are too coarse to rule out a smaller run.
 constexpr std::size_t large_run_bytes = 32 << 10;
 constexpr duration budget_check_period = 1'000, eviction_idle_time = 2'000;
@@ -369,10 +369,15 @@ std::size_t estimate_finished_runs(book& with, const std::string& job) {
   const auto count = children_count(with.tree(), parent);
   const auto active = trigger_of(with, job).active_count();
   if (count <= active) return 0;
-  // The smallest sample, because an estimate that is too high would evict too early.
-  auto run_bytes = SIZE_MAX;
-  for (const auto& name : with.tree().children_after(parent, {}, 3))
-    run_bytes = std::min(run_bytes, estimate_children(with, parent + "/" + name));
+  // The first names are more often those of finished runs, but the tree has to sort all for them.
+  const auto names = count <= max_sorted_runs ? with.tree().children_after(parent, {}, 3)
+                                              : with.tree().sample_children(parent);
+  std::vector<std::size_t> sizes;
+  for (const auto& name : names)
+    sizes.push_back(estimate_children(with, parent + "/" + name));
+  std::ranges::sort(sizes);
+  // The lower quartile, because an estimate that is too high would evict too early.
+  auto run_bytes = sizes.at(sizes.size() / 4);
   if (with.common().retention->of(job).finished) run_bytes += index_entry_bytes;
   return (count - active) * (small_record_bytes + run_bytes);
 }
