@@ -11,6 +11,9 @@ namespace {
 
 /// After this many consecutive batches of one transaction, one client is assumed to write alone.
 constexpr unsigned single_writer_after = 16;
+/// Deciding and applying a larger batch takes far longer than the wake-up that a poll saves, and
+/// the requests that have arrived meanwhile are served during its sync.
+constexpr std::size_t max_polled_bytes = std::size_t{16} << 10U;
 
 }  // namespace
 
@@ -87,8 +90,8 @@ void log_appender::write(batch next, bool may_block) {
     bytes += size_in_log(txn);
   context_.metrics.appended_bytes.add(bytes);
   // With several writers, the reactor does enough work during a sync to repay the thread switch.
-  const bool polls =
-      may_block && disk_bound_ && pace_.is_quick() && single_batches_ >= single_writer_after;
+  const bool polls = may_block && disk_bound_ && pace_.is_quick() &&
+                     single_batches_ >= single_writer_after && bytes <= max_polled_bytes;
   // Empty again once the result is used, which happens either after the poll or in `done`.
   const auto slot = std::make_shared<std::optional<timed_batch>>();
   context_.jobs.run(

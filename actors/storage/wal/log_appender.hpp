@@ -15,8 +15,8 @@ struct sync_statistics {
 };
 
 /// Owns the log's writer, which only jobs of `lane::log` use. The actor polls for the result of a
-/// batch for up to `reactor_sync` if one client writes alone, the disk is fast, and no client needs
-/// the actor's thread meanwhile.
+/// small batch for up to `reactor_sync` if one client writes alone, the disk is fast, and no client
+/// needs the actor's thread meanwhile.
 class log_appender {
 public:
   /// Called after the journal and the broadcast have learnt of the batch.

@@ -74,6 +74,10 @@ reactor::reactor(caf::actor_system& system, sdk::disk& disk, const reactor_setti
         KJ_LOG(FATAL, "the event loop cannot receive wake-ups; restart the server", error);
       })) {
   io_.waitScope.setBusyPollInterval(events_between_polls);
+  queue_.poll_while_busy(clock_, [&port = io_.unixEventPort] {
+    // Only the loop's own poll takes the events of other threads, so their wake-up is repeated.
+    if (port.poll()) port.wake();
+  });
   if (how.io_threads > 0) {
     io_pool_ = start_io_pool(how.io_threads, {sharing_, how.io_uring}, io_.unixEventPort, sockets_,
                              [this](std::size_t others) { served(others); });

@@ -9,6 +9,11 @@ namespace {
 /// loop stays well under a millisecond with handlers of microseconds.
 constexpr std::size_t jobs_per_event = 32;
 constexpr std::size_t messages_per_job = 32;
+/// A short burst, such as one read, does not pay for the clock.
+constexpr std::size_t jobs_per_clock_reading = 4;
+/// A request passes several events on its way from a socket to an actor, and each of them would
+/// wait for more jobs. Waiting until the loop is idle would let a flood of input starve the actors.
+constexpr std::size_t rounds_after_poll = 16;
 
 }  // namespace
 
@@ -59,10 +64,30 @@ void run_queue::resume(adapter::job* job) {
 }
 
 void run_queue::run_some() {
+  if (rounds_to_skip_ > 0) {
+    --rounds_to_skip_;
+    return more_.arm();
+  }
   const auto limit = random_ ? 1 + random_->below(jobs_per_event) : jobs_per_event;
-  for (std::size_t i = 0; i < limit && !jobs_.empty(); ++i)
+  for (std::size_t resumed = 1; resumed <= limit && !jobs_.empty(); ++resumed) {
     resume(next_job());
-  if (!jobs_.empty()) more_.arm();
+    if (resumed % jobs_per_clock_reading == 0 && poll_if_due()) break;
+  }
+  if (jobs_.empty())
+    next_poll_.reset();
+  else
+    more_.arm();
+}
+
+bool run_queue::poll_if_due() {
+  if (clock_ == nullptr || jobs_.empty()) return false;
+  const auto now = clock_->now();
+  if (!next_poll_) next_poll_ = now + poll_interval;
+  if (now < *next_poll_) return false;
+  next_poll_ = now + poll_interval;
+  poll_();
+  rounds_to_skip_ = rounds_after_poll;
+  return true;
 }
 
 }  // namespace troupe::reactor

@@ -44,7 +44,8 @@ struct reactor_world : test::caf_world {
 /// Two actors that never stop talking to each other.
 struct endless_game {
   explicit endless_game(reactor_world& world)
-      : left(world.spawn([this](int) { ++hits; })), right(world.spawn([this](int) { ++hits; })) {
+      : loop(world.loop), left(world.spawn([this](int) { hit(); })),
+        right(world.spawn([this](int) { hit(); })) {
     handle<ball, partner>{left}.send(partner{player_handle{right}});
     handle<ball, partner>{right}.send(partner{player_handle{left}});
     player_handle{left}.send(ball{});
@@ -52,8 +53,16 @@ struct endless_game {
   ~endless_game() {
     reactor_world::end(left);
     reactor_world::end(right);
+    loop.drain();
   }
+  void hit() {
+    ++hits;
+    if (on_hit) on_hit();
+  }
+
+  reactor::reactor& loop;
   std::uint64_t hits = 0;
+  std::function<void()> on_hit;
   caf::strong_actor_ptr left, right;
 };
 
@@ -87,6 +96,26 @@ TEST_CASE("reactor: actors that talk for ever do not starve a socket") {
   CHECK(at_server == 'x');
   CHECK(at_client == 'y');
   CHECK(game.hits > 0);
+}
+
+TEST_CASE("reactor: a socket waits for only a few slow handlers") {
+  reactor_world world;
+  test::loopback link;
+  world.loop.run_until(link.connect(world.loop.ports().network));
+  char byte = 0;
+  auto received = link.server->read(&byte, 1);
+  kj::Promise<void> sent = nullptr;
+  endless_game game{world};
+  game.on_hit = [&] {
+    if (game.hits == 1) sent = link.client->write("x", 1);
+    // The handler's work lasts for a millisecond. A slower machine only lowers the count.
+    const auto& clock = world.loop.ports().clock;
+    for (const auto end = clock.now() + 1ms; byte == 0 && clock.now() < end;) {
+    }
+  };
+  std::uint64_t hits = 0;
+  world.loop.run_until(received.then([&] { hits = game.hits; }).eagerlyEvaluate(nullptr));
+  CHECK(hits <= 32);
 }
 
 TEST_CASE("reactor: actors that talk for ever do not starve other threads' messages") {

@@ -143,6 +143,25 @@ TEST_CASE("log_appender: polls for a sync only if it may block", "[storage][wal]
   CHECK_FALSE(write(true));
 }
 
+TEST_CASE("log_appender: does not poll for the sync of a large batch", "[storage][wal]") {
+  wal_rig rig;
+  auto& appender = rig.parts.appender;
+  std::uint32_t counter = 0;
+  while (counter < sync_pace::trusted_after)
+    rig.persist(++counter);
+  const auto [bytes, polls] = GENERATE(table<std::size_t, unsigned>({{10'000, 1}, {20'000, 0}}));
+  auto message = one(++counter, 0);
+  message.txns.front().body = blob{std::string(bytes, 'x')};
+  message.disk_bound = true;
+  appender.append(message);
+  rig.parts.segments.prepare_if_needed();
+  rig.run();
+  appender.write_next(true);
+  rig.run();
+  CHECK(appender.statistics().syncs == counter);
+  CHECK(appender.statistics().reactor_syncs == polls);
+}
+
 TEST_CASE("history_changer: waits for the log, and restarts when it lacks space",
           "[storage][wal]") {
   wal_rig rig;
