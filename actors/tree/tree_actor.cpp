@@ -425,14 +425,14 @@ void tree_actor::read(role::tree::read& message) {
 /// Each step in a turn of the loop of its own: a message to itself would be handled before anybody
 /// who comes by a socket.
 void tree_actor::schedule_lists() {
-  if ((tree_.unfinished_lists() == 0 && !tree_.watches().needs_sweep()) || list_timer_) return;
+  if (!tree_.needs_step() || list_timer_) return;
   list_timer_ =
       timers_.after(nanoseconds{0}, [me = self<handle<list_step>>()] { me.send(list_step{}); });
 }
 
 void tree_actor::advance_lists() {
   list_timer_.reset();
-  tree_.sweep_watches();
+  tree_.advance_upkeep();
   if (tree_.unfinished_lists() == 0) return schedule_lists();
   tree_.advance_lists();
   flush();

@@ -43,7 +43,7 @@ struct snapshot_step {
   std::uint64_t number = 0;  ///< which snapshot since the start
 };
 
-/// To itself: go on with long lists of children, and with the watches of closed connections.
+/// To itself: go on with long lists and indexes of children, and the watches of closed connections.
 struct list_step {};
 /// To itself: delete more ephemeral znodes of a session that has ended.
 struct session_end_step {};

@@ -10,6 +10,7 @@ namespace {
 constexpr std::size_t max_resubmitted = 128;
 /// Less time stays in the slice, so that fast decisions seldom pay for a timer.
 constexpr std::int64_t min_ms_to_renew = time_slice::length.count() / 5;
+constexpr milliseconds index_check_period{1};
 
 }  // namespace
 
@@ -39,6 +40,8 @@ std::optional<error_code> decision_turns::finished(request& answered, error_code
     if (!std::exchange(recipe.resting, true)) resting_.push_back(answered.client);
     start_rest();
   }
+  if (was_skipped && !metered.awaited_index().expired())
+    await_index(recipe, metered.awaited_index());
   if (was_skipped) hold(recipe, metered.number(), answered);
   schedule_next_slice();
   advance(recipe);
@@ -72,7 +75,7 @@ void decision_turns::hold(recipe_queue& recipe, std::uint64_t number, request& a
 }
 
 void decision_turns::advance(recipe_queue& recipe) {
-  if (recipe.resting || slice_->used_up()) return;
+  if (recipe.resting || recipe.index_check || slice_->used_up()) return;
   if (recipe.meter->skipping) {
     if (recipe.in_flight > 0) return;
     recipe.meter->skipping = false;
@@ -83,6 +86,14 @@ void decision_turns::advance(recipe_queue& recipe) {
     ++recipe.in_flight;
     submit_(next.mapped());
   }
+}
+
+void decision_turns::await_index(recipe_queue& recipe, index_wait wait) {
+  recipe.index_check = timers_.after(index_check_period, [this, &recipe, wait = std::move(wait)] {
+    recipe.index_check.reset();
+    if (!wait.expired()) return await_index(recipe, wait);
+    advance(recipe);
+  });
 }
 
 /// A timer fires only after the loop has polled its sockets. Time that decisions use while the

@@ -23,6 +23,8 @@ namespace troupe::local {
 /// run, and are submitted again after the event loop has had its turn. The recipe that has used up
 /// the slice also *rests* for the length of a slice, and resting recipes continue one at a time.
 ///
+/// A recipe also waits while the tree builds an index for its next decision.
+///
 /// The decisions of each recipe run in their order. Its reads and other writes can overtake them.
 class decision_turns {
 public:
@@ -50,11 +52,13 @@ private:
     std::shared_ptr<recipe_meter> meter;
     std::map<std::uint64_t, request> waiting;  ///< By `metered_decision::number`.
     std::size_t in_flight = 0;
-    bool resting = false;  ///< The recipe is in `resting_`.
+    bool resting = false;    ///< The recipe is in `resting_`.
+    sdk::timer index_check;  ///< Set while the first waiting decision needs an index.
   };
 
   void hold(recipe_queue& recipe, std::uint64_t number, request& asked);
   void advance(recipe_queue& recipe);
+  void await_index(recipe_queue& recipe, index_wait wait);
   void schedule_next_slice();
   void start_rest();
   void end_rest();

@@ -49,6 +49,12 @@ blob metered_decision::decide(decision_tree& tree) const {
   return began < meter_->probed_until ? run_with_probe(tree, began) : run(tree, began);
 }
 
+void metered_decision::postponed(index_wait wait) const {
+  meter_->skipping = true;
+  last_run_ = run_result::skipped;
+  awaited_index_ = std::move(wait);
+}
+
 blob metered_decision::run(decision_tree& tree, monotonic_time began) const {
   last_run_ = run_result::ran;
   const auto charge = kj::defer([&] {
@@ -58,7 +64,7 @@ blob metered_decision::run(decision_tree& tree, monotonic_time began) const {
     if (run_ms == 0) return;
     slice.used_ms += run_ms;
     if (!slice.used_up()) return;
-    last_run_ = run_result::used_up_slice;
+    if (last_run_ == run_result::ran) last_run_ = run_result::used_up_slice;
     meter_->skipping = true;
     meter_->probed_until = ended + probe_period;
   });

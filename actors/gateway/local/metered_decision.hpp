@@ -12,6 +12,8 @@
 #include <troupe/sdk/log_budget.hpp>
 #include <troupe/sdk/ports.hpp>
 
+#include "runtime/base/internal/postponable_decision.hpp"
+
 namespace troupe::local {
 
 /// The time that the decisions of all recipes have taken since the event loop last had its turn.
@@ -39,8 +41,8 @@ struct recipe_meter {
 };
 
 /// Runs a decision and charges its time to the slice. If the slice is used up, the decision does
-/// not run and changes nothing.
-class metered_decision final : public decision {
+/// not run and changes nothing. A run that the tree has postponed also counts as skipped.
+class metered_decision final : public postponable_decision {
 public:
   enum class run_result : std::uint8_t { ran, used_up_slice, skipped };
 
@@ -52,12 +54,15 @@ public:
   [[nodiscard]] std::string_view name() const noexcept override { return inner_->name(); }
   [[nodiscard]] call_identity asked_by() const noexcept override { return inner_->asked_by(); }
   void refused(const refusal_facts& about) const override { inner_->refused(about); }
+  void postponed(index_wait wait) const override;
 
   [[nodiscard]] const std::shared_ptr<recipe_meter>& meter() const noexcept { return meter_; }
   /// Ascends in the order in which the recipe has asked for its decisions.
   [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
   /// Valid once the tree has answered.
   [[nodiscard]] run_result last_run() const noexcept { return last_run_; }
+  /// The index that the last run has needed, if any. Valid once the tree has answered.
+  [[nodiscard]] const index_wait& awaited_index() const noexcept { return awaited_index_; }
 
 private:
   [[nodiscard]] blob run(decision_tree& tree, monotonic_time began) const;
@@ -67,6 +72,7 @@ private:
   const std::shared_ptr<recipe_meter> meter_;
   const std::uint64_t number_;
   mutable run_result last_run_ = run_result::ran;
+  mutable index_wait awaited_index_;
 };
 
 }  // namespace troupe::local

@@ -110,8 +110,15 @@ public:
   void give_up_lists() { listings_.give_up(effects_); }
   void watcher_identities(watcher_id watcher, identities who);
   void watcher_gone(watcher_id watcher);
-  /// Must be called, with other work in between, while `watches().needs_sweep()`.
-  void sweep_watches() { watches_.sweep(); }
+  /// Whether `advance_lists` or `advance_upkeep` has work left.
+  [[nodiscard]] bool needs_step() const noexcept {
+    return unfinished_lists() > 0 || watches_.needs_sweep() || state_.order().is_building();
+  }
+  /// Takes one step in removing the watches of closed connections, and in sorting children.
+  void advance_upkeep() {
+    watches_.sweep();
+    state_.order().advance();
+  }
 
   [[nodiscard]] bool has_effects() const noexcept { return !effects_.empty(); }
   /// Makes room for so many effects more, so that the list does not grow step by step.

@@ -1,4 +1,5 @@
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -79,6 +80,46 @@ TEST_CASE_METHOD(recipes_in_turns, "the decisions of a fast recipe stay in one b
     ask(fast, token, '.', 1ms);
   REQUIRE(until_runs(50));
   CHECK(all.server.clock().now() == began);
+}
+
+TEST_CASE_METHOD(recipes_in_turns, "a recipe waits for a large index, and another one passes it",
+                 "[local_gateway][decision_turns]") {
+  constexpr int pages = 3, page_children = 3000;
+  static_assert(pages * page_children > tree::child_order::names_per_decision);
+  for (int page = 0; page < pages; ++page) {
+    const auto fill = [page](decision_tree& tree) {
+      tree.create(tree::test::create("/large"), {});
+      for (int i = 0; i < page_children; ++i)
+        tree.create(tree::test::create("/large/" + std::to_string(page * page_children + i)), {});
+      return blob{std::to_string(page)};
+    };
+    first.transact(9, tree::test::decide(fill).what);
+    REQUIRE(all.until(first, "transacted 9 OK " + std::to_string(page)));
+  }
+
+  const std::string reaction = GENERATE("passes it on", "returns", "refuses", "fails");
+  INFO("at the tree's exception, the handler " << reaction);
+  const auto list = [&](decision_tree& tree) {
+    if (tree.create(tree::test::create("/once"), {}).error != error_code::ok) runs += '!';
+    try {
+      const auto names = tree.children_after("/large", "8998", 2);
+      runs += 'L';
+      return blob{names.at(0) + " " + names.at(1)};
+    } catch (const decision_over_budget&) {
+      runs += '-';
+      if (reaction == "returns") return tree::test::text("nothing");
+      if (reaction == "refuses") throw decision_refused{error_code::no_node, "no list"};
+      if (reaction == "fails") throw std::logic_error{"no list"};
+      throw;
+    }
+  };
+  first.log.clear();
+  first.transact(1, tree::test::decide(list).what);
+  ask(first, 2, 'a', 0ms);
+  ask(fast, 1, '.', 0ms);
+  REQUIRE(all.until(first, "transacted 2 OK 4"));
+  CHECK(runs == "-.La");
+  CHECK(first.log == std::vector<std::string>{"transacted 1 OK 8999 9", "transacted 2 OK 4"});
 }
 
 }  // namespace troupe::local::test

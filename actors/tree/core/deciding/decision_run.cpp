@@ -73,7 +73,19 @@ std::vector<std::string> decision_run::children_after(std::string_view path, std
                                                       std::size_t limit) {
   const auto count = std::min(limit, static_cast<std::size_t>(look(path).num_children));
   spend(1 + count);
+  if (const auto* const parent = finder_.find(path)) require_index(*parent);
   return pending_.children_after(path, after, count);
+}
+
+/// Handlers already let `decision_over_budget` pass from any call, also those of released plugins.
+void decision_run::require_index(const troupe::tree::node& parent) {
+  auto wait = committed_.order().request(parent, sortable_names_);
+  if (wait.expired() || services_ == nullptr) return;
+  const auto* const patient = dynamic_cast<const postponable_decision*>(&services_->running);
+  if (patient == nullptr) return;
+  patient->postponed(std::move(wait));
+  is_postponed_ = exceeded_ = true;
+  throw decision_over_budget{"the request runs again when the tree has sorted a znode's children"};
 }
 
 acl decision_run::acl_of(std::string_view path) {

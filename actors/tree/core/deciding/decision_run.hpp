@@ -27,6 +27,7 @@ struct decision_services {
   retry_access& retries;
   const pending_level& level;
   room_access& room;
+  const decision& running;
 };
 
 /// What a creation adds to a transaction, about: its path, data and access control list.
@@ -85,6 +86,8 @@ public:
   [[nodiscard]] std::size_t accesses() const noexcept { return accesses_; }
   /// Whether the budget was ever exceeded, whatever became of the exception.
   [[nodiscard]] bool exceeded() const noexcept { return exceeded_; }
+  /// Whether the run was stopped to wait for an index. Then it has also `exceeded` its budget.
+  [[nodiscard]] bool is_postponed() const noexcept { return is_postponed_; }
   /// The first identities whose permissions the decision has checked. May be null.
   [[nodiscard]] const identities& caller() const noexcept { return caller_; }
   [[nodiscard]] bool lingers() const noexcept { return lingers_; }
@@ -94,6 +97,8 @@ public:
 private:
   template <class Op>
   error_code draft(Op& op, session_id owner);
+  /// Postpones the decision and throws, if it can wait and `parent` takes too long to sort.
+  void require_index(const troupe::tree::node& parent);
   /// Whether the quotas of `path` have room for the draft and one more znode of `bytes`.
   [[nodiscard]] bool fits_quotas(std::string_view path, std::size_t bytes) const;
   node_view look(std::string_view path) { return pending_.look(path, finder_.find(path)); }
@@ -107,6 +112,8 @@ private:
   node_finder finder_;
   identities caller_;
   std::size_t accesses_ = 0, bytes_ = 0, acl_checks_ = 0;
+  std::size_t sortable_names_ = child_order::names_per_decision;
+  bool is_postponed_ = false;
   bool exceeded_ = false, lingers_ = false, spares_reserve_ = false, respects_quotas_ = false;
 };
 

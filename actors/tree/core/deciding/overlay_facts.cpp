@@ -93,7 +93,7 @@ std::vector<std::string> overlay::children_after(std::string_view path, std::str
   }
   const node* const parent = committed_.find(path);
   if (parent && committed_.nodes().first_child(*parent)) {
-    const auto& names = committed_.ordered_children(*parent);
+    const auto& names = committed_.order().of(*parent);
     TROUPE_CHECK(std::cmp_equal(names.size(), committed_.nodes().num_children(*parent)),
                  "a znode's ordered index has all children");
     const auto enough = found.size() + limit;

@@ -35,10 +35,16 @@ std::variant<txn, verdict> preparer::decide(const write_request& request, const 
 }
 
 preparer::outcome preparer::run(const write_request& request, const decision& what, txn& into) {
-  const decision_services services{guards_, budget_, retries_, level_, room_};
+  const decision_services services{guards_, budget_, retries_, level_, room_, what};
   decision_run view{committed_, options_, overlay_, into.changes, &services};
   (void)retries_.take_draft();  // A decision that was refused may have left one.
+  // A postponed run ends as one that has changed nothing, whatever it has thrown or returned.
+  const auto take_back = [&into, before = std::ssize(into.changes)] {
+    into.changes.erase(into.changes.begin() + before, into.changes.end());
+    return error_code::ok;
+  };
   const auto failed = [&](error_code error, const char* why, const char* client_advice = "") {
+    if (view.is_postponed()) return take_back();
     guards_.complain(
         {complaint::kind::decision_failed, std::string{what.name()}, why, request.session, {}});
     replies_.keep(request.origin, error, blob{std::string_view{std::string{why} + client_advice}});
@@ -70,13 +76,14 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
     lingers_ = view.lingers();
     return error_code::ok;
   } catch (const decision_refused& refusal) {
+    if (view.is_postponed()) return take_back();
     const auto error =
         refusal.error() == error_code::ok ? error_code::decision_failed : refusal.error();
     replies_.keep(request.origin, error, blob{std::string_view{refusal.what()}});
     what.refused(refusal.about());
     return error;
   } catch (const decision_over_budget& e) {
-    what.refused(e.about());
+    if (!view.is_postponed()) what.refused(e.about());
     return failed(error_code::limit_exceeded, e.what());
   } catch (const std::exception& e) {
     return failed(error_code::decision_failed, e.what(),

@@ -23,7 +23,7 @@ std::string list_leftovers(const state& committed, const access_grant& lost,
   if (parent == nullptr || committed.nodes().num_children(*parent) == 0) return {};
   const auto directory = lost.path.substr(0, lost.path.rfind('/') + 1);
   const auto prefix = lost.stem().substr(directory.size());
-  const auto& names = committed.ordered_children(*parent);
+  const auto& names = committed.order().of(*parent);
   std::string text;
   std::size_t count = 0;
   for (auto name = names.lower_bound(prefix); name != names.end() && name->starts_with(prefix);

@@ -96,10 +96,8 @@ public:
   [[nodiscard]] const authorizer& access() const noexcept { return access_; }
   [[nodiscard]] authorizer& access() noexcept { return access_; }
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
-  /// The names of the children of `parent`, which has some. The first call builds an index.
-  [[nodiscard]] const child_order::names& ordered_children(const node& parent) const {
-    return order_.of(nodes_, parent);
-  }
+  /// A cache, which readers of the state may fill.
+  [[nodiscard]] child_order& order() const noexcept { return order_; }
   [[nodiscard]] const deleted_paths& deleted() const noexcept { return deleted_; }
   /// Containers and TTL nodes, in no order.
   [[nodiscard]] const auto& reapable() const noexcept { return reapable_; }
@@ -146,7 +144,7 @@ private:
   [[nodiscard]] const quota_usage* usage_shown_by(const node& which) const;
 
   node_store nodes_;
-  mutable child_order order_;
+  mutable child_order order_{nodes_};
   acl_table acls_;
   session_table sessions_;
   std::string secret_;
