@@ -246,7 +246,10 @@ private:
 
 void run_room_histories(std::uint64_t first_seed, std::uint64_t seeds) {
   std::set<room_model::goes> removals;
-  for (auto seed = first_seed; seed < first_seed + seeds; ++seed) {
+  // Only about a third of the histories remove a watched object, so more may have to follow.
+  constexpr std::uint64_t spare_seeds = 20;
+  const auto end = first_seed + seeds;
+  for (auto seed = first_seed; seed < end + (removals.size() < 3 ? spare_seeds : 0); ++seed) {
     const auto live_percent = std::array{100, 60, 95}.at(seed % 3);
     room_history history{seed, live_percent};
     for (int step = 0; step < 70; ++step) {
