@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include <caf/actor_addr.hpp>
+
 #include <troupe/roles/broadcast.hpp>
 
 namespace troupe::broadcast {

@@ -53,7 +53,8 @@ class ThinLinkWorkers(MessagingCase):
         self.check_starts(TASKS, len(LARGE))
 
     def test_the_results_of_many_upstream_tasks(self):
-        command = "echo $TROUPE_TASK $TROUPE_ATTEMPT $(cat $TROUPE_UPSTREAM_DIR/* | wc -c) >> starts"
+        command = ("echo $TROUPE_TASK $TROUPE_ATTEMPT "
+                   "$(cat $TROUPE_UPSTREAM_DIR/* | wc -c) >> starts")
         produce = f"head -c {len(LARGE)} /dev/zero > $TROUPE_RESULT_FILE"
         self.execute([*({"name": name, "command": produce} for name in TASKS),
                       {"name": "sum", "depends_on": TASKS, "command": command}])
