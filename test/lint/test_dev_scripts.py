@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """How ./dev chooses packages, and how .ci/run counts."""
 
+import fcntl
 import os
 import pathlib
 import shutil
@@ -18,7 +19,8 @@ source "$0"
 say() { echo "$*" >&2; }
 die() { say "$*"; exit 1; }
 sudo() { false; }
-as_root() { echo "$2"; "$@" >&2; } >>root-calls
+as_root() { echo "$4" >>root-calls; "$@"; }
+apt_wait_s=${APT_WAIT_S:-$apt_wait_s}
 build_needs[sample-dev]='<troupe_sample.h>'
 min_versions[old-dev]='2.5 cat old-version'
 min_versions[zones]='1 false'
@@ -60,16 +62,25 @@ class Packages(unittest.TestCase):
                       f"SHA256: {digest}\n\n")
         (self.root / "pool/Packages").write_text(index)
 
+    def start(self, *entries):
+        script = ROOT / "runtime/tooling/dev/packages.sh"
+        return subprocess.Popen(["bash", "-c", INSTALL, script, *entries], cwd=self.root,
+                                env=self.environment, stdin=subprocess.DEVNULL,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    def hold(self, lock):
+        """Takes one of apt's locks, until the returned file is closed."""
+        file = self.enterContext((self.root / lock).open("w"))
+        fcntl.lockf(file, fcntl.LOCK_EX)
+        return file
+
     def install(self, *entries, code=0):
         """Returns the verbs of apt-get that needed root."""
         calls = self.root / "root-calls"
         calls.write_text("")
-        script = ROOT / "runtime/tooling/dev/packages.sh"
-        done = subprocess.run(["bash", "-c", INSTALL, script, *entries],
-                              cwd=self.root, env=self.environment, stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, check=False)
-        self.assertEqual(done.returncode, code, done.stderr)
-        self.messages = done.stderr
+        with self.start(*entries) as setup:
+            self.messages, _ = setup.communicate()
+        self.assertEqual(setup.returncode, code, self.messages)
         return calls.read_text().split()
 
     def installed(self):
@@ -104,6 +115,30 @@ class Packages(unittest.TestCase):
         self.assertEqual(self.installed(), [])
         (self.root / "old-version").write_text("old version 2.10.1\n")
         self.assertEqual(self.install("zones", "old-dev"), ["update", "install"])
+
+    def test_it_waits_for_each_lock_of_another_apt(self):
+        self.offer("zones")
+        locks = {name: self.hold(name) for name in (
+            "var/lib/apt/lists/lock", "var/lib/dpkg/lock-frontend", "var/cache/apt/archives/lock")}
+        with self.start("zones") as setup:
+            for name, file in locks.items():
+                with file:
+                    notice = next((line for line in setup.stdout if "waiting" in line), "")
+                self.assertIn(f"{name}. It is held by process {os.getpid()}", notice)
+            rest, _ = setup.communicate()
+        self.assertEqual(setup.returncode, 0, rest)
+        self.assertEqual(self.installed(), ["zones"])
+
+    def test_the_wait_for_a_lock_ends(self):
+        self.offer("zones")
+        self.hold("var/lib/apt/lists/lock")
+        self.environment["APT_WAIT_S"] = "0"
+        self.install("zones", code=1)
+        self.assertRegex(self.messages, r"(?s)Could not get lock.*apt-get update failed")
+
+    def test_another_error_is_not_repeated(self):
+        self.assertEqual(self.install("zones", code=1), ["update"])
+        self.assertIn("apt-get update failed", self.messages)
 
 
 class ContinuousIntegration(unittest.TestCase):

@@ -83,6 +83,31 @@ as_root() {
   fi
 }
 
+# How long another apt may hold a lock. A new cloud machine first installs its updates.
+apt_wait_s=1200
+
+# run_apt ARGUMENT...: runs apt-get as root, and repeats it while another process has one of apt's
+# locks. The option DPkg::Lock::Timeout would not wait for the locks of the lists and downloads.
+run_apt() {
+  local errors deadline=$((SECONDS + apt_wait_s)) holder announced=
+  while true; do
+    if errors=$(as_root env LC_ALL=C apt-get "$@" 2>&1 >&3); then
+      [[ -z $errors ]] || say "$errors"
+      return
+    fi
+    if ! holder=$(grep -m 1 '^E: Could not get lock' <<<"$errors") || ((SECONDS >= deadline)); then
+      say "$errors"
+      return 1
+    fi
+    if [[ $holder != "$announced" ]]; then
+      say "setup: waiting for another package manager, for up to $((apt_wait_s / 60)) minutes:" \
+        "${holder#E: }"
+      announced=$holder
+    fi
+    sleep 2
+  done 3>&2
+}
+
 has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
 
 # provides PROOF: whether the program or the <header> PROOF exists on this system.
@@ -216,12 +241,13 @@ install_missing() {
     say "setup: continuing without ${packages[*]}, because installing needs root or sudo"
     return
   fi
-  as_root apt-get update -q >&2 || die "apt-get update failed; see above"
+  say "setup: updating apt's lists"
+  run_apt update -qq || die "apt-get update failed; see above"
   require_available "$@"
   mapfile -t packages < <(packages_to_install "$@")
   if ((${#packages[@]} > 0)); then
     say "setup: installing ${packages[*]}"
-    as_root apt-get install -q -y --no-install-recommends "${packages[@]}" >&2 ||
+    run_apt install -q -y --no-install-recommends "${packages[@]}" ||
       die "apt-get could not install the packages; see above"
     disable_services "${packages[@]}"
   fi
