@@ -107,8 +107,9 @@ def arguments():
                "`neighbours`: a quiet client beside each heavy load in turn; "
                "`follow` measures a trial beside ZooKeeper; "
                "`envelope` measures ten million znodes; `manual`: all that "
-               "docs/operate/performance.md shows, which it then rewrites. The exit code is 3 if "
-               "only targets were missed, and 2 for a wrong result or an error.")
+               "docs/operate/performance.md and test/bench/README.md show, which it then "
+               "rewrites. The exit code is 3 if only targets were missed, and 2 for a wrong "
+               "result or an error.")
     parser.add_argument("workloads", nargs="*", metavar="WORKLOAD")
     parser.add_argument("--rounds", type=int, help="paired rounds (default 5; quick: 2)")
     parser.add_argument("--duration", type=float, metavar="SECONDS",

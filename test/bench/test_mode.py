@@ -397,21 +397,23 @@ def test_page(folder):
     for result in saved:
         keep(folder, result, paired.Timing(False, 3), 0)
     expect(not page.update(files, saved), "a table was skipped")
-    text = file.read_text("utf-8")
+    texts = [each.read_text("utf-8") for each in files]
+    text = "".join(texts)
     for words in ("| `write-64x16` | 500 | 100 | 1,000 | 50% | 5.0 |", "| 7,001 to 7,004/s |",
                   "| writing a snapshot | 7,001 s | 7,001 s |", "| `rate-limit` | 14 |",
                   "| with encryption at rest | within the noise |",
                   "| with compression | 0.5 times |", "| 7,001 (within the noise) |",
                   "| any other load, at most | 5 |", "caused 15 elections", "## Tuning"):
-        expect(words in text, f"the page lacks '{words}'")
-    expect("| instructions | 7,001 | 7,001 |" in files[1].read_text("utf-8"),
+        expect(words in text, f"the pages lack '{words}'")
+    expect("| instructions | 7,001 | 7,001 |" in texts[1],
            "the README lacks the counts of instructions")
-    expect("target" not in text and "missed" not in text, "the page shows a target")
+    expect("target" not in texts[0] and "missed" not in texts[0], "the page shows a target")
     figures["undo"].pop()
     saved[0]["rounds"], saved[-1]["version"] = 2, "0.1.0"
     skipped = page.update(files, saved)
     expect(set(skipped) == {"comparison", "operations", "isolation"}, f"skipped: {skipped}")
-    expect(file.read_text("utf-8") == text, "incomplete results have changed the page")
+    expect([each.read_text("utf-8") for each in files] == texts,
+           "incomplete results have changed a page")
     codes = [exit_code([{"figures": [single.figure("a", 2, "", bound) for bound in bounds]}])
              for bounds in ([2], [1], [1, 0])]
     expect(codes == [0, 3, 2], f"the codes for met, missed and wrong are {codes}")

@@ -9,14 +9,14 @@ import time
 from support.ports import free_port
 
 from .http_api import Figures
-from .noise import sampled
+from .noise import at_most, sampled
 from .paired import Timing
 from .servers import BenchError, Troupe, binary
 from .single import MILLION, figure, load_znodes
 from .snapshots import NEVER
 from .workloads import run_load
 
-MAX_P99_RATIO = 2
+MAX_P99_MS = 10
 
 
 def write_p99_ms(server: Troupe, writers: int, duration_s: float) -> float:
@@ -51,11 +51,9 @@ def backup(folder: pathlib.Path, timing: Timing, _kinds: list[str],
                 while not probe.done():
                     seconds.append(save_seconds(address, file))
                 during.append(probe.result())
-            ratio = statistics.median(slow / fast for slow, fast in zip(during, quiet))
             name = f"write-{writers}"
             figures += [sampled(f"{name}, p99 alone", quiet, "ms"),
-                        sampled(f"{name}, p99 during backups", during, "ms"),
-                        figure(f"{name}, ratio", ratio, "times", MAX_P99_RATIO),
+                        at_most(sampled(f"{name}, p99 during backups", during, "ms"), MAX_P99_MS),
                         figure(f"{name}, one backup", statistics.median(seconds), "s")]
     return figures
 

@@ -17,7 +17,7 @@ from .servers import BenchError, Troupe
 from .single import figure
 from .workloads import run_load
 
-MAX_PER_WRITE = 15_000  # About a tenth above the figure on the performance page.
+MAX_PER_WRITE = 15_000  # About a tenth above the figure in the benchmark's README.
 MAX_QUOTA_PERCENT = 3
 OTHER_TEAMS = 50
 PIPELINED = ("--connections", 64, "--outstanding", 16)

@@ -27,11 +27,14 @@ def sampled(name: str, readings: Iterable[float], unit: str) -> Figure:
     return {"name": name, "value": statistics.median(rounds), "unit": unit, "rounds": rounds}
 
 
+def at_most(measured: Figure, target: float) -> Figure:
+    return measured | {"bound": target, "holds": measured["value"] <= target}
+
+
 def ratio_at_most(name: str, ours: Figure, theirs: Figure, target: float) -> Figure:
     """The ratio of two sampled figures, round by round."""
     pairs = zip(ours["rounds"], theirs["rounds"], strict=True)
-    ratio = sampled(name, (own / other for own, other in pairs), "times")
-    return ratio | {"bound": target, "holds": ratio["value"] <= target}
+    return at_most(sampled(name, (own / other for own, other in pairs), "times"), target)
 
 
 def ratio_at_least(name: str, ours: Figure, theirs: Figure, target: float) -> Figure:

@@ -105,8 +105,8 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
          "{longest read of another client} ms, {longest write of another client} ms")]),
     "backups": (RESULT, [
         ("backup", "a backup of a million znodes", "{write-1, one backup|write-64, one backup} s"),
-        *(("backup", f"p99 of `{load}`, against no backup",
-           f"{{{load}, p99 during backups / {load}, p99 alone}}")
+        *(("backup", f"p99 of `{load}`, alone and during backups",
+           f"{{{load}, p99 alone}} and {{{load}, p99 during backups}} ms")
           for load in ("write-1", "write-64"))]),
     "cycles": (("32 HTTP connections", "the server's processor time"), [
         ("cycles", "lock cycle: acquire and release", "{lock cycle} µs"),

@@ -8,7 +8,7 @@ from support.api import Api
 
 from .http_api import Figures, HttpTroupe
 from .instructions import Counting, per_operation
-from .noise import ratio_at_most, sampled
+from .noise import at_most, sampled
 from .paired import Timing
 from .quiet_client import QuietClient, p99
 from .servers import BenchError
@@ -16,7 +16,7 @@ from .single import MILLION, figure, load_znodes
 from .snapshots import NEVER
 
 MAX_SAMPLING_PERCENT = 2
-MAX_P99_RATIO = 2
+MAX_P99_MS = 10
 SAMPLER = "troupe::sdk::client_usage::sample_paths*"
 
 
@@ -73,8 +73,7 @@ def du(folder: pathlib.Path, timing: Timing, _kinds: list[str], count: int = MIL
             sampled(f"{operation}, p99 {when}",
                     (p99(samples.latencies_ms[operation]) for samples in rounds), "ms")
             for when, rounds in (("alone", alone), ("during du", during)))
-        figures += [usual, disturbed,
-                    ratio_at_most(f"{operation}, ratio", disturbed, usual, MAX_P99_RATIO)]
+        figures += [usual, at_most(disturbed, MAX_P99_MS)]
     return figures
 
 
