@@ -11,6 +11,7 @@ from pathlib import Path
 from support import servers
 from support.secure import run_troupe
 
+import commands
 import limits
 import log_events
 import markdown
@@ -43,7 +44,7 @@ def generate() -> dict[str, str]:
                                       if not path.startswith(examples)})
     return {
         "configs/all-options.yaml": all_options,
-        "docs/reference/commands.md": output("help", "--format", "markdown"),
+        "docs/reference/commands.md": commands.page(output("help", "--format", "markdown")),
         "docs/reference/limits.md": limits.page(types, code),
         "docs/reference/log-events.md": log_events.page(code, log_events.read_declarations(ROOT)),
         "docs/reference/metrics.md": metrics.page(families),

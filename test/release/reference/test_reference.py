@@ -6,6 +6,7 @@ import unittest
 
 from support.case import main
 
+import commands
 import generate
 import limits
 import log_events
@@ -91,6 +92,22 @@ class Options(unittest.TestCase):
         self.assertIn("| `max` | `1` |", shared)
         self.assertEqual([("): `max`." in text, "| `max` |" in text) for text in sections],
                          [(True, False)] * 3 + [(False, True)])
+
+
+class Commands(unittest.TestCase):
+
+    def test_a_subcommand_keeps_only_its_own_options(self):
+        mount, wait = "  --mount TEXT  The mount,\n                or its name\n", "  --wait  Wait\n"
+        helps = {"q": f"\nSubcommands:\n  put  Add\n  list, ls  List\n\nOptions:\n{mount}",
+                 "q put": f"\nOptions:\n{wait}{mount}", "q list": f"\nOptions:\n{mount}",
+                 "other": f"\nOptions:\n{mount}"}
+        page = commands.page(commands.PROGRAMS_NOTICE + "".join(
+            f"\n### troupe {name}\n\n```text\nSummary\n{text}```\n" for name, text in helps.items()))
+        _, *sections = page.split("\n### ")
+        self.assertEqual([(mount in text, wait in text, "Options:" in text) for text in sections],
+                         [(True, False, True), (False, True, True), (False, False, False),
+                          (True, False, True)])
+        self.assertIn("[`put`](#troupe-q-put), [`list`](#troupe-q-list) or `ls`.", sections[0])
 
 
 class Metrics(unittest.TestCase):
