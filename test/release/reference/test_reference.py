@@ -97,12 +97,14 @@ class Options(unittest.TestCase):
 class Commands(unittest.TestCase):
 
     def test_a_subcommand_keeps_only_its_own_options(self):
-        mount, wait = "  --mount TEXT  The mount,\n                or its name\n", "  --wait  Wait\n"
+        mount = "  --mount TEXT  The mount,\n                or its name\n"
+        wait = "  --wait  Wait\n"
         helps = {"q": f"\nSubcommands:\n  put  Add\n  list, ls  List\n\nOptions:\n{mount}",
                  "q put": f"\nOptions:\n{wait}{mount}", "q list": f"\nOptions:\n{mount}",
                  "other": f"\nOptions:\n{mount}"}
         page = commands.page(commands.PROGRAMS_NOTICE + "".join(
-            f"\n### troupe {name}\n\n```text\nSummary\n{text}```\n" for name, text in helps.items()))
+            f"\n### troupe {name}\n\n```text\nSummary\n{text}```\n"
+            for name, text in helps.items()))
         _, *sections = page.split("\n### ")
         self.assertEqual([(mount in text, wait in text, "Options:" in text) for text in sections],
                          [(True, False, True), (False, True, True), (False, False, False),
