@@ -1,217 +1,20 @@
 #include "decisions/nodes/backlog_store.hpp"
 
 #include <algorithm>
-#include <tuple>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/backlog_codec.hpp"
-#include "core/assignment/start_order.hpp"
+#include "decisions/nodes/backlog_orders.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
 namespace {
 
-/// The first byte of a key in the index, with the rest of the key and the value. A LANE is a byte
-/// for the priority, a tenant and a zero. An AGE is a run's `time` and `sequence`.
-namespace backlog_keys {
-constexpr const char* turn_of_lane = "l";    // LANE: its turn
-constexpr const char* size_of_tenant = "n";  // tenant: its number of runs
-constexpr const char* lane_heads = "o";      // AGE of each lane's first run
-constexpr const char* ring = "r";            // priority and turn: LANE
-constexpr const char* by_size = "s";         // the inverted number of runs, and the tenant
-constexpr const char* in_line = "w";         // LANE and AGE: the run
-constexpr const char* held = "x";            // AGE: the run
-constexpr const char* dated = "y";           // AGE, in calendar time: the run
-constexpr const char* delayed = "z";         // AGE, in elapsed time: the run
-}  // namespace backlog_keys
-
-constexpr std::size_t key_number_bytes = 8, age_key_bytes = 2 * key_number_bytes;
 constexpr std::size_t max_shown_tenants = 5;
 constexpr duration restored_finding_time = 3'600'000;
-
-std::string key_of_number(std::uint64_t number) {
-  std::string key(key_number_bytes, '\0');
-  for (auto byte = key.rbegin(); byte != key.rend(); ++byte, number >>= 8U)
-    *byte = static_cast<char>(number & 0xffU);
-  return key;
-}
-
-std::uint64_t number_in_key(std::string_view key, std::size_t offset = 0) {
-  std::uint64_t number = 0;
-  for (const char byte : key.substr(std::min(offset, key.size()), key_number_bytes))
-    number = number << 8U | static_cast<unsigned char>(byte);
-  return number;
-}
-
-std::string age_key(const backlog_run& run) {
-  return key_of_number(static_cast<std::uint64_t>(run.time)) + key_of_number(run.sequence);
-}
-
-/// Higher priorities sort first.
-char rank_key(std::int32_t rank) { return static_cast<char>('0' + most_priority - rank); }
-
-std::string lane_key(std::int32_t rank, const std::string& tenant) {
-  return rank_key(rank) + tenant + '\0';
-}
-
-bool had_last_turn(const backlog_record& record, const std::string& lane) {
-  return ('\0' + record.last_turn).find('\0' + lane) != std::string::npos;
-}
-
-/// Replaces the lane of the same priority.
-void set_last_turn(backlog_record& record, const std::string& lane) {
-  auto& lanes = record.last_turn;
-  if (const auto start = ('\0' + lanes).find(std::string{'\0', lane.front()}); start != lanes.npos)
-    lanes.erase(start, lanes.find('\0', start) + 1 - start);
-  lanes += lane;
-}
-
-/// A restore visits no job, so a backlog notices it at its next change.
-void notice_restore(book& with, backlog_record& record) {
-  const auto& mount = with.mount_trigger();
-  const auto epoch = troupe::zxid{mount.fence}.epoch();
-  if (std::exchange(record.restore_epoch, epoch) == epoch) return;
-  record.restored = record.in_line;
-  record.restored_at = mount.lost_until - mount.gaps.clock_offset;
-}
-
-/// The run that would leave next at one priority.
-struct lane_head {
-  std::string lane, run;
-  std::int32_t rank = 0;
-  instant since = 0;
-  importance weight = 0;
-};
-
-/// Keeps the index and the counts in step with the runs.
-class backlog_orders {
-public:
-  backlog_orders(book& with, const std::string& job)
-      : with_(with), path_(with.paths().backlog(job) + "/index"), index_(with.index(path_)),
-        record_(trigger_of(with, job).backlog) {
-    notice_restore(with, record_);
-  }
-
-  void insert(const backlog_run& run) {
-    ++count_of(run.state);
-    if (run.state != backlog_state::in_line) return index_.set(start_key(run), run.run);
-    const auto lane = lane_key(run.rank, run.tenant), age = age_key(run);
-    const auto head = first_age(lane);
-    index_.set(backlog_keys::in_line + lane + age, run.run);
-    if (head.empty()) enter_ring(lane);
-    if (head.empty() || age < head) replace_head(head, age);
-  }
-
-  void erase(const backlog_run& run) {
-    if (count_of(run.state)-- == 0) refuse_unreadable(path_);
-    if (run.state != backlog_state::in_line) return index_.erase(start_key(run));
-    const auto lane = lane_key(run.rank, run.tenant), age = age_key(run);
-    index_.erase(backlog_keys::in_line + lane + age);
-    const auto head = first_age(lane);
-    if (head.empty() || age < head) replace_head(age, head);
-    if (head.empty()) leave_ring(lane);
-    if (record_.in_line == 0) record_.overtook = false;
-  }
-
-  void resize_tenant(const std::string& tenant, int change) {
-    const auto key = backlog_keys::size_of_tenant + tenant;
-    const auto by_size = [&](std::uint64_t size) {
-      return backlog_keys::by_size + key_of_number(~size) + tenant;
-    };
-    const auto before = number_in_key(index_.find(key).value_or(""));
-    const auto after = change > 0 ? before + 1 : before - 1;
-    if (after > 0) {
-      index_.set(key, key_of_number(after));
-      index_.set(by_size(after), {});
-    } else {
-      index_.erase(key);
-    }
-    if (before > 0) index_.erase(by_size(before));
-  }
-
-  /// Chooses the next run, and sends its lane to the end of the ring.
-  std::string take_turn() {
-    auto heads = lane_heads();
-    if (heads.empty()) refuse_unreadable(path_);
-    std::ranges::stable_sort(
-        heads, {}, [](const lane_head& head) { return std::pair{-head.weight, head.since}; });
-    std::vector<std::int32_t> ranks;
-    ranks.reserve(heads.size());
-    for (const auto& head : heads)
-      ranks.push_back(head.rank);
-    const auto first = start_order(ranks, record_.overtook).front();
-    const auto& chosen = heads[first.task];
-    record_.overtook = first.overtakes.has_value();
-    set_last_turn(record_, chosen.lane);
-    leave_ring(chosen.lane);
-    enter_ring(chosen.lane);
-    return chosen.run;
-  }
-
-private:
-  std::uint32_t& count_of(backlog_state state) {
-    if (state == backlog_state::in_line) return record_.in_line;
-    return state == backlog_state::held ? record_.held : record_.scheduled;
-  }
-
-  static std::string start_key(const backlog_run& run) {
-    if (run.state == backlog_state::held) return backlog_keys::held + age_key(run);
-    return (run.is_date ? backlog_keys::dated : backlog_keys::delayed) + age_key(run);
-  }
-
-  /// Empty for an empty lane.
-  std::string first_age(const std::string& lane) {
-    const auto first = index_.scan(backlog_keys::in_line + lane, 1);
-    return first.empty() ? "" : first.front().first.substr(1 + lane.size(), age_key_bytes);
-  }
-
-  void replace_head(const std::string& before, const std::string& after) {
-    if (!after.empty()) index_.set(backlog_keys::lane_heads + after, {});
-    if (!before.empty()) index_.erase(backlog_keys::lane_heads + before);
-  }
-
-  void enter_ring(const std::string& lane) {
-    const auto turn = key_of_number(++record_.sequence);
-    index_.set(backlog_keys::turn_of_lane + lane, turn);
-    index_.set(backlog_keys::ring + (lane.front() + turn), lane);
-  }
-
-  void leave_ring(const std::string& lane) {
-    const auto key = backlog_keys::turn_of_lane + lane;
-    index_.erase(backlog_keys::ring + (lane.front() + index_.find(key).value_or("")));
-    index_.erase(key);
-  }
-
-  /// One for each priority that has runs in line, from the highest.
-  std::vector<lane_head> lane_heads() {
-    std::vector<lane_head> heads;
-    for (auto rank = most_priority; rank >= least_priority; --rank) {
-      const auto lanes = index_.scan(std::string{backlog_keys::ring} + rank_key(rank), 2);
-      if (lanes.empty()) continue;
-      // No lane gets two turns in a row, so a new tenant waits for no further run of a large one.
-      const auto& lane =
-          had_last_turn(record_, lanes.front().second) ? lanes.back() : lanes.front();
-      const auto first = index_.scan(backlog_keys::in_line + lane.second, 1);
-      if (lane.second.empty() || first.empty()) refuse_unreadable(path_);
-      const auto& [key, run] = first.front();
-      const auto since = static_cast<instant>(number_in_key(key, 1 + lane.second.size()));
-      heads.push_back({lane.second, run, rank, since,
-                       importance_of(rank, with_.elapsed() - since, with_.common().growth)});
-    }
-    return heads;
-  }
-
-  book& with_;
-  const std::string path_;
-  packed_index& index_;
-  backlog_record& record_;
-};
-
-packed_index& index_of_backlog(book& with, const std::string& job) {
-  return with.index(with.paths().backlog(job) + "/index");
-}
 
 /// For a run that the index names.
 backlog_run indexed_run(book& with, const std::string& job, const std::string& run) {
@@ -235,7 +38,7 @@ std::string key_of_cursor(std::string_view cursor) {
                         std::ranges::all_of(cursor, is_letter);
   for (std::size_t i = 0; is_valid && i < cursor.size(); i += 2)
     key += static_cast<char>((cursor[i] - 'a') * 16 + cursor[i + 1] - 'a');
-  if (key < backlog_keys::in_line)
+  if (key < std::string{backlog_keys::in_line::tag})
     refuse(troupe::error_code::bad_arguments,
            "`after` is invalid; pass the `next` of the previous page");
   return key;
@@ -323,35 +126,33 @@ backlog_run take_next_in_line(book& with, const std::string& job) {
 }
 
 void note_turn(book& with, const std::string& job, std::int32_t rank, const std::string& tenant) {
-  set_last_turn(trigger_of(with, job).backlog, lane_key(rank, tenant));
+  set_last_turn(trigger_of(with, job).backlog, {{rank}, tenant});
 }
 
 std::optional<start_time> next_start_time(book& with, const std::string& job) {
   if (trigger_of(with, job).backlog.scheduled == 0) return std::nullopt;
-  std::vector<std::tuple<instant, std::uint64_t, std::string>> first;
-  for (const auto& [prefix, offset] : {std::pair{backlog_keys::dated, with.clock_offset()},
-                                       std::pair{backlog_keys::delayed, duration{0}}}) {
-    for (auto& [key, run] : index_of_backlog(with, job).scan(prefix, 1)) {
-      first.emplace_back(static_cast<instant>(number_in_key(key, 1)) - offset,
-                         number_in_key(key, 1 + key_number_bytes), std::move(run));
-    }
+  auto index = index_of_backlog(with, job);
+  auto first = index.first<backlog_keys::delayed>();
+  if (auto dated = index.first<backlog_keys::dated>()) {
+    auto start = dated->key.start;
+    start.time -= with.clock_offset();
+    if (!first || start < first->key.start) return start_time{std::move(dated->value), start.time};
   }
-  if (first.empty()) refuse_unreadable(with.paths().backlog(job) + "/index");
-  const auto& [at, sequence, run] = *std::ranges::min_element(first);
-  return start_time{run, at};
+  if (!first) refuse_unreadable(index.path());
+  return start_time{std::move(first->value), first->key.start.time};
 }
 
 std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from) {
-  const auto start = key_of_number(static_cast<std::uint64_t>(std::max<instant>(from, 0)));
-  const auto first = index_of_backlog(with, job).scan(backlog_keys::held, 1, start);
+  const backlog_keys::held start{{std::max<instant>(from, 0), 0}};
+  const auto first = index_of_backlog(with, job).scan_from(start, 1);
   if (first.empty()) return std::nullopt;
-  return indexed_run(with, job, first.front().second);
+  return indexed_run(with, job, first.front().value);
 }
 
 backlog_page list_backlog(book& with, const std::string& job, const std::string& after,
                           std::size_t limit) {
-  const auto from = after.empty() ? std::string{backlog_keys::in_line} : key_of_cursor(after);
-  auto entries = index_of_backlog(with, job).scan({}, limit + 1, from);
+  const auto from = after.empty() ? std::string{backlog_keys::in_line::tag} : key_of_cursor(after);
+  auto entries = index_of_backlog(with, job).untyped().scan({}, limit + 1, from);
   backlog_page page;
   if (entries.size() > limit) {
     page.next = cursor_of_key(entries.back().first);
@@ -373,17 +174,15 @@ backlog_status status_of_backlog(book& with, const std::string& job) {
   if (with.elapsed() < record.restored_at + restored_finding_time)
     status.restored = record.restored;
   if (record.size() == 0) return status;
-  auto& index = index_of_backlog(with, job);
-  for (const auto& [key, unused] : index.scan(backlog_keys::lane_heads, 1)) {
-    const auto since = static_cast<instant>(number_in_key(key, 1));
+  auto index = index_of_backlog(with, job);
+  if (const auto oldest = index.first<backlog_keys::lane_head>()) {
+    const auto since = oldest->key.since.time;
     status.oldest = since + with.clock_offset();
     status.has_restored_runs = since < record.restored_at;
     if (status.has_restored_runs) status.restored = record.restored;
   }
-  for (const auto& [key, unused] : index.scan(backlog_keys::by_size, max_shown_tenants)) {
-    status.tenants.emplace_back(key.substr(std::min(key.size(), 1 + key_number_bytes)),
-                                static_cast<std::uint32_t>(~number_in_key(key, 1)));
-  }
+  for (const auto& [key, unused] : index.scan<backlog_keys::by_size>(max_shown_tenants))
+    status.tenants.emplace_back(key.tenant, static_cast<std::uint32_t>(key.runs.value));
   return status;
 }
 

@@ -1,0 +1,233 @@
+/// The keys of a backlog's index. A stored key is its type's `tag` and then its `fields`, each in
+/// an encoding that keeps the field's order.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "core/znodes/records.hpp"
+#include "decisions/nodes/packed_index.hpp"
+#include "decisions/nodes/table.hpp"
+
+namespace scheduler::backlog_keys {
+
+/// One byte. Higher priorities sort first.
+struct priority {
+  std::int32_t value = 0;
+  bool operator==(const priority&) const = default;
+};
+
+/// The runs of one priority and tenant. A zero ends the tenant.
+struct lane {
+  priority rank = {};
+  std::string tenant = {};
+  bool operator==(const lane&) const = default;
+};
+
+/// A run's place in an order by time. `sequence` makes it unique in its job.
+struct age {
+  instant time = 0;
+  std::uint64_t sequence = 0;
+  auto operator<=>(const age&) const = default;
+};
+
+/// Larger numbers sort first.
+struct descending {
+  std::uint64_t value = 0;
+};
+
+/// The value of an entry that has only its key.
+struct no_value {};
+
+/// A number has eight bytes, big-endian. A string has no end mark, so it must be the last field.
+void append(std::string& bytes, std::uint64_t field);
+void append(std::string& bytes, const std::string& field);
+void append(std::string& bytes, priority field);
+void append(std::string& bytes, const lane& field);
+void append(std::string& bytes, age field);
+void append(std::string& bytes, descending field);
+inline void append(std::string& /*bytes*/, no_value /*field*/) {}
+
+/// These remove the field from the front of `bytes`, and return false if it is invalid.
+bool take(std::string_view& bytes, std::uint64_t& field);
+bool take(std::string_view& bytes, std::string& field);
+bool take(std::string_view& bytes, priority& field);
+bool take(std::string_view& bytes, lane& field);
+bool take(std::string_view& bytes, age& field);
+bool take(std::string_view& bytes, descending& field);
+inline bool take(std::string_view& /*bytes*/, no_value& /*field*/) { return true; }
+
+/// The turn of a lane that is in the ring.
+struct turn_of_lane {
+  static constexpr char tag = 'l';
+  using value = std::uint64_t;
+  lane owner = {};
+  auto fields() { return std::tie(owner); }
+};
+
+/// The number of a tenant's runs.
+struct size_of_tenant {
+  static constexpr char tag = 'n';
+  using value = std::uint64_t;
+  std::string tenant = {};
+  auto fields() { return std::tie(tenant); }
+};
+
+/// The first run in line of each lane, for the age of the oldest.
+struct lane_head {
+  static constexpr char tag = 'o';
+  using value = no_value;
+  age since = {};
+  auto fields() { return std::tie(since); }
+};
+
+/// The lanes of each priority, in the order of their turns.
+struct ring {
+  static constexpr char tag = 'r';
+  using value = lane;
+  priority rank = {};
+  std::uint64_t turn = 0;
+  auto fields() { return std::tie(rank, turn); }
+};
+
+/// The tenants, from the largest.
+struct by_size {
+  static constexpr char tag = 's';
+  using value = no_value;
+  descending runs = {};
+  std::string tenant = {};
+  auto fields() { return std::tie(runs, tenant); }
+};
+
+/// From this tag on, the value of each key is the name of a run that has not started.
+struct in_line {
+  static constexpr char tag = 'w';
+  using value = std::string;
+  lane owner = {};
+  age since = {};
+  auto fields() { return std::tie(owner, since); }
+};
+
+template <char Tag>
+struct by_start_time {
+  static constexpr char tag = Tag;
+  using value = std::string;
+  age start = {};
+  auto fields() { return std::tie(start); }
+};
+using held = by_start_time<'x'>;     ///< In calendar time.
+using dated = by_start_time<'y'>;    ///< In calendar time.
+using delayed = by_start_time<'z'>;  ///< In elapsed time.
+
+template <class... Fields>
+std::string encode_fields(const Fields&... fields) {
+  std::string bytes;
+  (append(bytes, fields), ...);
+  return bytes;
+}
+
+template <class... Fields>
+bool parse_fields(std::string_view bytes, Fields&... fields) {
+  return (take(bytes, fields) && ...) && bytes.empty();
+}
+
+template <class Key>
+std::string encode_key(Key key) {
+  const auto encode_all = [](const auto&... fields) { return encode_fields(fields...); };
+  return Key::tag + std::apply(encode_all, key.fields());
+}
+
+template <class Key>
+std::optional<Key> parse_key(std::string_view bytes) {
+  Key key;
+  const auto parse_all = [&](auto&... fields) { return parse_fields(bytes.substr(1), fields...); };
+  if (!bytes.starts_with(Key::tag) || !std::apply(parse_all, key.fields())) return std::nullopt;
+  return key;
+}
+
+template <class Key>
+struct entry {
+  Key key;
+  typename Key::value value;
+};
+
+/// A `packed_index` with these keys. An entry that does not parse refuses the decision.
+class typed_index {
+public:
+  typed_index(packed_index& entries, std::string path)
+      : entries_(entries), path_(std::move(path)) {}
+
+  [[nodiscard]] const std::string& path() const noexcept { return path_; }
+  /// For a scan over several types of key.
+  [[nodiscard]] packed_index& untyped() noexcept { return entries_; }
+
+  template <class Key>
+  void set(const Key& key, const typename Key::value& value = {}) {
+    entries_.set(encode_key(key), encode_fields(value));
+  }
+
+  /// Refuses the decision if the key is missing.
+  template <class Key>
+  void erase(const Key& key) {
+    entries_.erase(encode_key(key));
+  }
+
+  template <class Key>
+  std::optional<typename Key::value> find(const Key& key) {
+    const auto bytes = entries_.find(encode_key(key));
+    if (!bytes) return std::nullopt;
+    return parse_value<Key>(*bytes);
+  }
+
+  /// Returns the first `limit` entries whose keys begin with these fields.
+  template <class Key, class... Fields>
+  std::vector<entry<Key>> scan(std::size_t limit, const Fields&... leading) {
+    return parse_entries<Key>(entries_.scan(Key::tag + encode_fields(leading...), limit));
+  }
+
+  template <class Key, class... Fields>
+  std::optional<entry<Key>> first(const Fields&... leading) {
+    auto found = scan<Key>(1, leading...);
+    if (found.empty()) return std::nullopt;
+    return std::move(found.front());
+  }
+
+  /// Returns up to `limit` entries of the key's type, from that key on.
+  template <class Key>
+  std::vector<entry<Key>> scan_from(const Key& from, std::size_t limit) {
+    const auto bytes = encode_key(from);
+    return parse_entries<Key>(entries_.scan(bytes.substr(0, 1), limit, bytes.substr(1)));
+  }
+
+private:
+  template <class Key>
+  [[nodiscard]] typename Key::value parse_value(std::string_view bytes) const {
+    typename Key::value value{};
+    if (!parse_fields(bytes, value)) refuse_unreadable(path_);
+    return value;
+  }
+
+  template <class Key>
+  [[nodiscard]] std::vector<entry<Key>>
+  parse_entries(const std::vector<packed_index::entry>& stored) const {
+    std::vector<entry<Key>> parsed;
+    parsed.reserve(stored.size());
+    for (const auto& [bytes, value] : stored) {
+      auto key = parse_key<Key>(bytes);
+      if (!key) refuse_unreadable(path_);
+      parsed.push_back({std::move(*key), parse_value<Key>(value)});
+    }
+    return parsed;
+  }
+
+  packed_index& entries_;
+  std::string path_;
+};
+
+}  // namespace scheduler::backlog_keys

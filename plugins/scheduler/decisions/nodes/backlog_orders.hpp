@@ -1,0 +1,59 @@
+/// The orders of a job's backlog. Only the backlog's store uses this header.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "decisions/nodes/backlog_keys.hpp"
+#include "decisions/nodes/book.hpp"
+
+namespace scheduler {
+
+backlog_keys::typed_index index_of_backlog(book& with, const std::string& job);
+
+/// A restore visits no job, so a backlog notices it at its next change.
+void notice_restore(book& with, backlog_record& record);
+
+/// Replaces the lane of the same priority in the record's `last_turn`.
+void set_last_turn(backlog_record& record, const backlog_keys::lane& lane);
+
+/// Keeps the index and the counts in step with the runs. A lane is in its priority's ring exactly
+/// while it has a run in line.
+class backlog_orders {
+public:
+  backlog_orders(book& with, const std::string& job);
+
+  void insert(const backlog_run& run);
+  void erase(const backlog_run& run);
+  void resize_tenant(const std::string& tenant, int change);
+
+  /// Chooses the next run, and sends its lane to the end of the ring.
+  std::string take_turn();
+
+private:
+  using lane = backlog_keys::lane;
+  using age = backlog_keys::age;
+
+  /// The run that would leave next at one priority.
+  struct candidate {
+    lane owner;
+    age since;
+    std::string run;
+    importance weight = 0;
+  };
+
+  std::uint32_t& count_of(backlog_state state);
+  std::optional<age> first_age(const lane& owner);
+  void replace_head(std::optional<age> before, std::optional<age> after);
+  void enter_ring(const lane& owner);
+  void leave_ring(const lane& owner);
+  /// One for each priority that has runs in line, from the highest.
+  std::vector<candidate> candidates();
+
+  book& with_;
+  backlog_keys::typed_index index_;
+  backlog_record& record_;
+};
+
+}  // namespace scheduler
