@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "core/cron/firing.hpp"
+#include "core/runs/run_limits.hpp"
 
 namespace scheduler {
 
@@ -23,9 +24,6 @@ enum class run_source : std::uint8_t {
   none,         ///< No source has a request that could start. The verdict is `hold`.
 };
 
-/// So many runs that only wait for RetryLater do not count against `max_active`.
-inline constexpr std::size_t max_deferred_runs = 4'000;
-
 /// A job's unfinished runs and queued fire times.
 struct job_load {
   std::size_t active = 0;     ///< The runs that count for `max_active`: all but backfills.
@@ -39,10 +37,11 @@ struct job_load {
   bool executes_backfill = false;  ///< A backfill's run has the turn.
   std::size_t deferred = 0;        ///< The executing runs that only wait for RetryLater.
   std::size_t in_line = 0;         ///< The runs in the backlog that wait for their turn.
+  std::size_t max_deferred = max_deferred_runs;
 
   /// The runs that `max_active` limits.
   [[nodiscard]] std::size_t counted() const noexcept {
-    return active - std::min({deferred, active, max_deferred_runs});
+    return active - std::min({deferred, active, max_deferred});
   }
   [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
   [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }

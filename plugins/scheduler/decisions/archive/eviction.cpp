@@ -81,7 +81,7 @@ eviction_candidates candidates_where(book& with, auto is_included) {
   for (const auto& [job, hints] : with.common().retention->jobs()) {
     if (!can_give_way(with, hints) || !is_included(job)) continue;
     found.bytes += hints.bytes;
-    const std::pair rank{has_surplus(hints), hints.bytes};
+    const std::pair rank{has_surplus(with, hints), hints.bytes};
     if (rank > max_rank) found.largest = job;
     max_rank = std::max(max_rank, rank);
   }
@@ -161,7 +161,7 @@ public:
 
   /// Returns false if the job has nothing left to evict.
   bool run() {
-    const auto surplus = surplus_of(hints_);
+    const auto surplus = surplus_of(with_, hints_);
     if (search_surplus(false, surplus.successes) || search_surplus(true, surplus.failures)) {
       if (freed() > 0) record();
       return true;
@@ -331,7 +331,7 @@ private:
     marks_.at = with_.elapsed();
     store_evictions(with_, job_, marks_);
     with_.has_evicted = true;
-    if (has_surplus(hints_)) measure_surplus(with_, job_);
+    if (has_surplus(with_, hints_)) measure_surplus(with_, job_);
     with_.eviction_cost += 5 * (max_evicted_records - allowance_);
     // Only a search can show that nothing is left.
     with_.common().retention->set_bytes(job_, hints_.bytes - std::min(hints_.bytes, freed()) + 1);
@@ -460,7 +460,7 @@ std::vector<std::string> jobs_over_budget(book& with) {
   hints.next_check = with.elapsed() + budget_check_period;
   std::vector<std::string> jobs;
   for (const auto& [job, own] : hints.jobs()) {
-    if (!has_surplus(own)) continue;
+    if (!has_surplus(with, own)) continue;
     offer_surplus(with, job);
     // A compaction also measures a new surplus.
     if (!own.gain_per_run || is_surplus_due(with, job)) jobs.push_back(job);

@@ -40,14 +40,15 @@ std::size_t gain_of_archiving(book& with, const std::string& job, const std::str
 
 }  // namespace
 
-retention_hints::finished_runs surplus_of(const retention_hints::job_hints& hints) {
+retention_hints::finished_runs surplus_of(const book& with,
+                                          const retention_hints::job_hints& hints) {
   const auto all = hints.finished.value_or(retention_hints::finished_runs{});
-  return {std::max(all.successes, most_runs_kept) - most_runs_kept,
-          std::max(all.failures, most_runs_kept) - most_runs_kept};
+  const auto kept = with.common().counts.kept;
+  return {std::max(all.successes, kept) - kept, std::max(all.failures, kept) - kept};
 }
 
-bool has_surplus(const retention_hints::job_hints& hints) {
-  const auto surplus = surplus_of(hints);
+bool has_surplus(const book& with, const retention_hints::job_hints& hints) {
+  const auto surplus = surplus_of(with, hints);
   return surplus.successes + surplus.failures > 0;
 }
 
@@ -60,7 +61,7 @@ void measure_surplus(book& with, const std::string& job) {
     const auto failures = order.size(run_list::failed);
     const auto others = failures + trigger_of(with, job).active_count();
     hints.finished = {std::max(order.size(run_list::started), others) - others, failures};
-    if (has_surplus(hints)) {
+    if (has_surplus(with, hints)) {
       // The smallest sample, because writes must not get room that eviction cannot free.
       auto gain = SIZE_MAX;
       for (const auto& entry : order.after(run_list::started, {}, sampled_runs))
@@ -75,7 +76,7 @@ void offer_surplus(book& with, const std::string& job) {
   auto* const ledger = with.tree().room();
   if (ledger == nullptr) return;
   const auto& hints = with.common().retention->of(job);
-  const auto surplus = surplus_of(hints);
+  const auto surplus = surplus_of(with, hints);
   const auto runs = static_cast<std::int64_t>(surplus.successes + surplus.failures);
   const auto gain = static_cast<std::int64_t>(hints.gain_per_run.value_or(0));
   // Archiving frees at least one znode. An offer without znodes is withdrawn.
@@ -88,7 +89,7 @@ void offer_surplus(book& with, const std::string& job) {
 bool is_surplus_due(book& with, const std::string& job) {
   auto* const ledger = with.tree().room();
   const auto& hints = with.common().retention->of(job);
-  return ledger != nullptr && has_surplus(hints) && hints.idle_until <= with.elapsed() &&
+  return ledger != nullptr && has_surplus(with, hints) && hints.idle_until <= with.elapsed() &&
          !ledger->limit_above(surplus_path(with, job), troupe::room_access::fill::nine_tenths)
               .empty();
 }

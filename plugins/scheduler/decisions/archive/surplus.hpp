@@ -13,15 +13,13 @@
 
 namespace scheduler {
 
-/// Below level 7, the limit of all finished runs of a job, whatever the room.
-inline constexpr std::size_t most_runs_kept = 4'000;
-
 /// About what an entry of an index counts against the limits.
 inline constexpr std::size_t index_entry_bytes = 240;
 
 /// Both are estimates, except right after `measure_surplus`.
-retention_hints::finished_runs surplus_of(const retention_hints::job_hints& hints);
-bool has_surplus(const retention_hints::job_hints& hints);
+retention_hints::finished_runs surplus_of(const book& with,
+                                          const retention_hints::job_hints& hints);
+bool has_surplus(const book& with, const retention_hints::job_hints& hints);
 
 /// Counts the job's finished runs, and renews its entry in the ledger.
 void measure_surplus(book& with, const std::string& job);

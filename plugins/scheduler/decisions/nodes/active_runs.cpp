@@ -117,7 +117,7 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
   const auto& record = *with.run(job, run);
   TROUPE_CHECK(record.state == run_state::active, "a finished run is counted as active");
   if (record.cause == run_cause::backfill ||
-      newest_definition(with, job).overlap.most_active <= max_listed_runs)
+      newest_definition(with, job).overlap.most_active <= with.common().counts.listed)
     return trigger.active.push_back(run);
   with.looked_back += 10;  // A source then leaves its further requests to the next decision.
   if (!record.waiting) return index_as_executing(with, job, run);
@@ -178,6 +178,7 @@ job_line line_of_job(book& with, const std::string& job) {
   load.is_stopping = stopping_until(with, job) > with.elapsed();
   load.catching_up = trigger.catching_up;
   load.deferred = trigger.deferred;
+  load.max_deferred = with.common().counts.deferred;
   load.in_line = trigger.backlog.in_line;
   load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {

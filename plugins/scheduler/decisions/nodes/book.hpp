@@ -12,6 +12,7 @@
 
 #include <troupe/base/decision.hpp>
 
+#include "core/runs/run_limits.hpp"
 #include "core/znodes/layout.hpp"
 #include "core/znodes/records.hpp"
 #include "decisions/nodes/change_set.hpp"
@@ -54,6 +55,7 @@ struct settings {
   /// the slot that a task has freed, but miss that task's urgent successor. Never null.
   std::shared_ptr<change_set> touched = std::make_shared<change_set>();
   std::shared_ptr<recent_ends> ends = std::make_shared<recent_ends>();  ///< Never null.
+  run_limits counts = {};
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.

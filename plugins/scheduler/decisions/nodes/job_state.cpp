@@ -66,9 +66,9 @@ bool is_full(book& with, const std::string& job) {
 
 bool has_too_many_runs(book& with, const std::string& job) {
   if (!with.tree().has_level(troupe::feature_level::v0_7))
-    return children_count(with.tree(), with.paths().runs(job)) >= most_runs_of_job;
+    return children_count(with.tree(), with.paths().runs(job)) >= with.common().counts.runs;
   const auto* trigger = with.trigger(job);
-  return trigger != nullptr && trigger->active_count() >= most_runs_of_job;
+  return trigger != nullptr && trigger->active_count() >= with.common().counts.runs;
 }
 
 void require_run_order(book& with, const std::string& job) {

@@ -23,9 +23,7 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job);
 /// Whether all jobs are paused (control.hpp).
 bool all_are_paused(book& with);
 
-/// A job with so many active runs begins no more. Below level 7, its finished runs count too.
-inline constexpr std::size_t most_runs_of_job = 8'000;
-
+/// Whether the job has reached `run_limits::runs`.
 bool has_too_many_runs(book& with, const std::string& job);
 /// The same, or a hard quota of the job is full.
 bool is_full(book& with, const std::string& job);

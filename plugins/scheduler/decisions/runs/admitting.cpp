@@ -102,7 +102,8 @@ void request_compaction_if_crowded(book& with, const std::string& job) {
   constexpr std::size_t margin = 600;
   if (with.tree().has_level(troupe::feature_level::v0_7)) return;
   const auto runs = with.tree().node(with.paths().runs(job));
-  if (runs && std::cmp_greater(runs->stat.num_children, most_runs_of_job - margin))
+  if (runs &&
+      static_cast<std::size_t>(runs->stat.num_children) + margin > with.common().counts.runs)
     with.common().retention->crowded_jobs.insert(job);
 }
 
@@ -150,7 +151,7 @@ void require_room_in_backlog(book& with, const std::string& job, std::size_t run
                                                    std::to_string(backlog.size()) +
                                                    " runs in its backlog, which " + reason);
   };
-  if (backlog.size() >= max_backlog)
+  if (backlog.size() >= with.common().counts.backlog)
     refuse_run("is the limit; try again when some have started, or spread them over several jobs");
   if (backlog.size() == 0) return;
   const auto bytes = run_bytes + static_cast<std::size_t>(backlog.bytes / 4);

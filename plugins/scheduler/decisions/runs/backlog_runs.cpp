@@ -116,7 +116,7 @@ bool start_from_backlog_now(book& with, const std::string& job, const std::strin
   if (!found) return false;
   if (has_too_many_runs(with, job)) {
     refuse(troupe::error_code::quota_exceeded,
-           "job \"" + job + "\" has " + std::to_string(most_runs_of_job) +
+           "job \"" + job + "\" has " + std::to_string(with.common().counts.runs) +
                " active runs, which is the limit; try again when some have ended");
   }
   create_out_of_turn(with, job, *found, due_at_start(with, *found));

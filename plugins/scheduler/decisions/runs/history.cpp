@@ -80,7 +80,7 @@ public:
 
 private:
   bool has_too_many_failures() {
-    return with_.order_of(job_).size(run_list::failed) > most_runs_kept &&
+    return with_.order_of(job_).size(run_list::failed) > with_.common().counts.kept &&
            !is_rerunning_failed(with_, job_);
   }
 
@@ -125,7 +125,8 @@ public:
     if (keep_failed == 0) place_.takes_recent = place_.takes_failed = true;
     if (with.tree().has_level(troupe::feature_level::v0_7)) return;
     const auto* trigger = with.trigger(job);
-    const auto max_runs = most_runs_kept + (trigger == nullptr ? 0 : trigger->active_count());
+    const auto max_runs =
+        with.common().counts.kept + (trigger == nullptr ? 0 : trigger->active_count());
     surplus_ = runs_ - std::min(runs_, max_runs);
   }
 
@@ -148,16 +149,17 @@ private:
   run_walk choose_walk() {
     if (!order_.is_complete()) return run_walk::by_name;
     const bool is_due = with_.common().retention->of(job_).next_full_walk <= with_.elapsed();
-    return runs_ <= most_runs_of_job || is_due ? run_walk::all_by_start : run_walk::old_by_start;
+    return runs_ <= with_.common().counts.runs || is_due ? run_walk::all_by_start
+                                                         : run_walk::old_by_start;
   }
 
   void finish() {
     reply_.more = surplus_ > 0 && !place_.takes_failed && place_.surplus_end == 0;
     if (reply_.more) return begin_surplus_pass(place_, surplus_);
-    // Full walks visit `most_runs_of_job` runs a minute, however large the job is.
+    // Full walks visit `run_limits::runs` runs a minute, however large the job is.
     if (place_.walk == run_walk::all_by_start) {
       with_.common().retention->of(job_).next_full_walk =
-          with_.elapsed() + static_cast<duration>(runs_ * 60'000 / most_runs_of_job);
+          with_.elapsed() + static_cast<duration>(runs_ * 60'000 / with_.common().counts.runs);
     }
     place_.walk = run_walk::done;
   }

@@ -238,7 +238,7 @@ run_reply request_run(book& with, const run_request& request) {
   const bool may_join = wanted.is_scheduled || (definition.overlap.backlog > 0 && !request.now);
   if (!may_join && is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
-                                           std::to_string(most_runs_of_job) +
+                                           std::to_string(with.common().counts.runs) +
                                            " runs, which is the limit; try again in a minute, when "
                                            "ended runs have moved to the history");
   }

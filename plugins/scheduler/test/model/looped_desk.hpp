@@ -21,7 +21,8 @@ public:
 
   /// A new leader has only the tree.
   void elect() {
-    common = settings{common.paths, common.zones, {}};
+    common = settings{
+        .paths = common.paths, .zones = common.zones, .growth = {}, .counts = common.counts};
     loop_.emplace(common.paths, loop_options{.keep_runs = keep_runs_, .rebalance = 10'000});
     for (const auto& worker : node_names(common.paths.folder("workers")))
       loop_->add({step_kind::greet, worker});

@@ -1,0 +1,28 @@
+/// The counts that limit a job's runs, beside the job's own `max_active` and `backlog`.
+#pragma once
+
+#include <cstddef>
+
+#include "core/cron/firing.hpp"
+
+namespace scheduler {
+
+/// So many runs that only wait for RetryLater do not count against `max_active`.
+inline constexpr std::size_t max_deferred_runs = 4'000;
+
+/// Below level 7, the limit of all finished runs of a job, whatever the room.
+inline constexpr std::size_t most_runs_kept = 4'000;
+
+/// A job with so many active runs begins no more. Below level 7, its finished runs count too.
+inline constexpr std::size_t most_runs_of_job = 8'000;
+
+/// A server always has the defaults. Tests scale them down, so that short histories cross them all.
+struct run_limits {
+  std::size_t listed = max_listed_runs;  ///< A larger `max_active` uses the index of active runs.
+  std::size_t deferred = max_deferred_runs;
+  std::size_t kept = most_runs_kept;
+  std::size_t runs = most_runs_of_job;
+  std::size_t backlog = max_backlog;
+};
+
+}  // namespace scheduler
