@@ -20,8 +20,8 @@ using troupe::error_code;
 using troupe::api::queues::Queues;
 using receipt_list = capnp::List<capnp::Text>::Reader;
 
-/// A take looks at so many messages that are not for it, and then finds nothing. Acknowledgements
-/// leave less of the transaction's budget for that.
+/// One run of a call skips so many messages that are not for it, and the next run continues.
+/// Acknowledgements leave less of the transaction's budget for that.
 constexpr std::size_t max_skipped = 2000, max_skipped_after_acks = 500;
 /// The size of a message in a result or a lease beside its data, at most.
 constexpr std::size_t result_overhead_bytes = 1200;
@@ -198,21 +198,24 @@ private:
 };
 
 /// Calls `visit` with ready messages behind `after` while it returns true and `found` has room.
+/// Returns where to continue if it has skipped `skip_limit` messages, and else an empty text.
 template <class Visit>
-void scan_ready(queue_store& queue, std::string after, const answer& found, std::size_t skip_limit,
-                Visit visit) {
-  for (std::size_t skipped = 0; found.missing() > 0 && skipped < skip_limit;) {
+std::string scan_ready(queue_store& queue, std::string after, const answer& found,
+                       std::size_t skip_limit, Visit visit) {
+  for (std::size_t skipped = 0; found.missing() > 0;) {
+    if (skipped >= skip_limit) return queue.behind_pending_delays(std::move(after));
     const auto ids = queue.ready_ids(after, found.missing() + std::min(skipped, max_batch));
-    if (ids.empty()) return;
+    if (ids.empty()) break;
     for (const auto& id : ids) {
       auto next = queue.find_ready(id);
       if (!next)
         ++skipped;
       else if (!found.has_room(*next) || !visit(*std::move(next)))
-        return;
+        return {};
     }
     after = ids.back();
   }
+  return {};
 }
 
 /// The same for dead letters.
@@ -235,14 +238,39 @@ bool is_last_retry_after_loss(const settings& options, const message& ready) {
          ready.deliveries >= options.max_deliveries - 1;
 }
 
-/// Moves the next ready messages into `taken`. Returns the number of messages that it has removed,
-/// including the purged, expired and malformed ones.
-std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queue, answer& taken,
-                       std::size_t skip_limit) {
+/// How far the runs of one take have skipped messages.
+struct scan_position {
+  std::string after;    ///< Empty before the first message, and after the last one.
+  std::string version;  ///< The `scan_version` at the first message.
+
+  static scan_position from_note(const std::string& note) {
+    const auto slash = note.find('/');
+    if (slash == std::string::npos) return {};
+    return {note.substr(0, slash), note.substr(slash + 1)};
+  }
+  [[nodiscard]] std::string to_note() const { return after.empty() ? "" : after + "/" + version; }
+};
+
+/// Changes when a message becomes ready, also through the end of a kazoo consumer's claim.
+std::string scan_version(sdk::txn& txn, const queue_store& queue) {
+  troupe::zxid newest{};
+  for (const auto& parent : {queue.parent(state::ready), queue.claims()})
+    if (const auto found = txn.find(parent)) newest = std::max(newest, found->stat.pzxid);
+  return std::to_string(newest.value);
+}
+
+struct scan_result {
+  std::size_t removed = 0;  ///< Includes the purged, expired and malformed messages.
+  std::string next = {};    ///< The result of `scan_ready`.
+};
+
+/// Moves the next ready messages behind `after` into `taken`.
+scan_result take_ready(sdk::txn& txn, const settings& options, queue_store& queue, answer& taken,
+                       const std::string& after, std::size_t skip_limit) {
   const auto now_ms = txn.elapsed().ms;
   std::size_t removed = 0;
   bool has_met_purged = false;
-  scan_ready(queue, {}, taken, skip_limit, [&](message&& next) {
+  auto position = scan_ready(queue, after, taken, skip_limit, [&](message&& next) {
     if (next.is_purged) {
       queue.discard(state::ready, next.id);
       queue.purges().note_deleted(state::ready);
@@ -267,7 +295,7 @@ std::size_t take_ready(sdk::txn& txn, const settings& options, queue_store& queu
     return ++removed < max_batch && !is_alone && queue.has_budget();
   });
   if (has_met_purged) queue.purges().save(txn);
-  return removed;
+  return {removed, std::move(position)};
 }
 
 void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader params,
@@ -286,7 +314,10 @@ void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader par
     set_stale(results, ack_all(in_flight, checked_receipts(queue, params.getAcks())));
   }
   const auto skip_limit = has_acks ? max_skipped_after_acks : max_skipped;
-  const auto removed = queue.has_budget() ? take_ready(txn, options, queue, taken, skip_limit) : 0;
+  auto position = scan_position::from_note(txn.previous_note());
+  const auto scan = queue.has_budget()
+                        ? take_ready(txn, options, queue, taken, position.after, skip_limit)
+                        : scan_result{};
   const delivery_info delivery{consumer_of(txn), txn.now().ms, deadline.ms};
   const auto session = params.getReleaseWithSession() ? txn.session() : troupe::session_id{};
   const auto receipts = in_flight.begin(taken.messages(), delivery, session);
@@ -301,12 +332,20 @@ void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader par
   }
   // A second run would find the acknowledged receipts stale.
   if (has_acks) return;
-  if (removed > 0) return txn.run_again();
+  if (!scan.next.empty()) {
+    if (position.after.empty()) position.version = scan_version(txn, queue);
+    position.after = scan.next;
+  }
+  if (scan.removed > 0 || !scan.next.empty()) return txn.run_again(position.to_note());
+  // A message may have arrived among the skipped ones. The timer fires after this call has begun to
+  // wait. A further run instead might never let the call end.
+  if (!position.after.empty() && position.version != scan_version(txn, queue))
+    txn.set_timer(delay_timer, queue.name() + "/" + std::string{wakeup_id}, txn.now());
   if (options.curator) queue.schedule_curator_wakeup();
   txn.wait_for(queue.parent(state::ready), sdk::wake::one_per_child);
 }
 
-/// A run skips a limited number of purged messages. Its note is the id of the last one.
+/// A run skips a limited number of messages. Its note is the id of the last one.
 void peek(sdk::txn& txn, const settings& options, Queues::PeekParams::Reader params,
           Queues::PeekResults::Builder results) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
@@ -322,11 +361,13 @@ void peek(sdk::txn& txn, const settings& options, Queues::PeekParams::Reader par
     found.add(std::move(next));
     return true;
   };
+  std::string position;
   if (params.getDead())
     scan_dead(txn, queue, after, found, visit);
   else
-    scan_ready(queue, after, found, max_skipped, visit);
+    position = scan_ready(queue, after, found, max_skipped, visit);
   if (found.empty() && purged == max_batch) return txn.run_again(after);
+  if (found.empty() && !position.empty()) return txn.run_again(position);
   found.write(results);
   if (found.empty()) return;
   const auto following = params.getDead()

@@ -230,6 +230,12 @@ std::vector<std::string> queue_store::ready_ids(std::string_view after, std::siz
   return names;
 }
 
+std::string queue_store::behind_pending_delays(std::string id) const {
+  const auto now = txn_.now().ms;
+  if (!options_.curator || !pending_curator_delay(id, now)) return id;
+  return behind_curator_delays(now + max_curator_delay_ms);
+}
+
 bool queue_store::is_claimed(const std::string& id) {
   if (!has_claims_) has_claims_ = txn_.child_count(claims()) > 0;
   return *has_claims_ && txn_.find(existing_child(claims(), id));

@@ -19,6 +19,8 @@ namespace queues {
 /// The timers' key is the queue's name, a slash and the message's id.
 inline constexpr const char* visibility_timer = "visibility";
 inline constexpr const char* delay_timer = "delay";
+/// A delay timer with this id only wakes a consumer. No delayed message has it.
+inline constexpr std::string_view wakeup_id = "wakeup";
 
 /// For names that exist in the tree, where they need not follow the SDK's rules.
 [[nodiscard]] sdk::znode existing_child(const sdk::znode& parent, std::string_view name);
@@ -76,6 +78,9 @@ public:
   [[nodiscard]] std::string new_id(std::uint16_t priority);
   /// Returns the ids of up to `limit` ready messages, in the order of delivery.
   [[nodiscard]] std::vector<std::string> ready_ids(std::string_view after, std::size_t limit);
+  /// If `id` is a message of Curator's delay queue that is not due, returns a position behind all
+  /// such messages. Otherwise returns `id`.
+  [[nodiscard]] std::string behind_pending_delays(std::string id) const;
   /// Returns nothing if the message does not exist, or is not for the caller: kazoo has claimed it,
   /// its ACL forbids it, Curator has delayed it, or it exceeds the limits. Of several items in a
   /// znode, returns the first. The caller must check `is_purged`.

@@ -53,7 +53,7 @@ void end_delay(sdk::txn& txn, const settings& options, const std::string& key) {
   queue_store queue{txn, options, name};
   auto due = queue.find(state::delayed, id);
   // Curator's own delayed messages are among the ready ones.
-  if (!due && options.curator) wake_consumer(txn, queue);
+  if (!due && (options.curator || id == wakeup_id)) wake_consumer(txn, queue);
   if (!due || queue.is_purged(state::delayed, id)) return;
   queue.remove(state::delayed, *due);
   if (due->is_corrupt) return queue.bury(*std::move(due));

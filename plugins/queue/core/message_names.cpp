@@ -12,14 +12,13 @@ constexpr std::size_t time_digits = 11;
 }  // namespace
 
 std::optional<std::int64_t> pending_curator_delay(std::string_view name, std::int64_t now_ms) {
-  constexpr std::int64_t ten_years_ms = std::int64_t{10} * 365 * 24 * 60 * 60 * 1000;
   if (!name.starts_with(curator_delay_prefix)) return std::nullopt;
   name.remove_prefix(curator_delay_prefix.size());
   if (name.find_first_not_of(hex_digits) != time_digits || name[time_digits] != '|')
     return std::nullopt;
   std::int64_t due_ms = 0;
   std::from_chars(name.data(), name.data() + time_digits, due_ms, 16);
-  if (due_ms <= now_ms || due_ms - now_ms > ten_years_ms) return std::nullopt;
+  if (due_ms <= now_ms || due_ms - now_ms > max_curator_delay_ms) return std::nullopt;
   return due_ms;
 }
 

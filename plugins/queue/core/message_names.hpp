@@ -12,6 +12,7 @@ namespace queues {
 /// Curator's `DistributedDelayQueue` names a message `queue-|TIME|SEQUENCE`. TIME is in
 /// milliseconds since the Unix epoch, and has 11 hexadecimal digits from 2004 to 2527.
 inline constexpr std::string_view curator_delay_prefix = "queue-|";
+inline constexpr std::int64_t max_curator_delay_ms = std::int64_t{10} * 365 * 24 * 60 * 60 * 1000;
 
 /// Returns the time at which the message is due, if that is within ten years after `now_ms`. The
 /// bound matters because a `DistributedIdQueue` has any text in the place of TIME.

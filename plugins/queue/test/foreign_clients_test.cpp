@@ -18,7 +18,63 @@ std::string delayed_name(std::int64_t due_ms) {
   return name + "0000000001";
 }
 
+/// Creates the znodes `PREFIX100000`, `PREFIX100001` and so on.
+void create_many(world& test, const std::string& prefix, int count) {
+  const troupe::acl open{{troupe::permission_all, {"world", "anyone"}}};
+  for (int first = 0; first < count; first += 500) {
+    troupe::multi_op batch;
+    for (int number = first; number < first + 500; ++number) {
+      batch.items.emplace_back(
+          troupe::create_op{prefix + std::to_string(100'000 + number), {}, open});
+    }
+    REQUIRE(test.zookeeper_client().write(std::move(batch)).value().front().error ==
+            error_code::ok);
+  }
+}
+
+/// A queue whose first messages, of priority 50, are all held by kazoo's consumers.
+struct claimed_world : world {
+  claimed_world() {
+    put("makes the queue");
+    drain();
+    create_many(*this, "/queues/q/taken/entry-050-0000", 20'000);
+    create_many(*this, "/queues/q/entries/entry-050-0000", 20'000);
+  }
+};
+
 }  // namespace
+
+TEST_CASE("take and peek find a message behind any number of claimed ones", "[simulation]") {
+  claimed_world test;
+  test.put("last");
+  const auto peeked = test.on_queue(&methods::peekRequest);
+  REQUIRE(peeked->getMessages().size() == 1);
+  CHECK(troupe::sdk::view_of(peeked->getMessages()[0].getData()) == "last");
+  CHECK(test.drain() == texts{"last"});
+}
+
+TEST_CASE("a waiting take gets a message that arrives among those it has skipped", "[simulation]") {
+  claimed_world test;
+  for (const auto pause : {0ms, 1ms, 2ms, 5ms, 10ms}) {
+    const auto waiting = test.begin_take({.wait_ms = 10'000});
+    test.run_for(pause);
+    test.put("first", {.priority = 1});
+    const auto taken = test.finish(waiting);
+    REQUIRE(taken->getMessages().size() == 1);
+    test.ack(taken->getMessages()[0].getReceipt());
+  }
+}
+
+TEST_CASE("a take passes all pending messages of Curator's delay queue", "[simulation]") {
+  world test{", format: curator"};
+  test.put("now");
+  const auto now = test.on_queue(&methods::peekRequest)->getMessages()[0].getPutAtMs();
+  create_many(test, "/queues/q/" + delayed_name(now + 3'600'000), 3'000);
+  const std::string_view item = "with an id";
+  REQUIRE(test.zookeeper_client().create("/queues/q/queue-|order-7|0000000001",
+                                         queues::write_frame({&item, 1})) == error_code::ok);
+  CHECK(test.drain() == texts{"now", "with an id"});
+}
 
 TEST_CASE("only the names of Curator's delay queue have a due time") {
   constexpr std::int64_t now = 0x18BCFE56800;
