@@ -16,8 +16,13 @@ add_executable(bare_follower bare_echo/follower.cpp)
 add_executable(bare_kj bare_echo/kj_server.cpp)
 target_link_libraries(bare_kj PRIVATE bare_answers PkgConfig::CAPNP)
 
+# The runner finds this library beside the programs, and preloads it into a server.
+add_library(turn_meter MODULE EXCLUDE_FROM_ALL turn_meter/turn_meter.cpp)
+set_target_properties(
+  turn_meter PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+
 # What ./dev bench builds.
-add_custom_target(bench_programs DEPENDS troupe_bench bare_epoll bare_follower bare_kj)
+add_custom_target(bench_programs DEPENDS troupe_bench bare_epoll bare_follower bare_kj turn_meter)
 
 if(TARGET troupe)
   file(GLOB micro_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/micro/*.cpp")
@@ -118,6 +123,9 @@ if(TARGET troupe_program)
   endif()
   if(TARGET plugin_queue AND TARGET plugin_topic)
     troupe_bench_test(jetstream 120)
+  endif()
+  if(TARGET plugin_scheduler AND TARGET plugin_group)
+    troupe_bench_test(turns 120)
   endif()
   if(TARGET plugin_discovery)
     troupe_bench_test(service_watchers 60)

@@ -44,6 +44,7 @@ from runner.task_crowd import TASK_CROWD
 from runner.task_logs import TASK_LOGS
 from runner.task_ratios import ONE_SLOT, RUN_CROWD
 from runner.threads import THREADS
+from runner.turns import TURNS
 from runner.undo import UNDO
 from runner.usage import USAGE
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
@@ -54,7 +55,7 @@ PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
-SINGLE |= USAGE | BACKLOG
+SINGLE |= USAGE | BACKLOG | TURNS
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
@@ -96,6 +97,8 @@ def arguments():
                "`du`: a quiet client while `troupe du` measures a million znodes; "
                "`task-instructions` counts those of a scheduler's task; "
                "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
+               "`busy-jobs` counts a task's instructions beside 200 jobs with a backlog; "
+               "`long-turns`: the serving thread's longest turn with millions of runs; "
                "`one-slot` measures what workers gain when a report returns the next task; "
                "`celery` compares Python's submitters and workers with Celery on Redis; "
                "`process-workers` compares Python's workers with threads and with processes; "

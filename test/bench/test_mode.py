@@ -41,6 +41,7 @@ from runner.task_crowd import task_crowd
 from runner.task_logs import task_logs
 from runner.task_ratios import one_slot, run_crowd
 from runner.threads import threads
+from runner.turns import long_turns
 from runner.undo import undo
 from runner.usage import du
 from runner.workloads import COMPARABLE, run_load
@@ -329,6 +330,12 @@ def test_envelope(folder):
     expect_page_rows(figures, "du")
     figures += task_logs(folder, Tiny(), ["troupe"], 200_000, 1)
     expect(all(one["value"] > 0 for one in figures if one["unit"] == "s"), f"a time is zero: {figures}")
+
+
+def test_turns(folder):
+    """The meter sees the turns of a server with 3,000 results and 300 entities."""
+    figures = long_turns(folder, Tiny(), ["troupe"], 0.001)
+    expect(len(figures) == 6 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
 
 
 def test_neighbours(folder):

@@ -24,9 +24,10 @@ CONNECTIONS = 64
 PARAMETERS = "p" * 100
 
 
-def call_all(port: int, method: str, calls: Iterable[dict[str, Any]]) -> None:
+def call_all(port: int, method: str, calls: Iterable[dict[str, Any]],
+             recipe: str = "tasks") -> None:
     """Keeps a call in flight on each connection, and leaves the processor to the server."""
-    head = (f"POST /v1/recipes/tasks/{method} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+    head = (f"POST /v1/recipes/{recipe}/{method} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
             "Content-Type: application/json\r\nContent-Length: ")
     with contextlib.ExitStack() as cleanup:
         sockets = [cleanup.enter_context(socket.create_connection(("127.0.0.1", port)))

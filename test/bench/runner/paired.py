@@ -26,6 +26,7 @@ class Timing:
     """How long things are measured."""
 
     def __init__(self, quick, rounds, duration_s=None):
+        self.quick = quick
         self.rounds = rounds or (2 if quick else 5)
         # How often a start is timed.
         self.starts = 3 if quick else 7
