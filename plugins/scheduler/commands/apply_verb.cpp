@@ -1,4 +1,6 @@
 /// `troupe tasks apply`: finds the files, has the server check them, and executes the plan.
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <ostream>
@@ -394,6 +396,15 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   if (!wish.dry_run) execute_plan(plan, stored, wish, door, at);
   at.show.record(json, summary);
   return exit_ok;
+}
+
+void show_revision(const std::string& job, std::int64_t revision, workplace& at) {
+  const auto number = std::to_string(revision);
+  const auto sentence = "job " + job + " is defined as revision " + number;
+  const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
+  at.show.record(R"({"revision":)" + number + '}',
+                 (is_terminal ? harmless(sentence) : number) + '\n');
+  if (!is_terminal) tell_terminal(at, sentence);
 }
 
 }  // namespace troupe::cli

@@ -48,8 +48,7 @@ scheduler::job_definition define_encoded_job(std::string bytes, const task_wish&
   const auto revision = door.define(wish.mount, bytes);
   if (was_programs && !is_defined_by_program(wish.mount, job.name, at))
     at.err << takeover_warning(job.name);
-  at.show.number("revision", revision);
-  tell_terminal(at, "job " + job.name + " is defined as revision " + std::to_string(revision));
+  show_revision(job.name, revision, at);
   at.err << describe_schedule(bytes);
   return job;
 }

@@ -54,6 +54,8 @@ using task_job = int (*)(const task_wish& wish, task_door& door, workplace& at);
 
 /// Prints a sentence on stderr if that is a terminal, to explain a bare value on stdout.
 void tell_terminal(workplace& at, const std::string& sentence);
+/// Reports a stored definition. A terminal gets a sentence, and a pipe only the number.
+void show_revision(const std::string& job, std::int64_t revision, workplace& at);
 /// Returns "1 run" or "2 runs".
 inline std::string count_of(std::size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");

@@ -186,6 +186,14 @@ class Habits(CommandCase):
                     shown += chunk
         return shown.decode()
 
+    def test_define_prints_a_sentence_on_a_terminal_and_the_revision_in_a_pipe(self) -> None:
+        file = self.home / "job.yaml"
+        file.write_text("{ name: worded, tasks: [ { name: a, command: 'true' } ] }")
+        words = ("tasks", "define", str(file))
+        self.assertEqual(self.on_terminal(*words), "job worded is defined as revision 1\r\n")
+        self.assertEqual(self.troupe(*words).stdout, "1\n")
+        self.assertEqual(self.on_terminal(*words, "--json"), '{"revision":1}\r\n')
+
     def test_only_a_terminal_shows_states_in_colour(self) -> None:
         self.environment |= {"TERM": "xterm", "NO_COLOR": ""}
         self.define("failed", {"name": "a", "command": "true"})
