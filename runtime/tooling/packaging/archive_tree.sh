@@ -24,6 +24,7 @@ install_product() {
   mv -T "$tree.staging/usr" "$tree"
   rm -rf "$tree.staging" "$tree/lib/systemd" "$tree/share/doc/troupe/changelog.Debian.gz"
   install -m 644 "$(dirname "$0")/../../../LICENSE" "$tree/"
+  install -m 644 "$(dirname "$0")/archive_readme.md" "$tree/README.md"
 }
 
 # add_library NAME: prints its package. dpkg knows a library under /lib or under /usr/lib.

@@ -23,6 +23,13 @@ install(CODE "execute_process(
                         \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/doc/troupe\"
                 COMMAND_ERROR_IS_FATAL ANY)"
         COMPONENT service EXCLUDE_FROM_ALL)
+# The libraries' sources have the same paths below share/troupe as in a clone, as configs/ has.
+foreach(language go java python)
+  install(DIRECTORY "${PROJECT_SOURCE_DIR}/runtime/client/${language}"
+          DESTINATION share/troupe/runtime/client COMPONENT service EXCLUDE_FROM_ALL
+          REGEX "/(__pycache__|testdata|[^/]*_test[.]go|[^/]*[.]egg-info)$" EXCLUDE
+          REGEX "/runtime/client/(java/target|python/build)$" EXCLUDE)
+endforeach()
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/runtime/client/python/troupe"
         DESTINATION lib/python3/dist-packages COMPONENT python EXCLUDE_FROM_ALL
         PATTERN __pycache__ EXCLUDE)

@@ -48,6 +48,10 @@ SERVER_FILES = {
     "./usr/share/doc/troupe/copyright", "./usr/share/doc/troupe/operate/operations.md",
     "./usr/share/doc/troupe/changelog.Debian.gz", "./usr/share/man/man1/troupe.1.gz",
     "./usr/share/bash-completion/completions/troupe", "./usr/share/zsh/vendor-completions/_troupe",
+    "./usr/share/doc/troupe/README.md", "./usr/share/troupe/runtime/client/go/go.mod",
+    "./usr/share/troupe/runtime/client/java/pom.xml",
+    "./usr/share/troupe/runtime/client/java/src/main/java/troupe/Client.java",
+    "./usr/share/troupe/runtime/client/python/pyproject.toml",
 }
 DEVELOPMENT_FILES = {
     "./usr/include/troupe/embed/deployment.hpp", "./usr/include/troupe/sdk/plugin.h",
@@ -115,6 +119,9 @@ def check_archive(build, tree):
     run("sha256sum", "--check", "--quiet", "SHA256SUMS", cwd=tree)
     check(any((tree / "share/doc/troupe/licenses").glob("libcaf-core*.txt")),
           "it loads its plugins, and has checksums and licences")
+    paths = re.findall(r"(?:bin|share)/[\w./]+", (tree / "README.md").read_text())
+    check(paths and all((tree / path).exists() for path in paths),
+          "it has a README, and every path that the README names")
 
 
 def check_manual(manual):
