@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The README's shell worker and the libraries' example workers share a scheduler."""
+"""The quickstart's shell worker and the libraries' example workers share a scheduler."""
 
 import json
 import os
@@ -118,8 +118,9 @@ class ExampleCase(CommandCase):
         self.troupe("tasks", "run", job, "--key", str(key), "--wait")
 
     def check_examples(self, takes_all_jobs: bool) -> None:
-        readme = example("README.md", "troupe worker")
-        (define, shell), = re.findall(r"(troupe tasks define.*)(troupe worker.*?) &", readme, re.S)
+        quickstart = example("docs/start/quickstart.md", "troupe worker")
+        (define, shell), = re.findall(r"(troupe tasks define.*)(troupe worker.*?) &", quickstart,
+                                      re.S)
         subprocess.run(["sh", "-ec", define], env=self.environment, capture_output=True, check=True)
         handlers = {self.worker_of(self.start_example(language, takes_all_jobs))
                     for language in LANGUAGES}

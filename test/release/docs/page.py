@@ -1,5 +1,6 @@
 """Reads the marked examples of a Markdown page. CONTRIBUTING.md describes the markers."""
 
+import itertools
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -37,14 +38,24 @@ def _read_block(lines: Iterator[tuple[int, str]], start: int, indent: str, ticks
     raise ExampleError(start, "the fenced block is not closed")
 
 
+def _read_table(lines: Iterator[tuple[int, str]], start: int) -> str:
+    """Returns the code spans of the table's last column, one on each line."""
+    commands = []
+    for _, row in itertools.takewhile(lambda line: line[1].startswith("|"), lines):
+        commands += re.findall(r"`([^`]+)`", row.rstrip("| ").rpartition("|")[2])
+    if not commands:
+        raise ExampleError(start, "a table with commands must start on the next line")
+    return "\n".join([*commands, ""])
+
+
 def _read_marker(line: int, text: str) -> Example:
     match text.split():
-        case [("run" | "background" | "server" | "output") as action]:
+        case [("run" | "background" | "server" | "output" | "table") as action]:
             return Example(line, action)
         case ["file", name] if not name.startswith("/") and ".." not in PurePosixPath(name).parts:
             return Example(line, "file", name)
     raise ExampleError(line, f"invalid marker '{text}'; write run, background, output, server, "
-                             "or file with a name inside the scratch directory")
+                             "table, or file with a name inside the scratch directory")
 
 
 def _marked_blocks(page: str) -> Iterator[Example]:
@@ -64,6 +75,9 @@ def _marked_blocks(page: str) -> Iterator[Example]:
             pending = _read_marker(number, marker[1])
             if pending.action == "server":
                 yield pending
+                pending = None
+            elif pending.action == "table":
+                yield Example(number, "run", language="sh", text=_read_table(lines, number))
                 pending = None
 
 

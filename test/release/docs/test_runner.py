@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -23,9 +24,25 @@ class Parsing(unittest.TestCase):
 
     def test_malformed_markers_are_errors(self):
         for page in (block("rnu", "true"), block("output", "x"), block("run", "a: 1", "yaml"),
-                     block("file ../x", ""), "<!-- test: run -->", "<!-- test: run -->\n```sh\n"):
+                     block("file ../x", ""), "<!-- test: run -->", "<!-- test: run -->\n```sh\n",
+                     "<!-- test: table -->\n\n| `true` |"):
             with self.subTest(page), self.assertRaises(ExampleError):
                 read_examples(page)
+
+    def test_a_table_gives_the_commands_of_its_last_column(self):
+        example, = read_examples("<!-- test: table -->\n| a | b |\n|---|---|\n"
+                                 "| `name` | `one &`<br>`two` |\n| c | `three` |\n\n`four`")
+        self.assertEqual((example.action, example.text), ("run", "one &\ntwo\nthree\n"))
+
+    def test_the_readme_quotes_its_cpp_examples_from_their_sources(self):
+        def code(text):
+            return " ".join(re.sub(r"//.*", "", text).split())
+
+        root = FOLDER.parents[2]
+        blocks = re.findall(r"```cpp\n(.*?)```", (root / "README.md").read_text("utf-8"), re.S)
+        sources = ("docs/extend/handlers.md", "configs/embedded/orders.cpp")
+        for text, source in zip(blocks, sources, strict=True):
+            self.assertIn(code(text), code((root / source).read_text("utf-8")))
 
     def test_expected_lines_match_whole_lines_in_order(self):
         self.assertIsNone(first_missing(["a ... c", "d  e"], "a b c\nother\nd e\n"))
