@@ -66,7 +66,7 @@ public:
     } catch (const troupe::decision_refused&) {
       ended.task.clear();  // The caller gets the error from `describe_run` or `describe_task`.
     }
-    accesses_ += 5 + reader.looked_back;
+    accesses_ += 5 + reader.budget.spent(work_kind::search);
     if (ended.summary && ended.summary->state == run_state::active) return std::nullopt;
     --runs_left_;
     return ended;

@@ -131,7 +131,7 @@ void serve_report(call_context& in, wire::Scheduler::ReportParams::Reader params
       replies.set(i, wire::Hearing::NOT_UNDERSTOOD);
       continue;
     }
-    const auto copied = in.with.copied;
+    const auto copied = in.with.budget.bytes();
     const auto reply = hear_report(in.with, *task, worker, *report);
     replies.set(i, static_cast<wire::Hearing>(reply));
     if (report->state != report_text::what::running) {
@@ -141,7 +141,7 @@ void serve_report(call_context& in, wire::Scheduler::ReportParams::Reader params
         in.inbox.may_be_retry = true;
     }
     // A call cannot defer reports as a full batch does, so it lets the quotas see the results.
-    if (in.with.copied == copied || !is_batch_full(in.with)) continue;
+    if (in.with.budget.bytes() == copied || !is_batch_full(in.with)) continue;
     if (!in.with.tree().is_quota_full(in.with.paths().job(task->job))) in.with.commit();
   }
   if (in.offer == nullptr || in.inbox.ended.empty()) return;

@@ -49,7 +49,7 @@ bool sweep_all(book& with, const work& what, work_done& done) {
 void take_reports(book& with, const work& what, work_done& done) {
   for (const auto& [worker, entry] : what.reports) {
     if (is_aside(with, worker, entry)) continue;
-    if (with.copied >= most_copied) {
+    if (!with.budget.may_write()) {
       done.reports_again.emplace_back(worker, entry);
       continue;
     }
@@ -77,7 +77,7 @@ void fire_all(book& with, const work& what) {
 
 /// Runs with many tasks are enough for one decision, and so are large results.
 bool has_done_enough(const book& with) {
-  return with.begun_tasks + with.followed > most_begun_beside || with.copied >= most_copied;
+  return with.budget.spent_tasks() > most_begun_beside || !with.budget.may_write();
 }
 
 }  // namespace

@@ -18,7 +18,6 @@ namespace scheduler {
 namespace {
 
 constexpr std::int32_t max_runs_per_folder = 1'000;
-constexpr std::size_t max_archive_search = 3'000;  // accesses
 constexpr std::size_t day_name_length = 8;
 constexpr std::string_view key_until_field = " key_until=";
 
@@ -37,7 +36,7 @@ struct folder_range {
 void visit_archive_folders(book& with, const std::string& job, folder_range range, auto visit) {
   for (std::size_t limit = 2;; limit = std::min<std::size_t>(2 * limit, 64)) {
     const auto page = with.tree().children_after(with.paths().history(job), range.after, limit);
-    with.looked_back += 1 + limit;
+    with.budget.spend(work_kind::search, 1 + limit);
     for (const auto& name : page)
       if (name > range.last || visit(name)) return;
     if (page.size() < limit) return;
@@ -107,7 +106,7 @@ std::optional<archived_run> find_archived(book& with, const std::string& job,
                                           const std::string& run, archive_days days) {
   std::optional<archived_run> found;
   const auto probe = [&](const std::string& folder) {
-    ++with.looked_back;
+    with.budget.spend(work_kind::search);
     found = read_archived(with, with.paths().history(job) + "/" + folder, run);
     return found.has_value();
   };
@@ -135,9 +134,7 @@ void remove_archived(book& with, const std::string& job, const archived_run& arc
   key_index{with, job}.erase(archived.run, folder);
 }
 
-bool may_look_back(const book& with, std::size_t reserve) {
-  return with.looked_back < max_archive_search + reserve;
-}
+bool may_look_back(const book& with) { return with.budget.allows(work_kind::search); }
 
 instant elapsed_end(book& with, const std::string& job, const std::string& run) {
   const auto& record = *with.run(job, run);
@@ -227,7 +224,7 @@ bool is_name_taken(book& with, const std::string& job, const std::string& run) {
 void vacate_key(book& with, const std::string& job, const std::string& run) {
   const auto* record = with.run(job, run);
   if (record == nullptr || current_run(with, job, run) != nullptr) return;
-  with.begun_tasks += record->tasks;
+  with.budget.spend(work_kind::run_task, record->tasks);
   archive_run(with, job, run);
 }
 

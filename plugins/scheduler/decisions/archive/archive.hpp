@@ -22,12 +22,12 @@ struct archive_days {
   instant since = 0, until = 0;
 };
 
-/// Returns the newest run of this name in the history. Adds its cost to `book::looked_back`.
+/// Returns the newest run of this name in the history. Adds its cost to the budget.
 std::optional<archived_run> find_archived(book& with, const std::string& job,
                                           const std::string& run, archive_days days = {});
 void remove_archived(book& with, const std::string& job, const archived_run& archived);
 /// Whether this decision can afford another search.
-bool may_look_back(const book& with, std::size_t reserve = 0);
+bool may_look_back(const book& with);
 
 /// The end of a finished run, in elapsed time.
 instant elapsed_end(book& with, const std::string& job, const std::string& run);

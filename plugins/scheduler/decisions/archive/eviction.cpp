@@ -17,8 +17,6 @@ namespace {
 constexpr std::size_t past_per_free_byte = 4;
 /// A batch evicts this fraction of a job's past, so that one search serves many records.
 constexpr std::size_t eviction_batch_divisor = 16;
-/// A decision begins no further batch or page after so many accesses. One measurement takes fewer.
-constexpr std::size_t max_eviction_cost = 3'000;
 /// The limits of a batch: its records and segments, the runs in a page, the tasks of one run.
 constexpr std::size_t max_evicted_records = 300, eviction_page_runs = 500, max_evicted_tasks = 300;
 constexpr std::size_t surplus_page_runs = 200;
@@ -127,7 +125,7 @@ backfill_range pending_backfill(book& with, const std::string& job) {
       return {trigger.backfill_from, trigger.backfill_until};
     const auto& followed = newest_definition(with, name).follows;
     jobs.insert(jobs.end(), followed.begin(), followed.end());
-    with.eviction_cost += 3 * followed.size();
+    with.budget.spend(work_kind::eviction, 3 * followed.size());
   }
   return {};
 }
@@ -193,8 +191,8 @@ private:
 
   /// Passes a page without candidates. Returns true if the next decision has to continue.
   bool advance(std::string& cursor, const std::string& last) {
-    if (!with_.has_evicted) cursor = last;  // A rollback would bring evicted records back.
-    return with_.eviction_cost >= max_eviction_cost;
+    if (!with_.seen.has_evicted) cursor = last;  // A rollback would bring evicted records back.
+    return !with_.budget.allows(work_kind::eviction);
   }
 
   bool search_history(bool failed) {
@@ -211,7 +209,7 @@ private:
   void evict_from_folder(const std::string& folder, bool failed) {
     std::vector<archived_run> entries;
     const auto names = with_.tree().children(folder);
-    with_.eviction_cost += 5 + 2 * names.size();
+    with_.budget.spend(work_kind::eviction, 5 + 2 * names.size());
     for (const auto& name : names) {
       auto entry = read_archived(with_, folder, name);
       if (entry && (entry->summary.state == run_state::failed) == failed)
@@ -255,7 +253,7 @@ private:
   std::vector<std::pair<instant, std::string>> finished_in(const std::vector<std::string>& page,
                                                            bool failed) {
     std::vector<std::pair<instant, std::string>> finished;
-    with_.eviction_cost += 1 + 2 * page.size();
+    with_.budget.spend(work_kind::eviction, 1 + 2 * page.size());
     for (const auto& entry : page) {
       const auto name = hints_.cursors_by_start ? run_in_entry(entry) : entry;
       if (with_.aside().has_run(with_.paths(), job_, name)) continue;
@@ -285,7 +283,7 @@ private:
       if (freed() > 0 || surplus == 0 || page.size() < surplus_page_runs) return freed() > 0;
       after = page.back();
       if (recent_bytes_ == 0 && advance(cursor, after)) return true;
-      if (with_.eviction_cost >= max_eviction_cost) return false;
+      if (!with_.budget.allows(work_kind::eviction)) return false;
     }
   }
 
@@ -305,7 +303,7 @@ private:
   }
 
   void archive_finished_run(const std::string& name, instant end) {
-    with_.eviction_cost += 4;
+    with_.budget.spend(work_kind::eviction, 4);
     if (end + result_grace > with_.elapsed()) {
       recent_bytes_ += small_record_bytes * (1 + with_.run(job_, name)->tasks);
       return;
@@ -330,9 +328,9 @@ private:
     }
     marks_.at = with_.elapsed();
     store_evictions(with_, job_, marks_);
-    with_.has_evicted = true;
+    with_.seen.has_evicted = true;
     if (has_surplus(with_, hints_)) measure_surplus(with_, job_);
-    with_.eviction_cost += 5 * (max_evicted_records - allowance_);
+    with_.budget.spend(work_kind::eviction, 5 * (max_evicted_records - allowance_));
     // Only a search can show that nothing is left.
     with_.common().retention->set_bytes(job_, hints_.bytes - std::min(hints_.bytes, freed()) + 1);
   }
@@ -356,7 +354,7 @@ std::size_t estimate_history(book& with, const std::string& job) {
     // Samples a folder that has more entries than all before it.
     if (count > entries) entry_bytes = estimate_children(with, history + "/" + name) / count;
     entries += count;
-    with.eviction_cost += 2;
+    with.budget.spend(work_kind::eviction, 2);
   }
   const auto folders = children_count(with.tree(), history);
   if (folders > max_measured_folders) entries = entries * folders / max_measured_folders;
@@ -386,8 +384,9 @@ std::size_t estimate_finished_runs(book& with, const std::string& job) {
 
 bool can_afford_eviction(const book& with) {
   constexpr std::size_t accesses_per_task = 10;
-  return with.eviction_cost + accesses_per_task * (with.begun_tasks + with.followed) <
-         max_eviction_cost;
+  return with.budget.allows(work_kind::eviction) &&
+         with.budget.spent(work_kind::eviction) + accesses_per_task * with.budget.spent_tasks() <
+             work_budget::share(work_kind::eviction);
 }
 
 void note_finished_run(book& with, const std::string& job, const run_record& run) {
@@ -405,9 +404,11 @@ void forget_past(book& with, const std::string& job) {
 void measure_past(book& with, const std::string& job) {
   const auto* record = with.aside().has_job(with.paths(), job) ? nullptr : with.job(job);
   if (record == nullptr || record->deleted) return forget_past(with, job);
-  with.eviction_cost += 100;  // For the samples.
+  with.budget.spend(work_kind::eviction, 100);  // For the samples.
   measure_surplus(with, job);
-  const auto logs = log_store{with}.estimate_bytes(job, with.eviction_cost);
+  std::size_t accesses = 0;
+  const auto logs = log_store{with}.estimate_bytes(job, accesses);
+  with.budget.spend(work_kind::eviction, accesses);
   with.common().retention->set_bytes(job, logs + estimate_history(with, job) +
                                               estimate_finished_runs(with, job));
 }

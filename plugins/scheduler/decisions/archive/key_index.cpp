@@ -20,7 +20,7 @@ std::optional<std::vector<std::string>> key_index::find(const std::string& run) 
   if (!has_key_index(with_)) return std::nullopt;
   const auto index = with_.tree().node(path_);
   if (!index || index->data.size() > 0) return std::nullopt;
-  with_.looked_back += 2;
+  with_.budget.spend(work_kind::search, 2);
   return folders_of(run);
 }
 

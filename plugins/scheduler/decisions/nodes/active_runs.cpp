@@ -119,7 +119,7 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
   if (record.cause == run_cause::backfill ||
       newest_definition(with, job).overlap.most_active <= with.common().counts.listed)
     return trigger.active.push_back(run);
-  with.looked_back += 10;  // A source then leaves its further requests to the next decision.
+  with.budget.spend(work_kind::search, 10);  // A source then leaves its further requests to the next decision.
   if (!record.waiting) return index_as_executing(with, job, run);
   const auto ticket = line_ticket(with.tree().next_zxid(), trigger.indexed_waiting++, run);
   run_index{with, job, "waiting"}.insert(run, ticket);
@@ -155,7 +155,7 @@ std::vector<std::string> active_runs(book& with, const std::string& job,
                                      std::pair{"executing", trigger.indexed_executing}}) {
     const auto names = run_index{with, job, index}.first(std::min(count, max_indexed));
     runs.insert(runs.end(), names.begin(), names.end());
-    with.looked_back += 2 * names.size();
+    with.budget.spend(work_kind::search, 2 * names.size());
   }
   return runs;
 }

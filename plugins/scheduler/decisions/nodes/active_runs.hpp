@@ -27,7 +27,7 @@ void note_released(book& with, const std::string& job, const std::string& run);
 bool set_deferred(book& with, const std::string& job, const std::string& run, bool is_deferred);
 
 /// The listed runs, and up to `max_indexed` of the executing and of the waiting runs in the index.
-/// Adds the cost of reading those to `book::looked_back`.
+/// Adds the cost of reading those to the budget.
 std::vector<std::string> active_runs(book& with, const std::string& job,
                                      std::uint32_t max_indexed = UINT32_MAX);
 

@@ -87,7 +87,7 @@ void add_to_backlog(book& with, const std::string& job, backlog_run run) {
   run.sequence = ++record.sequence;
   record.bytes += size_in_backlog(run);
   create_closed_node(with.tree(), with.paths().backlog_run(job, run.run), encode(run));
-  with.copied += run.parameters.size();
+  with.budget.add_bytes(run.parameters.size());
   backlog_orders orders{with, job};
   orders.insert(run);
   orders.resize_tenant(run.tenant, 1);
@@ -116,7 +116,7 @@ void move_in_backlog(book& with, const std::string& job, backlog_run run, backlo
   orders.insert(run);
   const auto path = with.paths().backlog_run(job, run.run);
   must(with.tree().set_data(path, encode(run), troupe::any_version), "write", path);
-  with.copied += run.parameters.size();
+  with.budget.add_bytes(run.parameters.size());
 }
 
 backlog_run take_next_in_line(book& with, const std::string& job) {

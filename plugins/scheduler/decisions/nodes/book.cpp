@@ -40,7 +40,7 @@ holding_record* book::holding(std::string_view worker) {
 }
 
 packed_index& book::index(const std::string& path) {
-  return indexes_.try_emplace(path, tree_, path, copied).first->second;
+  return indexes_.try_emplace(path, tree_, path, budget).first->second;
 }
 
 const trigger_record& book::mount_trigger() {

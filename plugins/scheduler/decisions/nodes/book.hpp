@@ -22,6 +22,7 @@
 #include "decisions/nodes/retention_hints.hpp"
 #include "decisions/nodes/run_order.hpp"
 #include "decisions/nodes/table.hpp"
+#include "decisions/nodes/work_budget.hpp"
 #include "decisions/nodes/worker_logins.hpp"
 
 namespace scheduler {
@@ -80,6 +81,8 @@ struct tally {
   std::vector<notice> notices;
   std::vector<run_name> ended_runs;  ///< For the clients that wait for them.
   std::size_t unannounced = 0;  ///< Failed runs that did not reach their `on_failure`.
+  std::size_t failure_events = 0;  ///< Numbers the events of this decision.
+  bool has_evicted = false;
 };
 
 /// What a layer leaves for the layers above it. `commit_decision` handles all of it, so an event
@@ -175,21 +178,7 @@ public:
   /// Of a task that exists.
   const task_definition& definition(const task_name& name, const task_record& task);
 
-  /// Tasks of the runs that this decision has begun or cancelled, about.
-  std::size_t begun_tasks = 0;
-  /// Tasks that this decision has changed for their group or for a bulk operation.
-  std::size_t followed = 0;
-  /// Bytes of payloads, parameters, results and items that this decision writes, about.
-  std::size_t copied = 0;
-  /// Nodes that were looked at to find runs in the history, about.
-  std::size_t looked_back = 0;
-  /// Accesses that were spent on eviction, about.
-  std::size_t eviction_cost = 0;
-  bool has_evicted = false;
-  /// The runs that have left a backlog, and those that have changed their state in one.
-  std::size_t backlog_starts = 0, backlog_moves = 0;
-  /// The failed runs that this decision has described, and about how many accesses that took.
-  std::size_t announced_runs = 0, announcing_cost = 0;
+  work_budget budget;
   tally seen;
   /// The path of the timer or ready task that this decision has handled last. If a decision with
   /// one step fails, the leader continues without that entry's scope.

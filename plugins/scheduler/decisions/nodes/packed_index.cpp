@@ -57,7 +57,7 @@ packed_index::chunk_map::iterator packed_index::add_chunk(const std::string& nam
 }
 
 void packed_index::mark_changed(chunk& changed) {
-  if (!std::exchange(changed.is_changed, true)) written_ += max_chunk_bytes;
+  if (!std::exchange(changed.is_changed, true)) budget_.add_bytes(max_chunk_bytes);
 }
 
 void packed_index::split_if_full(chunk& full) {

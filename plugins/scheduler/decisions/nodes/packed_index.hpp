@@ -11,6 +11,8 @@
 
 #include <troupe/base/decision.hpp>
 
+#include "decisions/nodes/work_budget.hpp"
+
 namespace scheduler {
 
 /// Creates a persistent znode that no client may read or change.
@@ -27,9 +29,9 @@ public:
   using entry = std::pair<std::string, std::string>;
   static constexpr std::size_t max_chunk_bytes = 2'048;
 
-  /// `parent` must exist before the first `set`. Each changed chunk adds its size to `written`.
-  packed_index(troupe::decision_tree& tree, std::string parent, std::size_t& written)
-      : tree_(tree), parent_(std::move(parent)), written_(written) {}
+  /// `parent` must exist before the first `set`. Each changed chunk counts against `budget`.
+  packed_index(troupe::decision_tree& tree, std::string parent, work_budget& budget)
+      : tree_(tree), parent_(std::move(parent)), budget_(budget) {}
 
   [[nodiscard]] std::optional<std::string> find(std::string_view key);
   /// Returns up to `limit` entries that begin with `prefix`, from the key `prefix + from` on.
@@ -57,7 +59,7 @@ private:
 
   troupe::decision_tree& tree_;
   const std::string parent_;
-  std::size_t& written_;
+  work_budget& budget_;
   chunk_map chunks_;  ///< The chunks that this decision has read or added, by name.
 };
 

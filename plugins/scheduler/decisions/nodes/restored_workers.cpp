@@ -22,7 +22,7 @@ void confirm_worker(book& with, const std::string& worker) {
   const auto path = with.paths().worker(worker);
   const auto registration = with.tree().node(path);
   if (!registration || !is_unconfirmed(with, *registration)) return;
-  with.copied += registration->data.size();
+  with.budget.add_bytes(registration->data.size());
   must(with.tree().set_data(path, registration->data, troupe::any_version), "write", path);
 }
 
@@ -32,7 +32,7 @@ std::string confirm_workers_after(book& with, const std::string& after) {
   const auto page = with.tree().children_after(with.paths().folder("workers"), after, page_workers);
   for (const auto& worker : page) {
     confirm_worker(with, worker);
-    if (with.copied >= page_bytes) return worker;
+    if (with.budget.bytes() >= page_bytes) return worker;
   }
   return page.size() == page_workers ? page.back() : std::string{};
 }

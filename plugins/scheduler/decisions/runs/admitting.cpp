@@ -34,10 +34,12 @@ std::optional<run_source> next_in_line(book& with, const std::string& job, const
   return source;
 }
 
-/// A decision handles runs with `most_tasks_begun` tasks in all, or a single larger one.
-bool fits_decision(const book& with, std::size_t tasks, std::size_t max_copied = most_copied) {
-  if (with.begun_tasks == 0) return with.copied < most_copied;
-  return with.copied < max_copied && with.begun_tasks + tasks <= most_tasks_begun;
+/// `max_bytes` applies from the decision's second run on.
+bool fits_decision(const book& with, std::size_t tasks,
+                   std::size_t max_bytes = work_budget::max_bytes) {
+  const auto& budget = with.budget;
+  return budget.may_write() && budget.allows(work_kind::run_task, tasks) &&
+         (budget.spent(work_kind::run_task) == 0 || budget.bytes() < max_bytes);
 }
 
 enum class run_room : std::uint8_t { fits, later, none };
@@ -47,7 +49,7 @@ run_room room_for_run(book& with, const std::string& job) {
   const bool evicts_more = evict_for_run(with, job, bytes_for_run(with, job));
   if (is_full(with, job)) return run_room::later;
   if (run_fits_tree(with, job)) return run_room::fits;
-  return evicts_more || with.begun_tasks > 0 ? run_room::later : run_room::none;
+  return evicts_more || with.budget.spent(work_kind::run_task) > 0 ? run_room::later : run_room::none;
 }
 
 bool is_spared(const run_record& run) {
@@ -62,7 +64,7 @@ bool replace_runs(book& with, const std::string& job) {
     if (run == nullptr || run->withdrawn || is_spared(*run) || is_being_deleted(with, job, name))
       return true;
     // The bytes that a cancellation writes are not known in advance.
-    if (!fits_decision(with, run->tasks, most_copied / 8)) return false;
+    if (!fits_decision(with, run->tasks, work_budget::max_bytes / 8)) return false;
     ++trigger_of(with, job).incidents.replaced_runs;
     cancel_run(with, job, name, reason::run_replaced);
     return !is_stopping(with, job, name);
@@ -121,7 +123,7 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   run.started_by = offer.user;
   run.start_id = offer.start_id;
   if (!offer.run.starts_with("k-")) run.key = offer.key;
-  with.begun_tasks += tasks_at_first(definition);
+  with.budget.spend(work_kind::run_task, tasks_at_first(definition));
   run.tenant = offer.tenant;
   if (with.tree().has_level(troupe::feature_level::v0_7)) run.priority = offer.priority;
   if (offer.request.source != run_source::backlog_run)
@@ -131,7 +133,7 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
       offer.parameters.empty() && !offer.allow_empty ? definition.parameters : offer.parameters;
   if (!parameters.empty()) {
     with.create_later(with.paths().run(job, offer.run) + "/~params", std::string{parameters});
-    with.copied += parameters.size();
+    with.budget.add_bytes(parameters.size());
   }
   arm_promise(with, job, offer.run, run);
   create_tasks(with, job, offer, definition);
@@ -306,7 +308,7 @@ void release_run(book& with, const std::string& job, const std::string& run) {
     note_request(with, job, {.source = run_source::waiting_run, .from_backfill = true});
   if (is_frozen(with, job, run)) return;  // Its bulk operation ends the tasks, or releases them.
   constexpr std::size_t release_overhead = 4;  // For the index and the bulk record.
-  with.begun_tasks += release_overhead + record.tasks;
+  with.budget.spend(work_kind::run_task, release_overhead + record.tasks);
   with.set_bulk(job, run, {bulk_phase::release});
   continue_bulk(with, job, run);
 }
@@ -340,7 +342,7 @@ bool is_overrun(book& with, const std::string& job, const schedule& when, instan
 std::size_t bytes_for_run(book& with, const std::string& job) {
   const auto& definition = newest_definition(with, job);
   // The tree does not have the records of this decision yet.
-  const auto records = with.begun_tasks + tasks_at_first(definition) + 1;
+  const auto records = with.budget.spent(work_kind::run_task) + tasks_at_first(definition) + 1;
   return records * small_record_bytes + definition.parameters.size();
 }
 

@@ -57,10 +57,6 @@ std::size_t bytes_for_run(book& with, const std::string& job);
 /// Whether the tree and the mount have room for one more run of the job.
 bool run_fits_tree(book& with, const std::string& job);
 
-/// One decision begins runs with so many tasks together, or a single larger one: what more there
-/// is has to wait for the next. So it has if the decision has copied much.
-inline constexpr std::size_t most_tasks_begun = 1000;
-
 /// At most this many bytes.
 inline constexpr std::size_t most_parameters = 64 * 1024;
 

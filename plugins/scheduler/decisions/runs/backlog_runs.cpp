@@ -20,9 +20,9 @@ namespace {
 constexpr duration backlog_poll_period = 1'000;
 
 bool may_leave_in_decision(book& with, const std::string& job) {
-  if (with.backlog_starts >= max_backlog_steps || with.copied >= most_copied / 2) return false;
-  return with.begun_tasks == 0 ||
-         with.begun_tasks + tasks_at_first(newest_definition(with, job)) <= most_tasks_begun;
+  return with.budget.allows(work_kind::backlog_start) &&
+         with.budget.bytes() < work_budget::max_bytes / 2 &&
+         with.budget.allows(work_kind::run_task, tasks_at_first(newest_definition(with, job)));
 }
 
 /// Repairs may not, because they free no room.
@@ -43,7 +43,7 @@ void create_from_backlog(book& with, const std::string& job, const backlog_run& 
   offer.key = run.key;
   offer.tenant = run.tenant;
   offer.start_id = run.start_id;
-  ++with.backlog_starts;
+  with.budget.spend(work_kind::backlog_start);
   const auto verdict = offer_run(with, job, offer);
   TROUPE_CHECK(verdict == admission::start, "a run that has left the backlog starts");
 }
@@ -97,7 +97,7 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
     const bool has_room = has_room_to_leave(with, job);
     if (has_room && (backlog.in_line == 0 || !backlog.repaired_last) &&
         has_repairs_in_line(with, job)) {
-      ++with.backlog_starts;
+      with.budget.spend(work_kind::backlog_start);
       if (!repair_next_in_line(with, job)) return false;
       backlog.repaired_last = true;
       continue;
@@ -132,7 +132,7 @@ bool cancel_in_backlog(book& with, const std::string& job, const std::string& ru
 
 void apply_held_decision(book& with, const std::string& job) {
   auto& decided = trigger_of(with, job).backlog.decided;
-  for (; decided.until != 0 && may_move_in_backlog(with); ++with.backlog_moves) {
+  for (; decided.until != 0 && may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
     auto run = first_held_run(with, job, decided.from);
     if (!run || run->time > decided.until) {
       decided = {};

@@ -19,7 +19,7 @@ namespace {
 
 /// Tasks that one batch reads. `is_batch_full` limits the tasks that it changes.
 constexpr std::size_t max_tasks_visited = 2'000;
-/// The cost of cancelling a run without its tasks, in the unit of `book::begun_tasks`.
+/// The cost of cancelling a run without its tasks, in the unit of `work_kind::run_task`.
 constexpr std::size_t cancellation_overhead = 8;
 
 /// Returns the group of a shard or item, or null for another task.
@@ -124,7 +124,7 @@ private:
       auto* task = with_.task(item);
       if (task == nullptr) refuse_unreadable(path);
       TROUPE_CHECK(!is_held(task->state) && task->place.empty(), "a started item is deleted");
-      ++with_.followed;
+      with_.budget.spend(work_kind::batch_task);
       if (is_over(task->state)) uncount_outcome(with_, item, *task, run_);
       arm(with_, timer_of(item), 0, task->timer);
       group.fence = std::max(group.fence, task->fence);
@@ -185,7 +185,7 @@ void cancel_run(book& with, const std::string& job, const std::string& run, reas
   if (record == nullptr || record->state != run_state::active || record->withdrawn) return;
   if (is_being_deleted(with, job, run)) return;
   if (!is_stopping(with, job, run)) with.set_bulk(job, run, {bulk_phase::cancel, why});
-  with.begun_tasks += cancellation_overhead + record->tasks;
+  with.budget.spend(work_kind::run_task, cancellation_overhead + record->tasks);
   continue_bulk(with, job, run);
 }
 

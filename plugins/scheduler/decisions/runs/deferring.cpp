@@ -15,7 +15,7 @@ bool only_waits_for_retry(book& with, const run_name& name, const run_record& ru
   if (run.deferred_tasks == 0) return false;
   if (run.deferred_tasks + run.over == run.tasks) return true;
   if (run.tasks > max_read_tasks || !may_look_back(with)) return false;
-  with.looked_back += 2 * std::size_t{run.tasks};
+  with.budget.spend(work_kind::search, 2 * std::size_t{run.tasks});
   return std::ranges::all_of(tasks_of(with, name.job, name.run), [&](const task_name& task) {
     const auto& record = *with.task(task);
     return record.deferred || is_over(record.state) || record.state == task_state::blocked;

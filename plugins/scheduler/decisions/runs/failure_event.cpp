@@ -20,8 +20,7 @@ using failure_json = nlohmann::ordered_json;
 /// JSON writes a byte as at most six, so an event stays below the 64 KiB of a run's parameters.
 constexpr std::size_t max_announced_tasks = 5, max_announced_log_bytes = 1000,
                       max_announced_error_bytes = 500, max_chat_error_bytes = 200;
-/// The limit of `book::announcing_cost`, which counts accesses and each 256 bytes of events.
-constexpr std::size_t max_announcing_cost = 3'000, event_bytes_per_access = 256;
+constexpr std::size_t event_bytes_per_access = 256;
 constexpr const char* failure_event_kind = "run_failed";
 
 /// Returns the first tasks that have failed themselves, and not only through their items.
@@ -30,10 +29,10 @@ std::vector<task_name> first_dead_tasks(book& with, const std::string& job, cons
   std::vector<task_name> dead;
   const auto wanted = std::min<std::size_t>(record.failed, max_announced_tasks);
   const auto goes_on = [&] {
-    return dead.size() < wanted && with.announcing_cost < max_announcing_cost;
+    return dead.size() < wanted && with.budget.allows_from_reserve(work_kind::announcement);
   };
   const auto visit = [&](const task_name& name) -> std::uint32_t {
-    ++with.announcing_cost;
+    with.budget.spend(work_kind::announcement);
     const auto* const task = with.task(name);
     if (task == nullptr) return 0;
     if (task->state == task_state::dead && task->why != reason::upstream_rule) dead.push_back(name);
@@ -53,9 +52,9 @@ std::string announced_log(book& with, const task_name& name, std::uint64_t fence
   const log_store logs{with};
   log_page page;
   // A gap ends a page, and the last page has the end of the log.
-  while (!page.complete && with.announcing_cost < max_announcing_cost) {
+  while (!page.complete && with.budget.allows_from_reserve(work_kind::announcement)) {
     page = logs.read(log_name(name, fence), page.next_offset());
-    with.announcing_cost += 4 + 2 * (max_log_tail_bytes / log_segment_bytes);
+    with.budget.spend(work_kind::announcement, 4 + 2 * (max_log_tail_bytes / log_segment_bytes));
   }
   if (!page.complete) return {};
   return page.text.substr(page.text.size() - std::min(page.text.size(), max_announced_log_bytes));
@@ -129,7 +128,7 @@ failure_event describe_failure(book& with, const std::string& job, const std::st
   for (const auto& name : first_dead_tasks(with, job, run, record))
     tasks.push_back(announced_task(with, name, reader));
   auto id = troupe::sdk::sortable_name(with.tree().next_zxid().value, 19) + "-" +
-            troupe::sdk::sortable_name(with.announced_runs++, 5);
+            troupe::sdk::sortable_name(with.seen.failure_events++, 5);
   failure_json event{{"id", id},
                      {"event", failure_event_kind},
                      {"text", chat_line(with, job, run, tasks)},
@@ -142,8 +141,8 @@ failure_event describe_failure(book& with, const std::string& job, const std::st
                      {"failed_tasks", tasks}};
   if (!record.key.empty()) event["key"] = record.key;
   auto json = event.dump(-1, ' ', false, failure_json::error_handler_t::replace);
-  with.announcing_cost += json.size() / event_bytes_per_access;
-  with.copied += json.size();
+  with.budget.spend(work_kind::announcement, json.size() / event_bytes_per_access);
+  with.budget.add_bytes(json.size());
   return {std::move(id), std::move(json)};
 }
 

@@ -203,7 +203,7 @@ private:
 
   bool archive(const std::string& run, const run_record& record, std::size_t most) {
     const auto cost = cost_of_moving(record.tasks);
-    reply_.more = spent_ > 0 && spent_ + with_.looked_back + cost > most;
+    reply_.more = spent_ > 0 && spent_ + with_.budget.spent(work_kind::search) + cost > most;
     if (reply_.more) return false;
     reply_.more = record.tasks > most_together && is_oversized(with_, job_, run);
     if (reply_.more) {
@@ -320,7 +320,7 @@ bool erase_orphaned_logs(book& with, const std::string& job) {
   log_store logs{with};
   auto& checked = with.common().retention->of(job).checked_logs;
   auto allowance = max_segments;
-  for (std::size_t i = 0; i < max_runs && with.looked_back < max_search; ++i) {
+  for (std::size_t i = 0; i < max_runs && with.budget.spent(work_kind::search) < max_search; ++i) {
     const auto run = logs.next_run(job, checked);
     if (!run.empty() && !with.tree().node(with.paths().run(job, run)) &&
         !find_archived(with, job, run) && logs.erase(job + "." + run, allowance))

@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t rerun_page_runs = 32;
 /// A decision repairs runs with this many tasks in all, or a single larger run.
 constexpr std::size_t max_rerun_tasks = 300;
-/// The cost of a repair without its tasks, in the unit of `book::begun_tasks`.
+/// The cost of a repair without its tasks, in the unit of `work_kind::run_task`.
 constexpr std::size_t rerun_overhead = 8;
 
 std::string rerun_path(book& with, const std::string& job) {
@@ -36,10 +36,10 @@ bool is_covered(book& with, const std::string& job, const std::string& run,
 bool rerun_if_it_fits(book& with, const std::string& job, const std::string& run,
                       const rerun_record& request) {
   const auto tasks = with.run(job, run)->tasks;
-  const bool fits = with.begun_tasks == 0 || with.begun_tasks + tasks <= max_rerun_tasks;
-  if (!fits || with.copied >= most_copied || !has_place_for_rerun(with, job) || is_full(with, job))
+  const bool fits = with.budget.spent(work_kind::run_task) == 0 || with.budget.spent(work_kind::run_task) + tasks <= max_rerun_tasks;
+  if (!fits || !with.budget.may_write() || !has_place_for_rerun(with, job) || is_full(with, job))
     return false;
-  with.begun_tasks += rerun_overhead + tasks;
+  with.budget.spend(work_kind::run_task, rerun_overhead + tasks);
   if (auto problem = try_rerun(with, job, run, {.latest = request.latest, .user = request.user}))
     with.seen.notices.push_back({"scheduler_run_not_repaired", job, run, "", std::move(*problem)});
   return true;

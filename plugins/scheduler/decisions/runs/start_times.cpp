@@ -7,11 +7,11 @@
 namespace scheduler {
 
 bool may_move_in_backlog(const book& with) {
-  return with.backlog_moves < max_backlog_steps && with.copied < most_copied / 2;
+  return with.budget.allows(work_kind::backlog_move) && with.budget.bytes() < work_budget::max_bytes / 2;
 }
 
 void admit_due_runs(book& with, const std::string& job) {
-  for (; may_move_in_backlog(with); ++with.backlog_moves) {
+  for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
     const auto next = next_start_time(with, job);
     if (!next || next->at > with.elapsed()) return;
     auto run = find_in_backlog(with, job, next->run);

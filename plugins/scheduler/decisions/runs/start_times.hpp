@@ -7,9 +7,6 @@
 
 namespace scheduler {
 
-/// One decision changes the state of so many runs in backlogs, and lets as many leave.
-inline constexpr std::size_t max_backlog_steps = 64;
-
 /// Whether this decision may change the state of one more run in a backlog.
 bool may_move_in_backlog(const book& with);
 

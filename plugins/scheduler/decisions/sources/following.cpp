@@ -17,8 +17,6 @@ using troupe::error_code;
 
 namespace {
 
-/// The end of a run cannot leave its searches to the next decision, as the sources of runs do.
-constexpr std::size_t follower_search_reserve = 3'000;
 
 /// The state of a job's run of this name, or nothing if it has none. A keyed run that has freed its
 /// key counts only for a `repaired` run, and only if it had not freed the key when that run began.
@@ -29,7 +27,7 @@ std::optional<run_state> state_of_namesake(book& with, const std::string& job,
   const instant since = finds_freed ? repaired->begun - with.common().keep_runs : 0;
   if (const auto* retained = with.run(job, run))
     return finds_freed && retained->ended >= since ? std::optional{retained->state} : std::nullopt;
-  if (!may_look_back(with, follower_search_reserve)) return std::nullopt;
+  if (!with.budget.allows_from_reserve(work_kind::search)) return std::nullopt;
   auto archived = archived_key_holder(with, job, run);
   if (archived) return archived->summary.state;
   if (finds_freed || due_of(run))
@@ -70,7 +68,7 @@ bool is_due_to_follow(book& with, const job_definition& follower, const std::str
   const auto verdict = judge(follower.follow_rule, counts);
   const bool lacks_run = verdict == readiness::wait && !absent.empty();
   if (verdict != readiness::go && !lacks_run) return false;
-  const bool may_search = may_look_back(with, follower_search_reserve);
+  const bool may_search = with.budget.allows_from_reserve(work_kind::search);
   if (state_of_namesake(with, follower.name, run, repaired)) return false;
   const auto remembered =
       std::max(with.common().keep_runs, duration{86'400'000} * follower.days_kept);

@@ -32,7 +32,7 @@ constexpr std::size_t most_instants = 100;
 constexpr duration look_again = 1'000;
 
 bool was_run(book& with, const std::string& job, instant due) {
-  ++with.looked_back;
+  with.budget.spend(work_kind::search);
   return with.run(job, run_of(due)) != nullptr || find_archived(with, job, run_of(due));
 }
 
@@ -161,7 +161,7 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
     const auto due = when ? next_after(*when, trigger.backfill_from - 1) : std::nullopt;
     if (!due || *due > trigger.backfill_until) return end_backfill(trigger);
     const auto evicted = evictions_of(with, job);
-    ++with.looked_back;
+    with.budget.spend(work_kind::search);
     if (!is_listed_as_evicted(evicted, *due) && !was_run(with, job, *due)) {
       const auto unrecorded =
           std::max(watermark_for(evicted, *due), lost_and_dropped_until(with, job, *due));

@@ -40,9 +40,9 @@ std::string assignment_of(book& with, const task_name& name, const task_record& 
     text.date = local_date_text(*zone, run.due);
   }
   for (const auto& [variable, value] : text.env)
-    with.copied += variable.size() + value.size();
+    with.budget.add_bytes(variable.size() + value.size());
   for (const auto& secret : text.secrets)
-    with.copied += secret.size();
+    with.budget.add_bytes(secret.size());
   return write_assignment(text);
 }
 
@@ -235,7 +235,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   if (task.attempts.size() > most_attempts_kept) task.attempts.erase(task.attempts.begin());
 
   occupy(with, name, task);
-  with.copied += definition.payload.size() + task.item.size();
+  with.budget.add_bytes(definition.payload.size() + task.item.size());
   with.seen.waited.push_back(std::max<duration>(with.elapsed() - task.ready, 0));
 
   move(with, name, task, task_state::assigned, reason::assigned);

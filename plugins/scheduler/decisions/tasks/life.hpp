@@ -20,9 +20,6 @@ void forget_attempts(task_record& task);
 /// Arms the task's timer for what comes next; after a change that is no step.
 void rearm(book& with, const task_name& name, task_record& task);
 
-/// Of `book::copied`, about, in one decision; what it writes else is small.
-inline constexpr std::size_t most_copied = 2 << 20;
-
 /// Gives a ready task to a worker: the next attempt, with an entry in its inbox.
 void hand_out(book& with, const task_name& name, task_record& task, const std::string& worker,
               const std::string& explanation);

@@ -10,8 +10,6 @@ namespace scheduler {
 
 namespace {
 
-/// Shards and items that one decision lets go, or skips: up to nine accesses each.
-constexpr std::size_t most_followed_at_once = 1'000;
 /// The stored size of an attempt without its error, explanation and log, at most.
 constexpr std::size_t bytes_per_attempt = 160;
 
@@ -56,7 +54,7 @@ void make_many(book& with, const task_name& name, task_record& group,
     one.priority = group.priority;
     one.fence = group.fence;
     one.item = items[number];
-    with.copied += one.item.size();
+    with.budget.add_bytes(one.item.size());
     with.add_task(item_name(name, number), std::move(one));
   }
 }
@@ -116,15 +114,16 @@ task_name item_name(const task_name& group, std::uint32_t number) {
 }
 
 bool is_batch_full(const book& with) {
-  return with.followed >= most_followed_at_once || with.copied >= most_copied;
+  return !with.budget.allows(work_kind::batch_task) || !with.budget.may_write();
 }
 
 void count_in_batch(book& with, const task_record& task) {
-  with.followed += is_held(task.state) ? 2 : 1;  // The worker's inbox and the timers change too.
-  with.copied += task.item.size() + task.progress.size();
+  // For a held task, the worker's inbox and the timers change too.
+  with.budget.spend(work_kind::batch_task, is_held(task.state) ? 2 : 1);
+  with.budget.add_bytes(task.item.size() + task.progress.size());
   for (const auto& attempt : task.attempts)
-    with.copied += bytes_per_attempt + attempt.error.size() + attempt.explanation.size() +
-                   attempt.log.size() + attempt.note.size();
+    with.budget.add_bytes(bytes_per_attempt + attempt.error.size() + attempt.explanation.size() +
+                   attempt.log.size() + attempt.note.size());
 }
 
 void cancel_unfinished(book& with, const task_name& name, task_record& task, reason why) {

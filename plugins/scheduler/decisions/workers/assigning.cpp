@@ -425,7 +425,7 @@ private:
     const auto& chosen = plan.chosen;
     const auto& given = plan.given;
     const auto count = std::min(chosen.size(), limits_.tasks);  // The others only reserve slots.
-    for (std::size_t i = 0; i < count && with_.copied < most_copied; ++i) {
+    for (std::size_t i = 0; i < count && with_.budget.may_write(); ++i) {
       if (!given[i]) continue;
       const auto& name = chosen[i].which->name;
       auto* task = task_at(*chosen[i].which);

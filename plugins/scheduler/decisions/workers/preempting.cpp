@@ -157,7 +157,7 @@ std::size_t preempt(book& with, const batch_limits& limits) {
   std::size_t placed = 0;
   std::set<std::size_t> hopeless;  // the next ones of a class ask for the same, and matter no more
   for (const auto& one : waiting) {
-    if (placed == limits.tasks || with.copied >= most_copied) break;
+    if (placed == limits.tasks || !with.budget.may_write()) break;
     if (hopeless.contains(one.kind) || !may_begin(with, one.what)) continue;
     if (is_stopping(with, one.which.name.job, one.which.name.run)) continue;
     if (found.place(one.which, one.what)) {

@@ -160,7 +160,7 @@ rebalance_reply rebalance(book& with, const rebalance_limits& limits,
                            [](const held_task& task) { return task.what.matters; });
   mover targets{with, limits.workers};
   for (const auto& task : finder.overdue) {
-    if (reply.moved == limits.tasks || with.copied >= most_copied) break;
+    if (reply.moved == limits.tasks || !with.budget.may_write()) break;
     if (targets.move_away(task)) ++reply.moved;
   }
   return reply;

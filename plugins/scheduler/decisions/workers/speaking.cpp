@@ -228,7 +228,7 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
     return confirm_late_end(with, name, task, by);
   if (task->stale && task->state == task_state::cancelling) return give_up(with, name, by);
   if (with.definition(name, *task).discards_result) result = {};
-  with.copied += result.size();
+  with.budget.add_bytes(result.size());
   const auto problem = problem_of(with, name, *task, result, items);
   if (!problem.empty()) {
     fail_now(with, name, *task, reason::fan_out_exceeded, "", problem);
@@ -242,8 +242,8 @@ hearing complete(book& with, const task_name& name, const claim& by, std::string
   handle_events(with);
   // Quotas see the records only at the end of the decision, so a batch that may fill one ends here.
   if (problem.empty() && needs_quota(result, items) &&
-      !with.tree().has_room(with.paths().job(name.job), with.copied))
-    with.copied = std::max(with.copied, most_copied);
+      !with.tree().has_room(with.paths().job(name.job), with.budget.bytes()))
+    with.budget.stop_writing();
   return hearing::accepted;
 }
 

@@ -146,7 +146,7 @@ void ring_entry(book& with, const std::string& entry, const troupe::sdk::outages
 tick_reply tick(book& with, std::size_t most, const troupe::sdk::outages& outages) {
   tick_reply reply;
   for (const auto& entry : due_timers(with, most)) {
-    if (with.copied >= most_copied) break;  // the next one is due at once
+    if (!with.budget.may_write()) break;  // the next one is due at once
     ++reply.handled;
     with.subject = entry;
     on_behalf_of(entry, [&] {
@@ -172,7 +172,7 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
   std::size_t read = 0;
   for (auto entry = std::upper_bound(entries.begin(), entries.end(), after); entry != entries.end();
        ++entry) {
-    reply.more = reply.handled >= most || read >= most_read || with.copied >= most_copied;
+    reply.more = reply.handled >= most || read >= most_read || !with.budget.may_write();
     if (reply.more) break;
     ++read;
     reply.last = *entry;

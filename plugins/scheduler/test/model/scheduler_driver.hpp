@@ -195,9 +195,10 @@ private:
     tree_with_quotas tree{server.tree, state.full_job, excess_znodes};
     server.transact([&](auto&) {
       book with{tree, server.common, tree.next_zxid().value};
-      while (batch_size > 0 && !is_batch_full(with))
-        ++with.followed;
-      with.followed -= batch_size;
+      if (batch_size > 0) {
+        constexpr auto kind = work_kind::batch_task;
+        with.budget.spend(kind, work_budget::share(kind) - batch_size);
+      }
       body(with);
       commit_decision(with);
       if (!commits) throw lost_decision{};
