@@ -2,11 +2,11 @@
 
 #include <troupe/base/znode_path.hpp>
 
-#include "alerts.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/workers/restoring.hpp"
 #include "leader/leader_term.hpp"
+#include "monitoring/alerts.hpp"
 
 namespace scheduler {
 

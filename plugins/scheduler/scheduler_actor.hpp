@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "job_monitor.hpp"
 #include "leader/term_context.hpp"
+#include "monitoring/job_monitor.hpp"
 
 namespace scheduler {
 

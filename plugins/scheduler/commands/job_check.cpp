@@ -13,7 +13,7 @@
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
 #include "decisions/tasks/successors.hpp"
-#include "zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 namespace troupe::cli {
 namespace {

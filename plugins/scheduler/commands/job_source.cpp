@@ -21,7 +21,7 @@
 #include "commands/foreign_formats.hpp"
 #include "commands/job_keys.hpp"
 #include "core/cron/portable_schedule.hpp"
-#include "zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "commands/date_range.hpp"
 #include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
-#include "zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 namespace troupe::cli {
 namespace {

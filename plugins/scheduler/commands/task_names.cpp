@@ -14,7 +14,7 @@
 #include "commands/date_range.hpp"
 #include "commands/task_verbs.hpp"
 #include "core/znodes/layout.hpp"
-#include "zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 namespace troupe::cli {
 namespace {

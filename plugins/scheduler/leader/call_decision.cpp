@@ -5,7 +5,7 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/calls/asked.hpp"
 #include "decisions/sources/events.hpp"
-#include "start_methods.hpp"
+#include "methods/start_methods.hpp"
 
 namespace scheduler {
 namespace {
@@ -14,7 +14,8 @@ namespace {
 /// only if there is room to spare.
 bool should_assign_after_start(book& with, const std::string& job) {
   constexpr std::size_t spare_bytes = 64 << 10;
-  return with.budget.spent(work_kind::run_task) > 0 && with.tree().has_room(with.paths().job(job), spare_bytes);
+  return with.budget.spent(work_kind::run_task) > 0 &&
+         with.tree().has_room(with.paths().job(job), spare_bytes);
 }
 
 /// Returns the first results if the call is a retry. A start's run replaces an evicted record.

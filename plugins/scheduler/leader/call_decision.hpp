@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "leader/term_context.hpp"
-#include "methods.hpp"
+#include "methods/methods.hpp"
 
 namespace scheduler {
 

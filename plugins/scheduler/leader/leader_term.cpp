@@ -5,7 +5,7 @@
 #include <kj/common.h>
 #include <troupe/sdk/log.hpp>
 
-#include "alerts.hpp"
+#include "monitoring/alerts.hpp"
 
 namespace scheduler {
 namespace {

@@ -9,7 +9,7 @@
 #include <troupe/sdk/component_context.hpp>
 
 #include "decisions/nodes/book.hpp"
-#include "zone_reader.hpp"
+#include "zones/zone_reader.hpp"
 
 namespace scheduler {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "decisions/nodes/ready_index.hpp"
-#include "job_monitor.hpp"
 #include "leader/term_context.hpp"
+#include "monitoring/job_monitor.hpp"
 
 namespace scheduler {
 

@@ -10,8 +10,8 @@
 
 #include "leader/leader_loop.hpp"
 #include "leader/shared_settings.hpp"
-#include "leader/waiter_sets.hpp"
-#include "numbers.hpp"
+#include "methods/waiter_sets.hpp"
+#include "monitoring/numbers.hpp"
 
 namespace scheduler {
 

@@ -4,7 +4,7 @@
 
 #include <random>
 
-#include "leader/waiter_sets.hpp"
+#include "methods/waiter_sets.hpp"
 #include "world.hpp"
 
 namespace scheduler_tests::awaiting {

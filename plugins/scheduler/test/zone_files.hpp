@@ -5,7 +5,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "../zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 namespace scheduler_tests {
 

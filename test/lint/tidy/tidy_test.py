@@ -196,6 +196,16 @@ class TidyTest(unittest.TestCase):
         self.assertIn("above the layer tasks", *messages(("tasks/b", "runs/a")))
         self.assertIn("not a layer", *messages(("other/a", "runs/b")))
 
+    def test_keeps_the_layers_around_the_decisions_of_the_scheduler(self):
+        def messages(path, header):
+            source = SourceFile(f"plugins/scheduler/{path}.cpp", f'#include "{header}.hpp"')
+            return [entry[3] for entry in tidy.check([source])]
+
+        self.assertEqual(messages("leader/a", "methods/b"), [])
+        self.assertIn("above the layer methods", *messages("methods/b", "leader/a"))
+        self.assertIn("above the layer leader", *messages("leader/a", "scheduler_actor"))
+        self.assertIn("in no layer", *messages("loose", "methods/b"))
+
     def test_lets_no_include_cycle_appear_or_grow(self):
         def found(known, *arrows):
             files = [SourceFile("test/lint/tidy/include_cycles.txt",

@@ -119,7 +119,8 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
   if (record.cause == run_cause::backfill ||
       newest_definition(with, job).overlap.most_active <= with.common().counts.listed)
     return trigger.active.push_back(run);
-  with.budget.spend(work_kind::search, 10);  // A source then leaves its further requests to the next decision.
+  with.budget.spend(work_kind::search,
+                    10);  // A source then leaves its further requests to the next decision.
   if (!record.waiting) return index_as_executing(with, job, run);
   const auto ticket = line_ticket(with.tree().next_zxid(), trigger.indexed_waiting++, run);
   run_index{with, job, "waiting"}.insert(run, ticket);

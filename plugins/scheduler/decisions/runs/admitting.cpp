@@ -49,7 +49,8 @@ run_room room_for_run(book& with, const std::string& job) {
   const bool evicts_more = evict_for_run(with, job, bytes_for_run(with, job));
   if (is_full(with, job)) return run_room::later;
   if (run_fits_tree(with, job)) return run_room::fits;
-  return evicts_more || with.budget.spent(work_kind::run_task) > 0 ? run_room::later : run_room::none;
+  return evicts_more || with.budget.spent(work_kind::run_task) > 0 ? run_room::later
+                                                                   : run_room::none;
 }
 
 bool is_spared(const run_record& run) {

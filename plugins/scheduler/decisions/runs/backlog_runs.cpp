@@ -132,7 +132,8 @@ bool cancel_in_backlog(book& with, const std::string& job, const std::string& ru
 
 void apply_held_decision(book& with, const std::string& job) {
   auto& decided = trigger_of(with, job).backlog.decided;
-  for (; decided.until != 0 && may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
+  for (; decided.until != 0 && may_move_in_backlog(with);
+       with.budget.spend(work_kind::backlog_move)) {
     auto run = first_held_run(with, job, decided.from);
     if (!run || run->time > decided.until) {
       decided = {};

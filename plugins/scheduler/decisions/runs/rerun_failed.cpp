@@ -36,7 +36,8 @@ bool is_covered(book& with, const std::string& job, const std::string& run,
 bool rerun_if_it_fits(book& with, const std::string& job, const std::string& run,
                       const rerun_record& request) {
   const auto tasks = with.run(job, run)->tasks;
-  const bool fits = with.budget.spent(work_kind::run_task) == 0 || with.budget.spent(work_kind::run_task) + tasks <= max_rerun_tasks;
+  const bool fits = with.budget.spent(work_kind::run_task) == 0 ||
+                    with.budget.spent(work_kind::run_task) + tasks <= max_rerun_tasks;
   if (!fits || !with.budget.may_write() || !has_place_for_rerun(with, job) || is_full(with, job))
     return false;
   with.budget.spend(work_kind::run_task, rerun_overhead + tasks);

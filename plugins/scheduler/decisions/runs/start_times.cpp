@@ -7,7 +7,8 @@
 namespace scheduler {
 
 bool may_move_in_backlog(const book& with) {
-  return with.budget.allows(work_kind::backlog_move) && with.budget.bytes() < work_budget::max_bytes / 2;
+  return with.budget.allows(work_kind::backlog_move) &&
+         with.budget.bytes() < work_budget::max_bytes / 2;
 }
 
 void admit_due_runs(book& with, const std::string& job) {

@@ -1,4 +1,4 @@
-#include "leader/poll_directory.hpp"
+#include "methods/poll_directory.hpp"
 
 #include <utility>
 

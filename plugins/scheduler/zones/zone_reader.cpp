@@ -1,4 +1,4 @@
-#include "zone_reader.hpp"
+#include "zones/zone_reader.hpp"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "leader/waiter_sets.hpp"
+#include "methods/waiter_sets.hpp"
 
 #include <algorithm>
 

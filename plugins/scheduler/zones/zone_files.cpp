@@ -1,4 +1,4 @@
-#include "zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 #include <filesystem>
 #include <fstream>

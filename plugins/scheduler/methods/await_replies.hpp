@@ -7,7 +7,7 @@
 
 #include "codec/result_fields.hpp"
 #include "decisions/nodes/book.hpp"
-#include "leader/waiter_sets.hpp"
+#include "methods/waiter_sets.hpp"
 
 namespace scheduler {
 

@@ -1,4 +1,4 @@
-#include "job_monitor.hpp"
+#include "monitoring/job_monitor.hpp"
 
 #include <algorithm>
 

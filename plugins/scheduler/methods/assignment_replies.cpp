@@ -1,4 +1,4 @@
-#include "assignment_replies.hpp"
+#include "methods/assignment_replies.hpp"
 
 #include <algorithm>
 #include <numeric>

@@ -1,4 +1,4 @@
-#include "call_context.hpp"
+#include "methods/call_context.hpp"
 
 #include <algorithm>
 #include <utility>

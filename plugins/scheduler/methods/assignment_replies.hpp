@@ -14,7 +14,7 @@
 #include "codec/result_fields.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/workers/assigning.hpp"
-#include "leader/poll_directory.hpp"
+#include "methods/poll_directory.hpp"
 
 namespace scheduler {
 

@@ -1,4 +1,4 @@
-#include "alerts.hpp"
+#include "monitoring/alerts.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "methods.hpp"
+#include "methods/methods.hpp"
 
 #include <algorithm>
 
@@ -26,8 +26,8 @@
 #include "decisions/sources/program_jobs.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/workers/restoring.hpp"
-#include "start_methods.hpp"
-#include "worker_methods.hpp"
+#include "methods/start_methods.hpp"
+#include "methods/worker_methods.hpp"
 
 namespace scheduler {
 namespace {

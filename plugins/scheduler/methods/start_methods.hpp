@@ -7,7 +7,7 @@
 
 #include <troupe/sdk/typed_recipe.hpp>
 
-#include "call_context.hpp"
+#include "methods/call_context.hpp"
 
 namespace scheduler {
 

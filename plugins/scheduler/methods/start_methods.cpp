@@ -1,4 +1,4 @@
-#include "start_methods.hpp"
+#include "methods/start_methods.hpp"
 
 #include "codec/name_params.hpp"
 #include "core/runs/start_id.hpp"

@@ -11,7 +11,7 @@
 
 #include <troupe/sdk/ports.hpp>
 
-#include "zone_files.hpp"
+#include "zones/zone_files.hpp"
 
 namespace scheduler {
 

@@ -10,12 +10,12 @@
 
 #include <troupe/sdk/recipe.hpp>
 
-#include "assignment_replies.hpp"
-#include "await_replies.hpp"
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/work.hpp"
+#include "methods/assignment_replies.hpp"
+#include "methods/await_replies.hpp"
 
 namespace scheduler {
 

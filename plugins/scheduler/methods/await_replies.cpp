@@ -1,4 +1,4 @@
-#include "await_replies.hpp"
+#include "methods/await_replies.hpp"
 
 #include <algorithm>
 #include <optional>

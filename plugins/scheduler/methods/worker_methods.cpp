@@ -1,9 +1,8 @@
-#include "worker_methods.hpp"
+#include "methods/worker_methods.hpp"
 
 #include <algorithm>
 #include <optional>
 
-#include "assignment_replies.hpp"
 #include "codec/amounts.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
@@ -14,6 +13,7 @@
 #include "decisions/tasks/successors.hpp"
 #include "decisions/workers/speaking.hpp"
 #include "decisions/workers/watching.hpp"
+#include "methods/assignment_replies.hpp"
 
 namespace scheduler {
 namespace {

@@ -1,4 +1,4 @@
-#include "numbers.hpp"
+#include "monitoring/numbers.hpp"
 
 namespace scheduler {
 
