@@ -191,9 +191,10 @@ interface Scheduler {
   # runs with `reset`.
 
   rerunFailed @23 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, latest :Bool)
-              -> (runs :UInt32) $Recipe.sessionless;
+              -> (runs :UInt32, evicted :UInt32 $Recipe.addedIn(8)) $Recipe.sessionless;
   # Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
-  # `max_active`. Returns their number. It needs feature level 7.
+  # `max_active`. Returns their number. It needs feature level 7. `evicted` counts the failed runs
+  # that cannot be repaired, because they moved to the history early for lack of room.
 }
 
 struct AwaitedRun {
@@ -360,6 +361,8 @@ struct EvictionRecord {
   listedAfter @4 :Int64;
   listedUntil @5 :Int64;
   listed @6 :List(Int64);       # All evicted fire times in (listedAfter, listedUntil], ascending.
+  failures @7 :UInt32;          # The failed runs that were evicted early.
+  failuresAt @8 :Int64;         # The last such eviction, in elapsed time.
 }
 
 struct OnceRecord {

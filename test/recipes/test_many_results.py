@@ -98,6 +98,31 @@ class ManyResults(ResultCase):
         self.assertFalse(self.is_archived(keys[-KEPT]) or self.is_archived("0"))
 
 
+class EvictedFailures(ResultCase):
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}", "tree.max_bytes": "2MiB"}
+
+    def test_doctor_and_rerun_count_the_failed_runs_that_lacked_room(self) -> None:
+        self.hire("lossy")
+        for key in range(30):
+            self.call("start_run", job="lossy", key=str(key), parameters="x" * 60_000)
+        self.execute("lossy", 30, "failed")
+        # A new definition makes the leader measure the job now, and not within a minute.
+        self.define("lossy", {"name": "a", "max_attempts": 2})
+
+        def doctor() -> str:
+            return subprocess.run([troupe_program(), "doctor"], env=self.environment, text=True,
+                                  capture_output=True, check=False).stdout
+
+        wait_until(lambda: "can no longer be repaired" in doctor(), "the finding")
+        reply = self.call("rerun_failed", job="lossy")
+        self.assertEqual(reply["runs"] + reply["evicted"], 30)
+        count = f"{reply['evicted']} failed runs"
+        self.assertIn(f"{count} cannot be repaired",
+                      self.troupe("tasks", "rerun", "lossy", "--failed").stderr)
+        wait_until(lambda: f"{count} can no longer be repaired" in doctor(), "the count")
+
+
 class KeysAndRepairs(ResultCase):
     api = Api(free_port())
     options = {"http.listen": f"127.0.0.1:{api.port}"}

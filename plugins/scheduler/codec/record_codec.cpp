@@ -336,32 +336,6 @@ bool decode(std::string_view bytes, pool_record& to) {
   });
 }
 
-troupe::blob encode(const eviction_record& record) {
-  return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    const bool is_extended = record.keys_until != 0 || record.listed_until != 0;
-    auto root = init_record<wire::EvictionRecord>(pointer, is_extended, 3, 0);
-    root.setFireTime(record.fire_time);
-    root.setKeyedEnd(record.keyed_end);
-    root.setAt(record.at);
-    if (!is_extended) return;
-    root.setKeysUntil(record.keys_until);
-    root.setListedAfter(record.listed_after);
-    root.setListedUntil(record.listed_until);
-    root.setListed(kj::arrayPtr(record.listed.data(), record.listed.size()));
-  });
-}
-
-bool decode(std::string_view bytes, eviction_record& to) {
-  return read_into<wire::EvictionRecord>(bytes, [&](wire::EvictionRecord::Reader root) {
-    to = {root.getFireTime(), root.getKeyedEnd(), root.getAt(), root.getKeysUntil()};
-    to.listed_after = root.getListedAfter();
-    to.listed_until = root.getListedUntil();
-    for (const auto due : root.getListed())
-      to.listed.push_back(due);
-    return std::ranges::is_sorted(to.listed);
-  });
-}
-
 troupe::blob encode(const once_record& record) {
   return encoded<wire::OnceRecord>([&](wire::OnceRecord::Builder root) {
     root.setSlot(record.slot);

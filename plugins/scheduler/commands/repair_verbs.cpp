@@ -105,6 +105,11 @@ int rerun_failed_runs(const task_wish& wish, task_door& door, workplace& at) {
                        "them, or name each RUN that `troupe tasks runs " +
                        job + " --state failed` lists");
   at.show.number("runs", reply->runs);
+  if (reply->evicted > 0) {
+    at.err << "troupe: " << count_of(reply->evicted, "failed run")
+           << " cannot be repaired, because the scheduler evicted them for lack of room; raise the "
+              "job's quota, max_mount_bytes or tree.max_bytes\n";
+  }
   if (reply->runs == 0) {
     at.err << "troupe: the job " << job << " has no failed run that can be repaired\n";
     return exit_ok;

@@ -74,6 +74,7 @@ job_health health_of_job(book& with, const std::string& job) {
   health.is_quota_full =
       with.tree().is_quota_full(with.paths().job(job)) || waits_for_room(with, job);
   health.is_retention_cut_short = is_retention_cut_short(with, job);
+  if (health.is_retention_cut_short) health.evicted_failures = evicted_failures(with, job);
   health.held = held_range(*trigger);
   if (trigger->backlog.sequence != 0) survey_backlog(with, job, health);
   const auto& incidents = trigger->incidents;

@@ -1,6 +1,7 @@
 /// Read-only decisions for metrics and findings.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <vector>
@@ -26,7 +27,8 @@ struct job_health {
   bool is_always_replaced = false;
   instant last_lost = 0;  ///< Like `last_missed`, for the fire times of a restore's lost interval.
   backlog_status backlog = {};
-  bool is_backlog_full = false;  ///< It has nine tenths of the runs that it may have.
+  bool is_backlog_full = false;        ///< It has nine tenths of the runs that it may have.
+  std::uint32_t evicted_failures = 0;  ///< Only with `is_retention_cut_short`.
 };
 
 struct job_survey {

@@ -8,6 +8,7 @@
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
 #include "core/cron/portable_schedule.hpp"
+#include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backfill_report.hpp"
 #include "decisions/calls/control.hpp"
@@ -168,6 +169,7 @@ void serve_rerun_failed(call_context& in, calls::RerunFailedParams::Reader param
                         calls::RerunFailedResults::Builder results) {
   const auto runs = rerun_failed(in.with, job_param(params), params.getLatest(), calling_user(in));
   results.setRuns(static_cast<std::uint32_t>(runs));
+  results.setEvicted(evicted_failures(in.with, job_param(params)));
 }
 
 void control_repair(call_context& in, calls::ControlParams::Reader params,

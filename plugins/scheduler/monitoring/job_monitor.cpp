@@ -328,11 +328,15 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
       {"scheduler_quota_full", "jobs at a limit, which can miss runs and drop output",
        "run `troupe quota`. Delete runs, or raise the quota, max_mount_bytes or tree.max_bytes"},
       "is at a limit, and can miss runs and drop output", jobs_with(&job_health::is_quota_full));
+  auto cut_short = jobs_with(&job_health::is_retention_cut_short);
+  for (auto& [job, note] : cut_short)
+    if (const auto count = jobs_.at(job).health.evicted_failures; count > 0)
+      note = troupe::health::quantity(count, "failed run") + " can no longer be repaired";
   add_job_finding(facts,
                   {"scheduler_retention_cut_short", "jobs that lose history or logs early",
                    "raise their quota, max_mount_bytes or the tree's max_bytes, or lower their "
                    "history_days"},
-                  "loses history or logs early", jobs_with(&job_health::is_retention_cut_short));
+                  "loses history or logs early", cut_short);
   add_job_finding(facts,
                   {"scheduler_no_worker", "jobs whose tasks no worker can take",
                    "run `troupe tasks waiting`, and start a worker that fits"},

@@ -231,6 +231,7 @@ void for_each_record(F f) {
   f("holding-4", holding);
   f("eviction-1", eviction_record{1, 2, 3});
   f("eviction-2", eviction_record{9, 2, 3, 4, 5, 8, {6, 7}});
+  f("eviction-3", eviction_record{9, 2, 3, 4, 5, 8, {6, 7}, 1'000, 10});
   f("pool-1", pool_record{10, 4, true});
   f("once-1", once_record{5, 7, 1'766'000'000'000});
 }

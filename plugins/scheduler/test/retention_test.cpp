@@ -136,13 +136,15 @@ TEST_CASE("retention: the oldest records go first, and failed runs last", "[rete
   desk.compact_after(0, desk.archived("k-y"));
   CHECK(desk.segments() == 2);
   CHECK(desk.has_node("/tasks/eu/runs/j/k-failed"));
+  desk.pass(retention_hour);
+  CHECK_FALSE(desk.decide(is_cut_short));
   desk.start("active");
   desk.compact_after(0, "/");
   CHECK(desk.node_names("/tasks/eu/runs/j") == std::set<std::string>{"k-active", "k-newest"});
   CHECK(desk.node_names("/tasks/eu/history/j").empty());
-  CHECK(desk.events.count("scheduler_retention_cut_short") == 1);
+  CHECK(desk.events.count("scheduler_retention_cut_short") == 2);
   CHECK(desk.decide(is_cut_short));
-  desk.pass(retention_hour);
+  desk.pass(one_day);  // A failed run was among the evicted ones.
   CHECK_FALSE(desk.decide(is_cut_short));
 }
 

@@ -10,10 +10,11 @@ namespace scheduler {
 /// So many runs that only wait for RetryLater do not count against `max_active`.
 inline constexpr std::size_t max_deferred_runs = 4'000;
 
-/// Below level 7, the limit of all finished runs of a job, whatever the room.
+/// The threshold of the surplus (surplus.hpp). Below level 7, the limit of all finished runs.
 inline constexpr std::size_t most_runs_kept = 4'000;
 
-/// A job with so many active runs begins no more. Below level 7, its finished runs count too.
+/// Below level 8, a job with so many active runs begins no more, because an older leader may list
+/// them all in one decision. Below level 7, its finished runs count too.
 inline constexpr std::size_t most_runs_of_job = 8'000;
 
 /// A server always has the defaults. Tests scale them down, so that short histories cross them all.

@@ -330,6 +330,8 @@ struct eviction_record {
   /// For a backfill: all evicted fire times in (listed_after, listed_until], ascending.
   instant listed_after = 0, listed_until = 0;
   std::vector<instant> listed = {};
+  std::uint32_t failures = 0;  ///< The failed runs that were evicted early. Needs level 8.
+  instant failures_at = 0;     ///< The last such eviction, in elapsed time.
   bool operator==(const eviction_record&) const = default;
 };
 

@@ -44,6 +44,41 @@ void visit_archive_folders(book& with, const std::string& job, folder_range rang
   }
 }
 
+/// The tree lists children only in ascending order. So this divides the folders that begin with a
+/// prefix by their next character, until they fit a page.
+struct backward_folder_search {
+  static constexpr std::size_t page_folders = 128;
+
+  void collect(const std::string& prefix) {
+    if (found.size() >= limit || prefix >= end || list(prefix, 1).empty()) return;
+    auto names = list(prefix, page_folders);
+    if (names.size() == page_folders) {
+      for (const char next : std::string_view{"9876543210-"})
+        collect(prefix + next);
+      names.resize(names.front() == prefix ? 1 : 0);
+    }
+    found.insert(found.end(), names.rbegin(), names.rend());
+  }
+
+  std::vector<std::string> list(const std::string& prefix, std::size_t count) {
+    auto after = prefix;
+    if (!after.empty()) {
+      --after.back();
+      after += '~';
+    }
+    auto names = tree.children_after(path, after, count);
+    accesses += 1 + (names.empty() ? 0 : std::min(count, folders));
+    std::erase_if(names,
+                  [&](const auto& name) { return !name.starts_with(prefix) || name >= end; });
+    return names;
+  }
+
+  troupe::decision_tree& tree;
+  std::string path, end;
+  std::size_t limit = 0, folders = children_count(tree, path), accesses = 0;
+  std::vector<std::string> found = {};
+};
+
 /// 20261122, 20261122-0001 and so on. After 20261122-9999 comes 20261122-9999-000001.
 std::string next_archive_folder(const std::string& name) {
   const auto day = name.substr(0, day_name_length);
@@ -135,6 +170,16 @@ void remove_archived(book& with, const std::string& job, const archived_run& arc
 }
 
 bool may_look_back(const book& with) { return with.budget.allows(work_kind::search); }
+
+std::vector<std::string> archive_folders_before(book& with, const std::string& job,
+                                                const std::string& end, std::size_t limit,
+                                                std::size_t& accesses) {
+  backward_folder_search search{with.tree(), with.paths().history(job), end, limit};
+  search.collect({});
+  accesses += search.accesses;
+  search.found.resize(std::min(search.found.size(), limit));
+  return std::move(search.found);
+}
 
 instant elapsed_end(book& with, const std::string& job, const std::string& run) {
   const auto& record = *with.run(job, run);

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "decisions/archive/outcome.hpp"
 
@@ -28,6 +29,13 @@ std::optional<archived_run> find_archived(book& with, const std::string& job,
 void remove_archived(book& with, const std::string& job, const archived_run& archived);
 /// Whether this decision can afford another search.
 bool may_look_back(const book& with);
+
+/// Returns up to `limit` folders of the job's history whose names sort before `end`, the last one
+/// first. A busy job can have more folders than a decision may list. Adds its cost to `accesses`:
+/// a few thousand at most, for a `limit` of about a hundred.
+std::vector<std::string> archive_folders_before(book& with, const std::string& job,
+                                                const std::string& end, std::size_t limit,
+                                                std::size_t& accesses);
 
 /// The end of a finished run, in elapsed time.
 instant elapsed_end(book& with, const std::string& job, const std::string& run);

@@ -7,110 +7,36 @@
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/outcome.hpp"
+#include "decisions/archive/past_size.hpp"
 #include "decisions/archive/surplus.hpp"
+#include "decisions/archive/victims.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 
 namespace scheduler {
 namespace {
 
-constexpr std::size_t past_per_free_byte = 4;
 /// A batch evicts this fraction of a job's past, so that one search serves many records.
 constexpr std::size_t eviction_batch_divisor = 16;
 /// The limits of a batch: its records and segments, the runs in a page, the tasks of one run.
 constexpr std::size_t max_evicted_records = 300, eviction_page_runs = 500, max_evicted_tasks = 300;
 constexpr std::size_t surplus_page_runs = 200;
-constexpr std::size_t max_measured_folders = 256, max_sorted_runs = 5'000;
 /// The estimates are too coarse to rule out a smaller run.
 constexpr std::size_t large_run_bytes = 32 << 10;
 constexpr duration budget_check_period = 1'000, eviction_idle_time = 2'000;
+/// For a job without active or recent runs, so that thousands of them do not use up the decisions.
+constexpr duration quiet_idle_time = 60'000;
 constexpr duration eviction_cursor_life = 600'000, cut_short_time = 3'600'000;
 
 bool can_evict(book& with) { return with.tree().has_level(troupe::feature_level::v0_5); }
 
-bool mount_has_room(book& with, std::size_t bytes) {
-  return with.tree().has_room(with.paths().folder("runs"), bytes);
+/// Whether a write of about `bytes` may be refused. The estimates omit indexes and timers.
+bool is_room_tight(book& with, const std::string& job, std::size_t bytes) {
+  return bytes > 0 && !job_has_room(with, job, 2 * bytes + (4 << 10));
 }
 
-/// Some quotas count paths. With paths of one length, jobs that share a limit have the same room.
-bool job_has_room(book& with, const std::string& job, std::size_t bytes) {
-  auto path = with.paths().job(job) + "/_";
-  path.append(64 - std::min<std::size_t>(job.size(), 64), '_');
-  return with.tree().has_room(path, bytes);
-}
-
-/// Returns the smallest number of bytes that does not fit, or `limit` if that is less.
-std::size_t room_of_job(book& with, const std::string& job, std::size_t limit) {
-  std::size_t low = 0;
-  while (low < limit) {
-    const auto middle = low + (limit - low) / 2;
-    if (job_has_room(with, job, middle)) {
-      low = middle + 1;
-    } else {
-      limit = middle;
-    }
-  }
-  return low;
-}
-
-/// Estimates the size of a znode's children from the median of a sample.
-std::size_t estimate_children(book& with, const std::string& parent) {
-  std::vector<std::size_t> sizes;
-  for (const auto& name : with.tree().sample_children(parent)) {
-    const auto path = parent + "/" + name;
-    sizes.push_back(stored_bytes(path, with.tree().node(path).value().data.size()));
-  }
-  std::ranges::sort(sizes);
-  return sizes.empty() ? 0 : sizes[sizes.size() / 2] * children_count(with.tree(), parent);
-}
-
-bool can_give_way(book& with, const retention_hints::job_hints& hints) {
-  return hints.bytes > 0 && hints.idle_until <= with.elapsed();
-}
-
-struct eviction_candidates {
-  std::string largest = {};  ///< Of the jobs with a surplus, if there are any.
-  std::size_t bytes = 0;     ///< Of all together.
-};
-
-eviction_candidates candidates_where(book& with, auto is_included) {
-  eviction_candidates found;
-  std::pair<bool, std::size_t> max_rank;
-  for (const auto& [job, hints] : with.common().retention->jobs()) {
-    if (!can_give_way(with, hints) || !is_included(job)) continue;
-    found.bytes += hints.bytes;
-    const std::pair rank{has_surplus(with, hints), hints.bytes};
-    if (rank > max_rank) found.largest = job;
-    max_rank = std::max(max_rank, rank);
-  }
-  return found;
-}
-
-/// The jobs that count against the limit which refuses `bytes` of `job`.
-eviction_candidates candidates_at_limit(book& with, const std::string& job, std::size_t bytes) {
-  const auto room = room_of_job(with, job, bytes);
-  const bool is_mount_full = !mount_has_room(with, room);
-  return candidates_where(with, [&](const std::string& other) {
-    return is_mount_full ||
-           (!job_has_room(with, other, room) && (room == 0 || job_has_room(with, other, room - 1)));
-  });
-}
-
-/// These two return the job that has to give way, or an empty name.
-std::string victim_in_mount(book& with, std::size_t bytes) {
-  if (mount_has_room(with, bytes + with.common().retention->total_bytes() / past_per_free_byte))
-    return {};
-  const auto all = candidates_where(with, [](const std::string&) { return true; });
-  return mount_has_room(with, bytes + all.bytes / past_per_free_byte) ? "" : all.largest;
-}
-
-std::string victim_for_job(book& with, const std::string& job, std::size_t bytes) {
-  if (!job_has_room(with, job, bytes)) return candidates_at_limit(with, job, bytes).largest;
-  if (auto victim = victim_in_mount(with, bytes); !victim.empty()) return victim;
-  const auto& own = with.common().retention->of(job);
-  const bool is_over =
-      can_give_way(with, own) && !job_has_room(with, job, bytes + own.bytes / past_per_free_byte);
-  return is_over ? job : "";
+std::uint32_t current_failures(const book& with, const eviction_record& marks) {
+  return with.elapsed() < marks.failures_at + repair_window ? marks.failures : 0;
 }
 
 /// The job's backfill, or else that of the nearest job that it follows.
@@ -130,8 +56,8 @@ backfill_range pending_backfill(book& with, const std::string& job) {
   return {};
 }
 
-/// What a batch may take.
-enum class eviction_reach : std::uint8_t { surplus, past, newest_run };
+/// What a batch may take. `past_at_once` does not wait for recent runs, because a write lacks room.
+enum class eviction_reach : std::uint8_t { surplus, past, past_at_once, newest_run };
 
 /// Evicts the first records of one job in this order: the surplus, the history, the finished runs,
 /// and then both again for failed runs. A finished run outside the surplus first loses its logs,
@@ -159,27 +85,50 @@ public:
 
   /// Returns false if the job has nothing left to evict.
   bool run() {
-    const auto surplus = surplus_of(with_, hints_);
-    if (search_surplus(false, surplus.successes) || search_surplus(true, surplus.failures)) {
-      if (freed() > 0) record();
-      return true;
-    }
-    // Other records do not go in place of runs that can go in a moment.
-    if (reach_ == eviction_reach::surplus || (recent_bytes_ > 0 && !takes_newest())) return false;
-    if (!search_history(false) && !search_runs(false)) {
-      if (recent_bytes_ > wanted_bytes_ && !takes_newest()) return false;
-      if (!search_history(true) && !search_runs(true)) {
-        auto segments = std::min(allowance_, wanted_bytes_ / log_segment_bytes + 1);
-        allowance_ -= segments;
-        logs_.erase(job_, segments);
-        if (freed() == 0) return false;
-      }
-    }
+    const bool has_more = search();
     if (freed() > 0) record();
-    return true;
+    return has_more;
   }
 
+  [[nodiscard]] bool has_found_recent_runs() const { return recent_bytes_ > 0; }
+
 private:
+  bool search() {
+    const auto surplus = surplus_of(with_, hints_);
+    if (search_surplus(false, surplus.successes)) return true;
+    const bool are_successes_recent = has_found_recent_runs();
+    if (search_surplus(true, surplus.failures)) return true;
+    hints_.is_awaiting_surplus = reach_ == eviction_reach::surplus || awaits_surplus();
+    if (hints_.is_awaiting_surplus) return false;
+    if (search_history(false)) return true;
+    if (are_successes_recent && !takes_newest()) return false;
+    if (search_runs(false)) return true;
+    if (recent_bytes_ > wanted_bytes_ && !takes_newest()) return false;
+    if (search_history(true) || search_runs(true)) return true;
+    auto segments = std::min(allowance_, wanted_bytes_ / log_segment_bytes + 1);
+    allowance_ -= segments;
+    logs_.erase(job_, segments);
+    return freed() > 0;
+  }
+
+  /// Other records do not go in place of a surplus that can go in a moment. They wait only once,
+  /// because a busy job always has such a surplus.
+  bool awaits_surplus() {
+    if (!has_found_recent_runs()) return false;
+    if (std::exchange(hints_.recent_surplus_at, with_.elapsed()) + 2 * result_grace <
+        with_.elapsed())
+      hints_.awaits_surplus_until = with_.elapsed() + result_grace;
+    return reach_ == eviction_reach::past && with_.elapsed() < hints_.awaits_surplus_until;
+  }
+
+  /// Whether the run of this entry has begun so recently that neither it nor a later one can go.
+  bool is_within_grace(const std::string& entry) {
+    const auto node = with_.tree().node(with_.paths().run(job_, run_in_entry(entry)));
+    if (!node) return false;
+    const auto begun = with_.tree().elapsed_at(node->stat.czxid, {node->stat.ctime_ms});
+    return begun.ms + result_grace > with_.elapsed();
+  }
+
   [[nodiscard]] bool takes_newest() const { return reach_ == eviction_reach::newest_run; }
   [[nodiscard]] std::size_t freed() const { return freed_ + logs_.freed_bytes(); }
   [[nodiscard]] bool is_complete() const { return freed() > wanted_bytes_ || allowance_ == 0; }
@@ -246,7 +195,9 @@ private:
   std::vector<std::string> page_of_runs(bool failed, const std::string& after, std::size_t limit) {
     if (!hints_.cursors_by_start)
       return with_.tree().children_after(with_.paths().runs(job_), after, limit);
-    return with_.order_of(job_).after(failed ? run_list::failed : run_list::started, after, limit);
+    auto order = with_.order_of(job_);
+    if (failed) return order.after(run_list::failed, after, limit);
+    return order.after(run_list::started, hints_.settled.skip_until_success(after), limit);
   }
 
   /// Returns the finished runs of a page with their ends, in the order of those.
@@ -283,7 +234,7 @@ private:
       if (freed() > 0 || surplus == 0 || page.size() < surplus_page_runs) return freed() > 0;
       after = page.back();
       if (recent_bytes_ == 0 && advance(cursor, after)) return true;
-      if (!with_.budget.allows(work_kind::eviction)) return false;
+      if (!with_.budget.allows(work_kind::eviction) || is_within_grace(after)) return false;
     }
   }
 
@@ -313,10 +264,20 @@ private:
     const auto path = with_.paths().run(job_, name);
     const auto tasks = with_.tree().children_after(path, {}, max_evicted_tasks);
     count(tasks.size() + 4, small_record_bytes + estimate_children(with_, path));
-    if (tasks.size() < max_evicted_tasks)
+    if (tasks.size() < max_evicted_tasks) {
+      if (with_.run(job_, name)->state == run_state::failed) count_failure(end);
       return archive_run(with_, job_, name, end + with_.common().keep_runs);
+    }
     for (const auto& task : tasks)
       remove_finished_task(with_, {job_, name, task});
+  }
+
+  void count_failure(instant end) {
+    if (end + repair_window <= with_.elapsed() ||
+        !with_.tree().has_level(troupe::feature_level::v0_8))
+      return;
+    marks_.failures = std::min(current_failures(with_, marks_), UINT32_MAX - 1) + 1;
+    marks_.failures_at = with_.elapsed();
   }
 
   void record() {
@@ -346,40 +307,6 @@ private:
   std::size_t freed_ = 0, recent_bytes_ = 0, allowance_ = max_evicted_records;
 };
 
-std::size_t estimate_history(book& with, const std::string& job) {
-  const auto history = with.paths().history(job);
-  std::size_t entries = 0, entry_bytes = 0;
-  for (const auto& name : with.tree().children_after(history, {}, max_measured_folders)) {
-    const auto count = children_count(with.tree(), history + "/" + name);
-    // Samples a folder that has more entries than all before it.
-    if (count > entries) entry_bytes = estimate_children(with, history + "/" + name) / count;
-    entries += count;
-    with.budget.spend(work_kind::eviction, 2);
-  }
-  const auto folders = children_count(with.tree(), history);
-  if (folders > max_measured_folders) entries = entries * folders / max_measured_folders;
-  const auto keys = children_count(with.tree(), with.paths().trigger(job) + "/keys");
-  return entries * entry_bytes + keys * index_entry_bytes;
-}
-
-std::size_t estimate_finished_runs(book& with, const std::string& job) {
-  const auto parent = with.paths().runs(job);
-  const auto count = children_count(with.tree(), parent);
-  const auto active = trigger_of(with, job).active_count();
-  if (count <= active) return 0;
-  // The first names are more often those of finished runs, but the tree has to sort all for them.
-  const auto names = count <= max_sorted_runs ? with.tree().children_after(parent, {}, 3)
-                                              : with.tree().sample_children(parent);
-  std::vector<std::size_t> sizes;
-  for (const auto& name : names)
-    sizes.push_back(estimate_children(with, parent + "/" + name));
-  std::ranges::sort(sizes);
-  // The lower quartile, because an estimate that is too high would evict too early.
-  auto run_bytes = sizes.at(sizes.size() / 4);
-  if (with.common().retention->of(job).finished) run_bytes += index_entry_bytes;
-  return (count - active) * (small_record_bytes + run_bytes);
-}
-
 }  // namespace
 
 bool can_afford_eviction(const book& with) {
@@ -389,10 +316,15 @@ bool can_afford_eviction(const book& with) {
              work_budget::share(work_kind::eviction);
 }
 
-void note_finished_run(book& with, const std::string& job, const run_record& run) {
-  with.common().retention->add_bytes(job, small_record_bytes * (1 + run.tasks));
-  if (auto& finished = with.common().retention->of(job).finished)
-    ++(run.state == run_state::failed ? finished->failures : finished->successes);
+void note_finished_run(book& with, const std::string& job, const std::string& run) {
+  const auto& record = *with.run(job, run);
+  const bool has_failed = record.state == run_state::failed;
+  with.common().retention->add_bytes(job, small_record_bytes * (1 + record.tasks));
+  auto& hints = with.common().retention->of(job);
+  hints.idle_until = std::min(hints.idle_until, with.elapsed() + eviction_idle_time);
+  if (hints.finished) ++(has_failed ? hints.finished->failures : hints.finished->successes);
+  hints.settled.note_end(with.order_entry_of(job, run), with.elapsed() + with.common().keep_runs,
+                         has_failed);
 }
 
 void forget_past(book& with, const std::string& job) {
@@ -406,30 +338,36 @@ void measure_past(book& with, const std::string& job) {
   if (record == nullptr || record->deleted) return forget_past(with, job);
   with.budget.spend(work_kind::eviction, 100);  // For the samples.
   measure_surplus(with, job);
-  std::size_t accesses = 0;
-  const auto logs = log_store{with}.estimate_bytes(job, accesses);
-  with.budget.spend(work_kind::eviction, accesses);
-  with.common().retention->set_bytes(job, logs + estimate_history(with, job) +
-                                              estimate_finished_runs(with, job));
+  // A quiet job may have something to evict by now, such as expired keys.
+  auto& idle_until = with.common().retention->of(job).idle_until;
+  if (idle_until > with.elapsed() + eviction_idle_time) idle_until = 0;
+  with.common().retention->set_bytes(job, estimate_past(with, job));
 }
 
 bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
+  if (is_room_tight(with, job, bytes)) with.common().retention->end_waits(with.elapsed());
   std::set<std::string> measured;
   for (;;) {
     auto victim = victim_for_job(with, job, bytes);
-    const auto reach = victim.empty() ? eviction_reach::surplus : eviction_reach::past;
+    const bool lacks_room = !victim.empty() && is_room_tight(with, job, bytes);
+    const auto reach = victim.empty() ? eviction_reach::surplus
+                       : lacks_room   ? eviction_reach::past_at_once
+                                      : eviction_reach::past;
     if (victim.empty() && is_surplus_due(with, job)) victim = job;
     if (victim.empty() || !can_evict(with)) return false;
     if (!can_afford_eviction(with)) return true;
     if (measured.insert(victim).second) {
       measure_past(with, victim);
-      if (reach == eviction_reach::past && victim_for_job(with, job, bytes) != victim) continue;
+      if (reach != eviction_reach::surplus && victim_for_job(with, job, bytes) != victim) continue;
     }
     auto& hints = with.common().retention->of(victim);
     const auto wanted =
         hints.bytes / eviction_batch_divisor + bytes - room_of_job(with, job, bytes);
-    if (eviction_batch{with, victim, wanted, reach}.run()) continue;
-    hints.idle_until = with.elapsed() + eviction_idle_time;
+    eviction_batch batch{with, victim, wanted, reach};
+    if (batch.run()) continue;
+    const bool is_quiet = reach != eviction_reach::surplus && !batch.has_found_recent_runs() &&
+                          trigger_of(with, victim).active_count() == 0;
+    hints.idle_until = with.elapsed() + (is_quiet ? quiet_idle_time : eviction_idle_time);
     for (auto& cursor : hints.cursors)
       cursor.run.clear();  // Active runs may have finished by then.
   }
@@ -471,14 +409,18 @@ std::vector<std::string> jobs_over_budget(book& with) {
     return jobs;
   }
   for (const auto& [job, own] : hints.jobs())
-    if (can_give_way(with, own) && !job_has_room(with, job, own.bytes / past_per_free_byte))
-      jobs.push_back(job);
+    if (exceeds_own_budget(with, job, own, 0)) jobs.push_back(job);
   return jobs;
 }
 
 bool is_retention_cut_short(book& with, const std::string& job) {
-  const auto evicted = evictions_of(with, job).at;
-  return evicted != 0 && with.elapsed() < evicted + cut_short_time;
+  const auto marks = evictions_of(with, job);
+  return (marks.at != 0 && with.elapsed() < marks.at + cut_short_time) ||
+         (marks.failures > 0 && with.elapsed() < marks.failures_at + one_day);
+}
+
+std::uint32_t evicted_failures(book& with, const std::string& job) {
+  return current_failures(with, evictions_of(with, job));
 }
 
 }  // namespace scheduler

@@ -9,17 +9,19 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "decisions/archive/past_size.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
 
-/// About what a znode with a small record counts against the limits.
-inline constexpr std::size_t small_record_bytes = 384;
 /// A client that waits for a run has this long to read its results.
 inline constexpr duration result_grace = 5'000;
+/// For so long, a failed run keeps its tasks while there is room.
+inline constexpr duration repair_window = 7 * duration{86'400'000};
 
 /// Evicts until the budget holds beside `bytes` more of the job. Returns true if the decision can
 /// afford no further eviction, and another one has to continue.
@@ -33,7 +35,7 @@ bool evict_for_run(book& with, const std::string& job, std::size_t bytes);
 bool can_afford_eviction(const book& with);
 
 /// Adds a run that has just ended to the estimates.
-void note_finished_run(book& with, const std::string& job, const run_record& run);
+void note_finished_run(book& with, const std::string& job, const std::string& run);
 /// Renews the estimate of the job's past, from samples.
 void measure_past(book& with, const std::string& job);
 /// For a deleted job.
@@ -44,7 +46,11 @@ bool is_over_budget(book& with, const std::string& job);
 /// Returns the jobs that have to give way, at most once a second. Reads no znode.
 std::vector<std::string> jobs_over_budget(book& with);
 
-/// Whether the job's retention was cut short within the last hour.
+/// Whether the job's retention was cut short within the last hour, or that of a failed run within
+/// the last day.
 bool is_retention_cut_short(book& with, const std::string& job);
+/// Counts the failed runs that were evicted within their `repair_window`, from level 8 on. The
+/// count ends one such window after the last of these evictions.
+std::uint32_t evicted_failures(book& with, const std::string& job);
 
 }  // namespace scheduler

@@ -61,10 +61,11 @@ backfill_report report_backfill(book& with, const std::string& job, instant from
   for (const auto due : times)
     runs[run_of(due)] = read_run(with, with.paths().runs(job), run_of(due), false);
   const auto history = with.paths().history(job);
-  const auto first_day = day_of(times.front());
   auto budget = max_report_listing;
-  for (const auto& date : with.tree().children(history)) {
-    if (date < first_day || find_archived_runs(with, history + "/" + date, runs, budget)) continue;
+  // Each folder takes at least two accesses, so the budget ends before a full listing does.
+  const auto before_first_day = day_of(times.front() - one_day) + "~";
+  for (const auto& date : with.tree().children_after(history, before_first_day, budget / 2 + 1)) {
+    if (find_archived_runs(with, history + "/" + date, runs, budget)) continue;
     report.more = true;
     break;
   }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <functional>
 #include <map>
-#include <ranges>
 
 #include <troupe/base/znode_path.hpp>
 
@@ -26,6 +25,10 @@ constexpr std::size_t most_runs_of_page = 1'000, names_per_listing = 128;
 /// What a page may have listed, about, when it begins another job: with the names of all jobs, but
 /// so much in any case that it gets on.
 constexpr std::size_t max_runs_listed = 9'000, least_listed = 1'000;
+/// The names of one job's runs that a page may list and sort.
+constexpr std::size_t max_sorted_names = 8'000;
+/// The folders of one job's history that a page visits.
+constexpr std::size_t folders_per_page = 100;
 
 /// Where a page stands: "<job>/r/<run>" among the runs that are there, "<job>/h/<day>/<run>" in the
 /// history. With `newest_first`, <run> is an entry by time.
@@ -56,6 +59,14 @@ bool fits(const run_query& query, const run_facts& run) {
 /// A run is in the history of the day when it ended; clocks may differ a little.
 std::string first_day_of(book& with, const run_query& query) {
   return day_of(std::max(one_day, std::min(query.from, with.now())) - one_day);
+}
+
+/// The folders of a page, beginning with the cursor's.
+std::vector<std::string> folders_from(book& with, const std::string& job, const page_cursor& from,
+                                      std::size_t& accesses) {
+  // No folder sorts between NAME and NAME!, and all sort before the tilde.
+  return archive_folders_before(with, job, from.history ? from.day + "!" : "~", folders_per_page,
+                                accesses);
 }
 
 run_page list_runs_in_backlog(book& with, const run_query& query) {
@@ -113,20 +124,21 @@ private:
 
   /// The most names of the job's runs that a page lists.
   std::size_t runs_of(const std::string& job) {
-    return std::min(children_count(with_.tree(), with_.paths().runs(job)), most_runs_of_job);
+    return std::min(children_count(with_.tree(), with_.paths().runs(job)), max_sorted_names);
   }
 
   /// Returns the sorted names of a large job's active or failed runs, for a query of those.
+  /// Returns nothing if they are too many; the pages then walk all runs.
   std::optional<std::vector<std::string>> indexed_names(const std::string& job) {
     const bool is_active = query_.state == run_state::active;
     if ((!is_active && query_.state != run_state::failed) || runs_of(job) <= max_runs_scanned)
       return std::nullopt;
     auto order = with_.order_of(job);
-    if (!order.is_complete() || with_.aside().has_job(with_.paths(), job) ||
-        (!is_active && order.size(run_list::failed) > most_runs_of_job))
-      return std::nullopt;
-    auto names =
-        is_active ? active_runs(with_, job) : order.after(run_list::failed, {}, most_runs_of_job);
+    if (!order.is_complete() || with_.aside().has_job(with_.paths(), job)) return std::nullopt;
+    const auto count =
+        is_active ? trigger_of(with_, job).active_count() : order.size(run_list::failed);
+    if (count > max_sorted_names) return std::nullopt;
+    auto names = is_active ? active_runs(with_, job) : order.after(run_list::failed, {}, count);
     if (!is_active) std::ranges::transform(names, names.begin(), run_in_entry);
     std::ranges::sort(names);
     return names;
@@ -143,16 +155,15 @@ private:
     listed_ += 3;
     if (query_.skip_history) return true;
     const auto history = with_.paths().history(job);
-    auto days = with_.tree().children(history);
-    listed_ += days.size();
-    std::reverse(days.begin(), days.end());
+    const auto days = folders_from(with_, job, from, listed_);
     for (const auto& one : days) {
-      if (one < first_day_) break;
-      if (from.history && one > from.day) continue;
+      if (one < first_day_) return true;
       const auto after = from.history && one == from.day ? from.run : std::string{};
       if (!walk(job, "/h/" + one + "/", history + "/" + one, after)) return false;
     }
-    return true;
+    if (days.size() < folders_per_page) return true;
+    page_.next = job + "/h/" + days.back() + "/~";
+    return false;
   }
 
   /// The same for the runs of a job in one folder, after one of them.
@@ -245,17 +256,18 @@ private:
 
   bool list_history() {
     const auto history = with_.paths().history(job_);
-    const auto folders = with_.tree().children(history);
+    const auto folders = folders_from(with_, job_, from_, accesses_);
     const auto first_day = first_day_of(with_, query_);
     const auto spent_before = accesses_;
-    for (const auto& folder : folders | std::views::reverse) {
-      if (folder < first_day) break;
-      if (from_.history && folder > from_.day) continue;
+    for (const auto& folder : folders) {
+      if (folder < first_day) return true;
       if (page_.runs.size() >= limit_ || accesses_ >= spent_before + 2 * max_runs_scanned)
         return false;
       if (!list_folder(history + "/" + folder, folder)) return false;
     }
-    return true;
+    if (folders.size() < folders_per_page) return true;
+    page_.next = job_ + "/h/" + folders.back() + "/";
+    return false;
   }
 
   bool list_folder(const std::string& path, const std::string& folder) {
@@ -290,12 +302,16 @@ private:
   std::size_t accesses_ = 0;
 };
 
-/// Returns the newest runs outside the history, or nothing if the job's index is incomplete.
+/// Returns the newest runs outside the history, or nothing if the job's index is incomplete and
+/// its runs are few enough to be listed.
 std::optional<std::vector<run_facts>> newest_indexed_runs(book& with, const std::string& job,
                                                           std::size_t count,
                                                           std::size_t& accesses) {
   auto order = with.order_of(job);
-  if (!order.is_complete()) return std::nullopt;
+  if (!order.is_complete() &&
+      (order.size(run_list::started) == 0 ||
+       children_count(with.tree(), with.paths().runs(job)) <= max_sorted_names))
+    return std::nullopt;
   std::vector<run_facts> runs;
   const auto max_accesses = accesses + 2 * max_runs_scanned;
   for (std::string cursor; runs.size() < count && accesses < max_accesses;) {
@@ -373,12 +389,11 @@ std::vector<run_facts> newest_runs(book& with, const std::string& job, std::size
   const auto wanted = count + static_cast<std::size_t>(overtaken);
   if (runs.size() < wanted) {
     const auto history = with.paths().history(job);
-    const auto days = with.tree().children(history);
-    accesses += 1 + days.size();
     // After a step backwards, the folders of later days can hold more names than a decision lists.
     const auto tomorrow = day_of(with.now() + one_day);
-    for (auto name = days.rbegin(); name != days.rend() && runs.size() < wanted; ++name)
-      if (*name < tomorrow) add(history + "/" + *name, false);
+    const auto days = archive_folders_before(with, job, tomorrow, folders_per_page, accesses);
+    for (auto name = days.begin(); name != days.end() && runs.size() < wanted; ++name)
+      add(history + "/" + *name, false);
   }
   std::stable_sort(runs.begin(), runs.end(), [](const run_facts& left, const run_facts& right) {
     return left.begun > right.begun;

@@ -38,8 +38,9 @@ public:
     return std::string{entry->data.view()};
   }
 
-  std::vector<std::string> first(std::size_t count) {
-    return count == 0 ? std::vector<std::string>{} : with_.tree().children_after(path_, {}, count);
+  std::vector<std::string> first(std::size_t count, const std::string& after = {}) {
+    if (count == 0) return {};
+    return with_.tree().children_after(path_, after, count);
   }
 
   /// Refuses the decision if the index is empty.
@@ -116,8 +117,11 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
   auto& trigger = trigger_of(with, job);
   const auto& record = *with.run(job, run);
   TROUPE_CHECK(record.state == run_state::active, "a finished run is counted as active");
+  const std::size_t max_listed = with.common().counts.listed;
+  const bool is_list_full =
+      trigger.active.size() >= 2 * max_listed && with.tree().has_level(troupe::feature_level::v0_8);
   if (record.cause == run_cause::backfill ||
-      newest_definition(with, job).overlap.most_active <= with.common().counts.listed)
+      (newest_definition(with, job).overlap.most_active <= max_listed && !is_list_full))
     return trigger.active.push_back(run);
   with.budget.spend(work_kind::search,
                     10);  // A source then leaves its further requests to the next decision.
@@ -158,6 +162,20 @@ std::vector<std::string> active_runs(book& with, const std::string& job,
     runs.insert(runs.end(), names.begin(), names.end());
     with.budget.spend(work_kind::search, 2 * names.size());
   }
+  return runs;
+}
+
+std::vector<std::string> active_runs_after(book& with, const std::string& job,
+                                           const std::string& after, std::size_t limit) {
+  auto runs = trigger_of(with, job).active;
+  std::erase_if(runs, [&](const std::string& run) { return run <= after; });
+  for (const auto* const index : {"waiting", "executing"}) {
+    const auto names = run_index{with, job, index}.first(limit, after);
+    runs.insert(runs.end(), names.begin(), names.end());
+    with.budget.spend(work_kind::search, 2 * names.size());
+  }
+  std::ranges::sort(runs);
+  runs.resize(std::min(runs.size(), limit));
   return runs;
 }
 

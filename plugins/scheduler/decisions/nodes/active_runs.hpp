@@ -2,7 +2,7 @@
 ///
 /// The job's trigger lists them. If `max_active` exceeds `max_listed_runs`, the runs outside a
 /// backfill are in an index instead (layout.hpp), so that admission reads only the trigger's
-/// counts.
+/// counts. From level 8 on, so are the runs that repairs and `--now` add to a long list.
 #pragma once
 
 #include <string>
@@ -30,6 +30,10 @@ bool set_deferred(book& with, const std::string& job, const std::string& run, bo
 /// Adds the cost of reading those to the budget.
 std::vector<std::string> active_runs(book& with, const std::string& job,
                                      std::uint32_t max_indexed = UINT32_MAX);
+
+/// The first `limit` active runs whose names sort after `after`, in order.
+std::vector<std::string> active_runs_after(book& with, const std::string& job,
+                                           const std::string& after, std::size_t limit);
 
 struct job_line {
   overlap_rules rules;

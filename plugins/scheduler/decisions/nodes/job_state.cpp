@@ -65,6 +65,7 @@ bool is_full(book& with, const std::string& job) {
 }
 
 bool has_too_many_runs(book& with, const std::string& job) {
+  if (with.tree().has_level(troupe::feature_level::v0_8)) return false;
   if (!with.tree().has_level(troupe::feature_level::v0_7))
     return children_count(with.tree(), with.paths().runs(job)) >= with.common().counts.runs;
   const auto* trigger = with.trigger(job);

@@ -1,6 +1,7 @@
 /// The leader's notes about the past of each job: its finished runs, history and logs.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <map>
@@ -11,6 +12,7 @@
 #include <troupe/base/check.hpp>
 
 #include "core/cron/schedule.hpp"
+#include "decisions/nodes/settled_runs.hpp"
 
 namespace scheduler {
 
@@ -40,11 +42,19 @@ public:
     bool cursors_by_start = false;  ///< The cursors' runs are entries of the job's `run_order`.
     std::array<std::string, 2> surplus_cursors = {};  ///< The same for the surplus (surplus.hpp).
     instant surplus_cursors_expire = 0;
-    std::string checked_logs = {};   ///< The last run whose logs were checked for an owner.
-    std::string newest_folder = {};  ///< The folder of the history that got the last run.
-    instant next_full_walk = 0;      ///< Until then, a large job's compaction skips its young runs.
+    /// Other records stay until then, because the surplus can go in a moment.
+    instant awaits_surplus_until = 0;
+    instant recent_surplus_at = 0;     ///< When a search last found such a surplus.
+    bool is_awaiting_surplus = false;  ///< The last search has spared other records for it.
+    std::string checked_logs = {};     ///< The last run whose logs were checked for an owner.
+    std::string newest_folder = {};    ///< The folder of the history that got the last run.
+    instant next_full_walk = 0;  ///< Until then, a large job's compaction skips its young runs.
     std::optional<finished_runs> finished = {};    ///< Empty while the `run_order` is incomplete.
     std::optional<std::size_t> gain_per_run = {};  ///< The bytes that archiving a run frees.
+    settled_runs settled = {};
+    /// `overlap: replace` has nothing to cancel up to this active run.
+    std::string replaced_until = {};
+    instant replaced_until_expires = 0;
   };
 
   job_hints& of(const std::string& job) { return jobs_[job]; }
@@ -59,6 +69,11 @@ public:
   }
   void add_bytes(const std::string& job, std::size_t bytes) {
     set_bytes(job, of(job).bytes + bytes);
+  }
+  /// Lets eviction consider the jobs again that are idle because they wait for their surplus.
+  void end_waits(instant now) {
+    for (auto& [job, hints] : jobs_)
+      if (hints.is_awaiting_surplus) hints.idle_until = std::min(hints.idle_until, now);
   }
   void forget(const std::string& job) {
     set_bytes(job, 0);

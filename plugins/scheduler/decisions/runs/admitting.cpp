@@ -58,9 +58,10 @@ bool is_spared(const run_record& run) {
          (run.waiting && run.cause == run_cause::request);
 }
 
-/// Cancels the runs that `replace` does not spare. Returns false if that needs more decisions.
-bool replace_runs(book& with, const std::string& job) {
-  return std::ranges::all_of(active_runs(with, job), [&](const std::string& name) {
+/// Cancels those of `runs` that `replace` does not spare. Returns false if that needs more
+/// decisions.
+bool replace_among(book& with, const std::string& job, const std::vector<std::string>& runs) {
+  return std::ranges::all_of(runs, [&](const std::string& name) {
     const auto* run = readable_run(with, job, name);
     if (run == nullptr || run->withdrawn || is_spared(*run) || is_being_deleted(with, job, name))
       return true;
@@ -70,6 +71,33 @@ bool replace_runs(book& with, const std::string& job) {
     cancel_run(with, job, name, reason::run_replaced);
     return !is_stopping(with, job, name);
   });
+}
+
+/// The same for all active runs of the job, of which one decision reads about a page.
+bool replace_runs(book& with, const std::string& job) {
+  constexpr std::size_t page_runs = 500;
+  constexpr duration cursor_life = 10'000;  // The request may have been dropped meanwhile.
+  auto& hints = with.common().retention->of(job);
+  if (hints.replaced_until_expires <= with.elapsed()) hints.replaced_until.clear();
+  const auto& trigger = trigger_of(with, job);
+  if (trigger.active_count() <= page_runs) {
+    hints.replaced_until.clear();
+    return replace_among(with, job, active_runs(with, job));
+  }
+  const auto replaced_before = trigger.incidents.replaced_runs;
+  hints.replaced_until_expires = with.elapsed() + cursor_life;
+  for (auto after = hints.replaced_until; may_look_back(with);) {
+    const auto page = active_runs_after(with, job, after, page_runs);
+    if (!replace_among(with, job, page)) return false;
+    if (page.size() < page_runs) {
+      hints.replaced_until.clear();
+      return true;
+    }
+    after = page.back();
+    // A rollback would bring back the runs that this decision has cancelled.
+    if (trigger.incidents.replaced_runs == replaced_before) hints.replaced_until = after;
+  }
+  return false;
 }
 
 run_cause cause_of(run_source source) {

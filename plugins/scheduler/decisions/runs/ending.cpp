@@ -60,7 +60,7 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   remove_active_run(with, job, name);
   if (run.state == run_state::failed)
     with.order_of(job).insert(run_list::failed, with.order_entry_of(job, name));
-  note_finished_run(with, job, run);
+  note_finished_run(with, job, name);
   seen.ended_runs.push_back({job, name});
   with.events.ended_runs.push_back({job, name});
 }

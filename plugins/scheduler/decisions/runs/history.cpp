@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <functional>
+#include <limits>
 #include <utility>
 
 #include "decisions/archive/eviction.hpp"
@@ -10,7 +11,6 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/runs/deleting.hpp"
-#include "decisions/runs/rerun_failed.hpp"
 
 namespace scheduler {
 
@@ -71,19 +71,21 @@ public:
     if (end >= before_) return !is_evicted;
     // `vacate_key` has only one decision.
     if (!retains_ || (!due_of(run) && record.tasks > most_together)) return false;
-    const bool is_repairable = has_failed && end + keep_failed_ > with_.elapsed() && !is_evicted &&
-                               (place.walk == run_walk::by_name || !has_too_many_failures());
+    const bool is_repairable = has_failed && end + keep_failed_ > with_.elapsed() && !is_evicted;
     if (!is_repairable && !is_newest) return false;
     record.retained_end = end;
     return true;
   }
 
-private:
-  bool has_too_many_failures() {
-    return with_.order_of(job_).size(run_list::failed) > with_.common().counts.kept &&
-           !is_rerunning_failed(with_, job_);
+  /// The time until which `keeps` leaves a finished run as it is. It has passed for a run that
+  /// stays only as the newest one.
+  instant unchanged_until(const std::string& run, const run_record& record) {
+    const auto end = elapsed_end(with_, job_, run);
+    if (end >= before_) return end + (with_.elapsed() - before_);
+    return record.state == run_state::failed && record.retained_end != 0 ? end + keep_failed_ : 0;
   }
 
+private:
   book& with_;
   const std::string& job_;
   const instant before_;
@@ -120,8 +122,10 @@ public:
              compact_reply& reply)
       : with_(with), job_(job), before_(before), reply_(reply), place_(reply.next),
         order_(with.order_of(job)), retention_(with, job, before, keep_failed),
+        settled_(with.common().retention->of(job).settled),
         runs_(children_count(with.tree(), with.paths().runs(job))) {
     if (place_.walk == run_walk::undecided) place_.walk = choose_walk();
+    if (!uses_settled_runs()) settled_ = {};
     if (keep_failed == 0) place_.takes_recent = place_.takes_failed = true;
     if (with.tree().has_level(troupe::feature_level::v0_7)) return;
     const auto* trigger = with.trigger(job);
@@ -132,14 +136,18 @@ public:
 
   /// Visits one page, in about `most` accesses beside the visits. Returns the size of the page.
   std::size_t advance(std::size_t most) {
+    if (place_.walk == run_walk::old_by_start)
+      place_.run = settled_.skip_until_due(place_.run, with_.elapsed());
     const auto page =
         place_.walk == run_walk::by_name
             ? with_.tree().children_after(with_.paths().runs(job_), place_.run, max_history_scanned)
             : order_.after(run_list::started, place_.run, max_history_scanned);
-    for (const auto& entry : page) {
-      if (!visit(entry, most)) return page.size();
-      place_.run = entry;
-    }
+    const auto start = place_.run;
+    auto next = page.begin();
+    for (; next != page.end() && visit(*next, most); ++next)
+      place_.run = *next;
+    if (uses_settled_runs() && place_.run != start) settled_.assign(start, place_.run, visited_);
+    if (next != page.end()) return page.size();
     reply_.more = page.size() == max_history_scanned;
     if (!reply_.more) finish();
     return page.size();
@@ -149,17 +157,31 @@ private:
   run_walk choose_walk() {
     if (!order_.is_complete()) return run_walk::by_name;
     const bool is_due = with_.common().retention->of(job_).next_full_walk <= with_.elapsed();
-    return runs_ <= with_.common().counts.runs || is_due ? run_walk::all_by_start
-                                                         : run_walk::old_by_start;
+    if (runs_ <= full_walk_runs_ || is_due) return run_walk::all_by_start;
+    place_.knows_all = false;
+    return run_walk::old_by_start;
+  }
+
+  [[nodiscard]] bool uses_settled_runs() const {
+    return place_.walk != run_walk::by_name && runs_ > full_walk_runs_;
+  }
+
+  /// An active run needs no visit until `note_finished_run` reports its end.
+  void note_visit(const std::string& run, const run_record* record, bool has_bulk) {
+    if (record == nullptr || has_bulk) {
+      visited_ = {};
+    } else if (record->state != run_state::active) {
+      visited_.due = std::min(visited_.due, retention_.unchanged_until(run, *record));
+      if (record->state != run_state::failed) visited_.has_successes = true;
+    }
   }
 
   void finish() {
     reply_.more = surplus_ > 0 && !place_.takes_failed && place_.surplus_end == 0;
     if (reply_.more) return begin_surplus_pass(place_, surplus_);
-    // Full walks visit `run_limits::runs` runs a minute, however large the job is.
     if (place_.walk == run_walk::all_by_start) {
       with_.common().retention->of(job_).next_full_walk =
-          with_.elapsed() + static_cast<duration>(runs_ * 60'000 / with_.common().counts.runs);
+          with_.elapsed() + static_cast<duration>(runs_ * 60'000 / full_walk_runs_);
     }
     place_.walk = run_walk::done;
   }
@@ -175,15 +197,16 @@ private:
       for (const auto list : {run_list::started, run_list::failed})
         order_.erase(list, entry);
       place_.knows_all = false;  // The stale entry may have hidden a missing one.
+      visited_ = {};
       return true;
     }
     if (place_.walk == run_walk::old_by_start && record != nullptr && is_young(run, *record)) {
-      place_.knows_all = false;
       place_.walk = run_walk::done;
       return false;
     }
     const bool has_bulk = with_.tree().node(with_.paths().bulk(job_, run)).has_value();
     if (has_bulk) reply_.bulk_runs.push_back(run);
+    note_visit(run, record, has_bulk);  // A run that this decision marks or moves is due again.
     if (record != nullptr && record->state != run_state::active && !has_bulk &&
         !retention_.keeps(run, *record, surplus_ > 0, place_))
       return archive(run, *record, most);
@@ -224,7 +247,11 @@ private:
   compact_place& place_;
   run_order order_;
   run_retention retention_;
+  settled_runs& settled_;
+  settled_runs::range visited_{std::numeric_limits<instant>::max(), false};
   const std::size_t runs_;
+  /// Full walks visit so many runs a minute, however large the job is.
+  const std::size_t full_walk_runs_ = with_.common().counts.runs;
   std::size_t surplus_ = 0, spent_ = 0;
 };
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/eviction.hpp"
 #include "decisions/archive/surplus.hpp"
 #include "decisions/nodes/book.hpp"
 
@@ -22,7 +23,7 @@ enum class run_walk : std::uint8_t {
   undecided,
   by_name,       ///< All, because the job's `run_order` is incomplete. The walk completes it.
   all_by_start,  ///< All, to find the bulk operations and the definitions that are in use.
-  old_by_start,  ///< Only those that began before `keep_runs`.
+  old_by_start,  ///< Only those that began before `keep_runs`, and are not `settled_runs`.
   done,
 };
 
@@ -52,9 +53,6 @@ struct compact_reply {
 /// Definitions that stay, the newest ones, because the history may name them.
 inline constexpr std::size_t most_definitions_kept = 100;
 
-/// For so long, a failed run keeps its tasks.
-inline constexpr duration repair_window = 7 * duration{86'400'000};
-
 /// Replaces runs that ended before `before`, and below level 7 the oldest of those that are too
 /// many, by their outcomes, history/<job>/<day>/<run>: text of one line for the run and one for
 /// each task, with attempts, times, workers and reasons. Looks at some of the runs after `from`.
@@ -65,8 +63,7 @@ inline constexpr duration repair_window = 7 * duration{86'400'000};
 ///
 /// Unless `keep_failed` is 0, a failed run is retained for that long after its end, and the job's
 /// newest finished run until another one finishes. Logs go with their entries in the history.
-/// From level 7 on, a failed run is retained only while its job has at most `most_runs_kept` of
-/// them, or a `rerun_failed` is in progress. A quarantined job continues only a deletion.
+/// A quarantined job continues only a deletion.
 compact_reply compact(book& with, const std::string& job, instant before, std::size_t most,
                       const compact_place& from = {}, duration keep_failed = 0);
 

@@ -176,7 +176,8 @@ func (c Tasks) Rerun(ctx context.Context, p TasksRerunParams) (TasksRerunResult,
 }
 
 // RerunFailed: Repairs every failed run of a job that still has its tasks, as `rerun` does, within
-// the job's `max_active`. Returns their number. It needs feature level 7.
+// the job's `max_active`. Returns their number. It needs feature level 7. `evicted` counts the
+// failed runs that cannot be repaired, because they moved to the history early for lack of room.
 func (c Tasks) RerunFailed(ctx context.Context, p TasksRerunFailedParams) (TasksRerunFailedResult, error) {
 	return Send[TasksRerunFailedResult](ctx, c.Caller, c.route("rerun_failed", false), p)
 }
@@ -961,7 +962,8 @@ type TasksRerunFailedParams struct {
 }
 
 type TasksRerunFailedResult struct {
-	Runs int64 `json:"runs"`
+	Evicted int64 `json:"evicted"`
+	Runs    int64 `json:"runs"`
 }
 
 type TasksRunOnceParams struct {

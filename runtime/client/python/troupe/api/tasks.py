@@ -271,7 +271,9 @@ class Tasks(_api.Calls[_api.CallerT]):
     def rerun_failed(self, *, job: str, latest: bool | None = None,
                      wait_ms: int | None = None) -> _api.Request[RerunFailedResult]:
         """Repairs every failed run of a job that still has its tasks, as `rerun` does, within the
-        job's `max_active`. Returns their number. It needs feature level 7.
+        job's `max_active`. Returns their number. It needs feature level 7. `evicted` counts the
+        failed runs that cannot be repaired, because they moved to the history early for lack of
+        room.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -1012,6 +1014,7 @@ class RerunResult:
 
 @dataclass(frozen=True, kw_only=True)
 class RerunFailedResult:
+    evicted: int
     runs: int
 
 

@@ -207,7 +207,8 @@ public final class Tasks {
 
   /**
    * Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
-   * `max_active`. Returns their number. It needs feature level 7.
+   * `max_active`. Returns their number. It needs feature level 7. `evicted` counts the failed runs
+   * that cannot be repaired, because they moved to the history early for lack of room.
    */
   public RerunFailedResult rerunFailed(RerunFailedParams params) {
     return route("rerun_failed", false).send(caller, params, RerunFailedResult.class);
@@ -1309,7 +1310,7 @@ public final class Tasks {
     public RerunFailedParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record RerunFailedResult(long runs) {}
+  public record RerunFailedResult(long evicted, long runs) {}
 
   public static final class RunOnceParams {
     private String name;
