@@ -49,6 +49,16 @@ TEST_CASE("zab: who has missed much gets it bit by bit") {
   CHECK(it.hears(two, durable{zxid::of(1, 8)}) == "entries to 2, entries to 2, locate");
 }
 
+TEST_CASE("zab: short messages do not limit how much a learner gets from memory") {
+  history log{zxid{}, 8 << 20};
+  constexpr std::uint32_t missed = 40;
+  for (std::uint32_t counter = 1; counter <= missed; ++counter)
+    log.recovered({zxid::of(1, counter), blob{std::string(100'000, 'x')}}, true);
+  script it{one, {1, 1, true, true}, std::move(log)};
+  begin_epoch(it);
+  CHECK(sent_by(it).size() == missed);
+}
+
 TEST_CASE("zab: what is read for a learner is little at a time, and more on a long way") {
   std::vector<zxid> missed;
   for (std::uint32_t i = 1; i <= 10; ++i)

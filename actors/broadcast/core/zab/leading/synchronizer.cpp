@@ -116,14 +116,16 @@ bool synchronizer::send_from_memory(learner& to) {
   if (!rest) return false;
   to.transfer.unacked_ranges.clear();
   // More follows when the learner has stored these, because a link with a long queue is closed.
-  constexpr std::size_t max_messages = 8;
-  std::size_t messages = 0;
+  const auto max_bytes = 8 * shared_.fixed.message_bytes;
+  std::size_t bytes = 0;
   for (auto& part : learners_.in_messages(*std::move(rest))) {
     const bool is_oversized = part.txns.front().body.size() > shared_.fixed.message_bytes;
     to.transfer.entries_sent = true;
     to.sent = part.txns.back().zxid;
+    for (const auto& txn : part.txns)
+      bytes += txn.body.size();
     learners_.send(to, std::move(part));
-    if (is_oversized || ++messages == max_messages) break;
+    if (is_oversized || bytes >= max_bytes) break;
   }
   if (to.sent < shared_.log.last()) return true;
   to.stage = learner_stage::streaming;
