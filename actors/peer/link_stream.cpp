@@ -15,7 +15,7 @@ using phase = connection::phase;
 
 /// Bytes given to the socket at once: some sockets copy what they are given. The kernel keeps about
 /// as many unsent bytes, because an urgent message cannot overtake those.
-constexpr std::size_t most_written_bytes = 256 * 1024;
+constexpr std::size_t most_written_bytes = 64 * 1024;
 /// How long the end of a conversation may take.
 constexpr std::chrono::milliseconds farewell_time{500};
 

@@ -58,8 +58,8 @@ learner* learner_table::sender_of(server_id server, std::uint64_t conversation) 
 
 std::vector<entries> learner_table::in_messages(std::vector<encoded_txn> txns) const {
   constexpr std::size_t framing_bytes = 24;  // Per transaction.
-  // Half a second on a link of 4 Mbit/s.
-  const auto max_bytes = std::min(shared_.fixed.message_bytes, std::size_t{256} * 1024);
+  // A ping waits for the message that is being sent: an eighth of a second at 4 Mbit/s.
+  const auto max_bytes = std::min(shared_.fixed.message_bytes, std::size_t{64} * 1024);
   std::vector<entries> messages;
   std::size_t bytes = 0;
   for (auto& txn : txns) {
