@@ -212,10 +212,11 @@ struct EndedRun {
 }
 
 struct BacklogFacts {
-  runs @0 :UInt32;              # All runs in the backlog.
+  runs @0 :UInt32;              # The runs in the backlog that have not started.
   scheduled @1 :UInt32;         # Those whose start time has not come.
   oldestMs @2 :Int64 $Recipe.timestamp;  # Since when the oldest of the others has waited.
-  tenants @3 :List(Amount);     # The largest tenants, with their numbers of runs.
+  tenants @3 :List(Amount);     # The largest tenants, with their waiting and postponed runs.
+  postponed @4 :UInt32 $Recipe.addedIn(8);  # The active runs that RetryLater has postponed.
 }
 
 struct WaitingKind {            # The waiting tasks of one job that have the same demands.
@@ -624,6 +625,8 @@ struct TriggerRecord {
   replacedRuns @32 :UInt32;     # Runs that `replace` has cancelled since one succeeded or failed.
   deferred @33 :UInt32;         # The active runs that only wait for RetryLater. Needs level 7.
   backlog @34 :BacklogRecord;   # Absent until the job uses its backlog. Needs level 7.
+  postponed @35 :UInt32;        # The active runs that wait in the backlog's index. Needs level 8.
+  dueLanes @36 :UInt32;         # The lanes in which such a run waits for its turn.
 
   struct Stop {
     job @0 :Text;               # The hash of the job's name.
@@ -711,6 +714,9 @@ struct RunRecord {
   deferredTasks @24 :UInt32;    # Its tasks that wait for RetryLater.
   key @25 :Text;                # Only if the run's name is the hash of its key.
   startId @26 :UInt64;          # Identifies the call that has created the run. Needs level 8.
+  postponedUntil @27 :Int64;    # When a postponed run is due; elapsed time. Needs level 8.
+  postponedSequence @28 :UInt64;  # 0 if the run is not postponed.
+  postponedRank @29 :UInt8;     # The priority at which it waits.
 }
 
 struct RerunRecord {            # The progress of `rerun_failed`.

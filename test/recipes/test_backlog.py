@@ -125,6 +125,45 @@ class Backlog(BacklogCase):
         self.assertEqual(job.report(task)["run"], "k-c")
         self.assertIn("retried at", job.call("describe_run", run="k-a")["waiting"])
 
+    def test_postponed_runs_survive_a_crash_and_take_turns(self) -> None:
+        job = Submitter(self.api, "later", max_active=1, backlog=1_000)
+        for number in range(100):
+            job.start(number, tenant="acme").ok()
+        job.start("week", tenant="beta").ok()
+        task = job.take()
+        for _ in range(101):
+            task = job.report(task or job.take(), "failed", retry_after_ms=WEEK_MS)
+        summary = job.call("describe_job")["summary"]
+        self.assertEqual((summary["active_runs"], summary["backlog"]["postponed"]), (101, 101))
+        wait_until(lambda: re.search(rb'_postponed_runs{.*"later".*} 101',
+                                     self.api.page("/metrics").body), "the metric", poll_s=0.1)
+        job.start("short", tenant="acme").ok()
+        task = job.take()
+        job.call("control", action="pause_job")
+        job.report(task, "failed", retry_after_ms=1)
+        wait_until(lambda: "its turn" in job.call("describe_run", run="k-short")["waiting"],
+                   "the end of the wait")
+        job.start("next", tenant="acme").ok()
+        self.server.kill9()
+        self.server.start()
+        wait_until(lambda: self.api.serves() and job.start("next").status == 200, "the restart")
+        job.call("control", action="resume_job")
+        self.assertEqual(job.execute(2), ["short", "next"])
+
+    def test_runs_are_postponed_and_continue_in_a_full_quota(self) -> None:
+        job = Submitter(self.api, "tight", backlog=100)
+        for number in range(20):
+            job.start(number).ok()
+        task = job.take()
+        self.troupe("quota-set", "/troupe/tasks/jobs/tight", "--hard-bytes", "1")
+        ended = 0
+        while ended < 20:
+            task = task or job.take()
+            ended += task["attempt"] > 1
+            task = job.report(task) if task["attempt"] > 1 else \
+                job.report(task, "failed", retry_after_ms=1)
+        self.assertEqual(job.call("describe_job")["summary"]["active_runs"], 0)
+
     def test_a_backlog_that_fills_its_quota_drains(self) -> None:
         job = Submitter(self.api, "limited", backlog=10_000)
         self.troupe("quota-set", "/troupe/tasks/jobs/limited", "--hard-bytes", "100000")

@@ -75,13 +75,19 @@ troupe::blob encode(const trigger_record& record) {
     const bool has_level_6 = record.active_count() > record.active.size() || !record.stops.empty();
     const bool has_incidents = record.incidents != job_incidents{};
     const bool has_level_7 = record.deferred != 0 || record.backlog != backlog_record{};
-    const auto [words, pointers] = has_incidents ? std::pair{19U, 8U}
+    const auto [words, pointers] = has_level_7 ? std::pair{19U, 9U}
+ : has_incidents ? std::pair{19U, 8U}
                                    : has_level_6 ? std::pair{16U, 8U}
                                    : is_restored ? std::pair{15U, 7U}
                                    : is_newest   ? std::pair{14U, 6U}
                                    : is_extended ? std::pair{13U, 5U}
                                                  : std::pair{5U, 4U};
-    auto root = init_record<wire::TriggerRecord>(pointer, has_level_7, words, pointers);
+    const bool has_level_8 = record.backlog.postponed != 0;
+    auto root = init_record<wire::TriggerRecord>(pointer, has_level_8, words, pointers);
+    if (has_level_8) {
+      root.setPostponed(record.backlog.postponed);
+      root.setDueLanes(record.backlog.due_lanes);
+    }
     if (has_level_7) {
       root.setDeferred(record.deferred);
       put(record.backlog, root.initBacklog());
@@ -157,6 +163,8 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.incidents = {root.getOverdueAt(), root.getUnannouncedAt(), root.getReplacedRuns()};
     to.deferred = root.getDeferred();
     to.backlog = backlog_of(root.getBacklog());
+    to.backlog.postponed = root.getPostponed();
+    to.backlog.due_lanes = root.getDueLanes();
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();
     to.backfill = {root.getBackfillNow(), root.getBackfillForce(),
@@ -228,7 +236,13 @@ troupe::blob encode(const run_record& record) {
                                    : is_extended ? std::pair{8U, 1U}
                                                  : std::pair{6U, 1U};
     const bool has_start_id = record.start_id != no_start_id;
-    auto root = pointer.initAsAnyStruct(has_start_id ? 11U : words, pointers).as<wire::RunRecord>();
+    auto root = init_record<wire::RunRecord>(pointer, record.is_postponed(),
+                                             has_start_id ? 11U : words, pointers);
+    if (record.is_postponed()) {
+      root.setPostponedUntil(record.postponed.until);
+      root.setPostponedSequence(record.postponed.sequence);
+      root.setPostponedRank(static_cast<std::uint8_t>(record.postponed.rank));
+    }
     if (has_start_id) root.setStartId(record.start_id);
     if (has_level_7) {
       root.setKey(text_of(record.key));
@@ -292,7 +306,9 @@ bool decode(std::string_view bytes, run_record& to) {
     to.priority = std::int32_t{root.getPriority()};
     to.deferred_tasks = root.getDeferredTasks();
     to.start_id = root.getStartId();
-    return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause);
+    to.postponed = {root.getPostponedUntil(), root.getPostponedSequence(), root.getPostponedRank()};
+    return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause) &&
+           to.postponed.rank <= most_priority;
   });
 }
 

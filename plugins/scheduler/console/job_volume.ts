@@ -53,6 +53,7 @@ export function volumeFigures(context: Context, job: Job): Child {
     ...backlog ? [
       ["In the backlog", inBacklog(backlog.runs)] as const,
       ["Booked for later", ui.format.count(backlog.scheduled)] as const,
+      ["Postponed", ui.format.count(backlog.postponed ?? 0)] as const,
       ["Oldest in line", ui.time(backlog.oldest_ms)] as const,
     ] : [],
   ]);

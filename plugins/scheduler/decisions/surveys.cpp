@@ -53,8 +53,8 @@ void survey_backlog(book& with, const std::string& job, job_health& health) {
   const auto& rules = newest_definition(with, job).overlap;
   const auto& trigger = trigger_of(with, job);
   const auto is_near = [](std::size_t runs, std::size_t limit) { return runs * 10 >= limit * 9; };
-  const auto unfinished = backlog.in_line + trigger.active_count() - trigger.deferred;
-  health.is_backlog_full = is_near(backlog.size(), with.common().counts.backlog) ||
+  const auto unfinished = backlog.in_line + trigger.placed_count();
+  health.is_backlog_full = is_near(backlog.total(), with.common().counts.backlog) ||
                            (rules.backlog > 0 && backlog.in_line > 0 &&
                             is_near(unfinished, rules.most_active + rules.backlog));
   // A backlog is refused once less than a quarter of its size is free.

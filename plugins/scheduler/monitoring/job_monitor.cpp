@@ -128,17 +128,21 @@ void job_monitor::show(job_entry& entry) {
 
 void job_monitor::show_backlog(job_entry& entry) {
   const auto& backlog = entry.health.backlog;
-  if (backlog.size() == 0) return hide_backlog(entry);
+  if (backlog.total() == 0) return hide_backlog(entry);
   decltype(entry.backlog_series) current;
   const auto labels = labels_of_job(entry.health);
   const auto set = [&](const char* name, const char* help, const auto& series, double value) {
     metrics_->gauge(name, help, series).set(value);
     std::erase(entry.backlog_series, current.emplace_back(name, series));
   };
-  set("scheduler_job_backlog_runs", "The runs in the job's backlog. Absent if there are none.",
-      labels, backlog.size());
-  set("scheduler_job_backlog_scheduled_runs",
-      "The runs in the job's backlog whose start time has not come.", labels, backlog.scheduled);
+  if (backlog.size() > 0) {
+    set("scheduler_job_backlog_runs", "The runs in the job's backlog. Absent if there are none.",
+        labels, backlog.size());
+    set("scheduler_job_backlog_scheduled_runs",
+        "The runs in the job's backlog whose start time has not come.", labels, backlog.scheduled);
+  }
+  set("scheduler_job_backlog_postponed_runs",
+      "The job's active runs that RetryLater has postponed.", labels, backlog.postponed);
   if (backlog.in_line > 0) {
     set("scheduler_job_backlog_oldest_timestamp_seconds",
         "Since when the oldest run in the job's backlog has waited for its turn.", labels,
@@ -255,7 +259,7 @@ void job_monitor::add_backlog_findings(
                                                  : "; all have left the backlog");
     }
     if (!entry.health.is_backlog_full) continue;
-    auto& note = full[job] = "runs: " + std::to_string(backlog.size());
+    auto& note = full[job] = "runs: " + std::to_string(backlog.total());
     if (backlog.in_line > 0) note += "; oldest since " + local_time_text({}, backlog.oldest);
     if (const auto tenants = largest_tenants_text(backlog); !tenants.empty())
       note += "; " + tenants;

@@ -196,6 +196,9 @@ void for_each_record(F f) {
   f("trigger-7", delayed);
   delayed.backlog.repaired_last = true;
   f("trigger-8", delayed);
+  delayed.backlog.postponed = 20;
+  delayed.backlog.due_lanes = 21;
+  f("trigger-postponed-1", delayed);
   f("backlog-run-1",
     backlog_run{"", backlog_state::held, 1, true, 2, 3, 4, "acme", "input", "ops", "a:1", true});
   f("backlog-chunk-1", index_entries{{"a", ""}, {"b", "k-1"}});
@@ -204,6 +207,8 @@ void for_each_record(F f) {
   deferring.priority = 0;
   deferring.deferred_tasks = 1;
   f("run-5", deferring);
+  deferring.postponed = {4, 5, 6};
+  f("run-postponed-1", deferring);
   auto deferred = fuller_task();
   deferred.deferred = true;
   f("task-5", deferred);

@@ -3,7 +3,6 @@
 #include <catch2/catch.hpp>
 
 #include "backlog_desk.hpp"
-#include "core/runs/admission.hpp"
 
 namespace scheduler_tests::retrying_later {
 namespace {
@@ -59,13 +58,26 @@ TEST_CASE("below level 7, RetryLater is a failure that says why", "[retry_later]
 
 TEST_CASE("a run that only waits for RetryLater frees its place", "[retry_later]") {
   deferring_job f{1};
+  const auto level = GENERATE(troupe::feature_level::v0_7, troupe::feature_level::v0_8);
+  f.tree.ensemble_level = {level};
   f.definition.tasks = {task("a"), task("b"), task("c", {"a"})};
   f.define();
   f.start_many("r", 2);
   REQUIRE(f.defer(60'000).task == "a");
   CHECK(f.summary("r1").in_backlog);
   CHECK(f.execute(9) == run_keys{"r0", "r1", "r1", "r1"});
-  CHECK(f.trigger().deferred == 1);
+  CHECK(f.trigger().deferred == (level == troupe::feature_level::v0_7 ? 1 : 0));
+  CHECK((f.trigger().active_count() == 1 && f.trigger().placed_count() == 0));
+  SECTION("and continues after an upgrade") {
+    f.tree.ensemble_level = {troupe::feature_level::v0_8};
+    f.pass(60'000);
+    f.ring();
+    CHECK(f.defer(1'000).run == "k-r0");
+    CHECK((f.trigger().deferred == 0 && f.trigger().backlog.postponed == 1));
+    f.pass(1'000);
+    f.ring();
+    CHECK(f.execute(9).size() == 2);
+  }
   SECTION("and counts again when it continues") {
     f.pass(60'000);
     f.ring();
@@ -82,18 +94,16 @@ TEST_CASE("a run that only waits for RetryLater frees its place", "[retry_later]
   CHECK((f.trigger().deferred == 0 && f.trigger().active_count() == 0));
 }
 
-TEST_CASE("such a run keeps its turn, and their number is bounded", "[retry_later]") {
+TEST_CASE("such a run keeps its turn under `overlap: queue`", "[retry_later]") {
   deferring_job f;
   f.definition.overlap.policy = overlap_policy::queue;
   f.define();
   f.start_many("r", 2);
   f.defer(60'000);
   CHECK(f.take().job.empty());
-  job_load load;
-  load.active = load.executing = load.deferred = max_deferred_runs + 99;
-  CHECK(admit({}, load, {}).verdict == admission::start);
-  load.active = load.executing = ++load.deferred;
-  CHECK(admit({}, load, {}).verdict == admission::refuse);
+  f.pass(60'000);
+  f.ring();
+  CHECK(f.execute(9) == run_keys{"r0", "r1"});
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ bool is_delayed(const job_load& load, const admission_request& request) {
 }
 
 bool uses_backlog(const overlap_rules& rules, const job_load& load) {
-  return rules.backlog > 0 || load.in_line > 0;
+  return rules.backlog > 0 || load.has_line();
 }
 
 bool may_leave_backlog(const overlap_rules& rules, const job_load& load,
@@ -29,10 +29,11 @@ bool may_leave_backlog(const overlap_rules& rules, const job_load& load,
 
 admission start_or_join_backlog(const overlap_rules& rules, const job_load& load,
                                 const admission_request& request) {
-  if (load.counted() + load.in_line >= std::size_t{rules.most_active} + rules.backlog)
-    return admission::refuse;
-  return load.in_line == 0 && may_leave_backlog(rules, load, request) ? admission::start
-                                                                      : admission::backlog;
+  // Postponed runs that are due take every free place, which must not lock other tenants out.
+  const auto unfinished = load.in_line + (load.has_due_postponed ? 0 : load.counted());
+  if (unfinished >= std::size_t{rules.most_active} + rules.backlog) return admission::refuse;
+  return !load.has_line() && may_leave_backlog(rules, load, request) ? admission::start
+                                                                     : admission::backlog;
 }
 
 admission apply_overlap(const overlap_rules& rules, const job_load& load,

@@ -24,7 +24,7 @@ enum class run_source : std::uint8_t {
   none,         ///< No source has a request that could start. The verdict is `hold`.
 };
 
-/// A job's unfinished runs and queued fire times.
+/// A job's unfinished runs and queued fire times. Postponed runs are in none of the counts.
 struct job_load {
   std::size_t active = 0;     ///< The runs that count for `max_active`: all but backfills.
   std::size_t executing = 0;  ///< The runs that have their turn, without overlapping backfills.
@@ -37,12 +37,11 @@ struct job_load {
   bool executes_backfill = false;  ///< A backfill's run has the turn.
   std::size_t deferred = 0;        ///< The executing runs that only wait for RetryLater.
   std::size_t in_line = 0;         ///< The runs in the backlog that wait for their turn.
-  std::size_t max_deferred = max_deferred_runs;
+  bool has_due_postponed = false;  ///< A postponed run waits for its turn.
 
   /// The runs that `max_active` limits.
-  [[nodiscard]] std::size_t counted() const noexcept {
-    return active - std::min({deferred, active, max_deferred});
-  }
+  [[nodiscard]] std::size_t counted() const noexcept { return active - std::min(deferred, active); }
+  [[nodiscard]] bool has_line() const noexcept { return in_line > 0 || has_due_postponed; }
   [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
   [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }
 };

@@ -22,7 +22,8 @@ bool is_live(const task_record& task, const claim& by) noexcept {
          !task.attempts.empty() && task.attempts.back().worker == by.worker;
 }
 
-std::optional<alarm> next_alarm(const task_record& task, const timeouts& limits) noexcept {
+std::optional<alarm> next_alarm(const task_record& task, const timeouts& limits,
+ bool is_run_postponed) noexcept {
   using s = task_state;
   std::optional<alarm> first;
   const auto started = task.attempts.empty() ? 0 : task.attempts.back().started;
@@ -31,7 +32,7 @@ std::optional<alarm> next_alarm(const task_record& task, const timeouts& limits)
     first = alarm{task.until, reason::time_reached};
     break;
   case s::retry_wait:
-    first = alarm{task.until, reason::backoff_over};
+    if (!is_run_postponed) first = alarm{task.until, reason::backoff_over};
     break;
   case s::lost:
     first = alarm{task.until, reason::grace_over};

@@ -27,8 +27,9 @@ struct alarm {
   reason why = reason::created;
 };
 /// The first of: its time has come (SCHEDULED, RETRY_WAIT), grace is over (LOST, CANCELLING), or
-/// one of the four timeouts.
-std::optional<alarm> next_alarm(const task_record& task, const timeouts& limits) noexcept;
+/// one of the four timeouts. In a postponed run, the backlog ends RETRY_WAIT instead.
+std::optional<alarm> next_alarm(const task_record& task, const timeouts& limits,
+                                bool is_run_postponed = false) noexcept;
 
 /// When a task is later than promised; nothing if it is over, was never READY, or was told of.
 std::optional<instant> late_at(const task_record& task, duration promise) noexcept;

@@ -7,9 +7,6 @@
 
 namespace scheduler {
 
-/// So many runs that only wait for RetryLater do not count against `max_active`.
-inline constexpr std::size_t max_deferred_runs = 4'000;
-
 /// The threshold of the surplus (surplus.hpp). Below level 7, the limit of all finished runs.
 inline constexpr std::size_t most_runs_kept = 4'000;
 
@@ -20,7 +17,6 @@ inline constexpr std::size_t most_runs_of_job = 8'000;
 /// A server always has the defaults. Tests scale them down, so that short histories cross them all.
 struct run_limits {
   std::size_t listed = max_listed_runs;  ///< A larger `max_active` uses the index of active runs.
-  std::size_t deferred = max_deferred_runs;
   std::size_t kept = most_runs_kept;
   std::size_t runs = most_runs_of_job;
   std::size_t backlog = max_backlog;

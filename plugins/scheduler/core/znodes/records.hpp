@@ -104,8 +104,14 @@ struct backlog_record {
   std::uint32_t restored = 0;       ///< The runs that were in line at the last restore.
   instant restored_at = 0;          ///< Elapsed time.
   bool repaired_last = false;       ///< A repair of `rerun_failed` has taken the last place.
+  std::uint32_t postponed = 0;      ///< The active runs that wait here. They need level 8.
+  std::uint32_t due_lanes = 0;      ///< The lanes whose first postponed run waits for its turn.
 
+  /// The runs that have not started.
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
+  /// The runs that `max_backlog` limits.
+  [[nodiscard]] std::uint32_t total() const noexcept { return size() + postponed; }
+  [[nodiscard]] bool has_line() const noexcept { return in_line > 0 || due_lanes > 0; }
   bool operator==(const backlog_record&) const = default;
 };
 
@@ -143,7 +149,11 @@ struct trigger_record {
   backlog_record backlog = {};  ///< Needs level 7.
 
   [[nodiscard]] std::size_t active_count() const noexcept {
-    return active.size() + indexed_executing + indexed_waiting;
+    return active.size() + indexed_executing + indexed_waiting + backlog.postponed;
+  }
+  /// The active runs that do not just wait for RetryLater.
+  [[nodiscard]] std::size_t placed_count() const noexcept {
+    return active_count() - deferred - backlog.postponed;
   }
   bool operator==(const trigger_record&) const = default;
 };
@@ -151,6 +161,14 @@ struct trigger_record {
 /// The numbers are those of schemas/scheduler.capnp.
 enum class run_state : std::uint8_t { active, succeeded, failed, cancelled };
 enum class run_cause : std::uint8_t { trigger, request, backfill, upstream, event };
+
+/// The place of a run that RetryLater has postponed, in its job's backlog. Needs level 8.
+struct postponement {
+  instant until = 0;           ///< When the run is due, in elapsed time.
+  std::uint64_t sequence = 0;  ///< From the backlog's `sequence`; 0 if the run is not postponed.
+  std::int32_t rank = least_priority;
+  bool operator==(const postponement&) const = default;
+};
 
 /// runs/<job>/<run>.
 struct run_record {
@@ -181,6 +199,9 @@ struct run_record {
   std::int32_t priority = no_priority;  ///< The priority that the run was started with.
   std::uint32_t deferred_tasks = 0;
   std::uint64_t start_id = no_start_id;
+  postponement postponed = {};
+
+  [[nodiscard]] bool is_postponed() const noexcept { return postponed.sequence != 0; }
   bool operator==(const run_record&) const = default;
 };
 

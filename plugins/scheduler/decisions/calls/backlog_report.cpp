@@ -43,26 +43,6 @@ std::string why_earlier_tasks_wait(book& with, const std::string& job) {
   return "the tasks of earlier runs wait for a busy worker" + (reason.empty() ? "" : ": " + reason);
 }
 
-/// Returns why no run leaves the line at this moment.
-std::string backlog_obstacle(book& with, const std::string& job) {
-  if (with.job(job)->deleted) return "the job is being deleted";
-  if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
-  const auto line = line_of_job(with, job);
-  if (is_at_max_active(line)) {
-    return "the job has reached its limit of " +
-           backlog_count(line.rules.most_active, "active run") + " (max_active)";
-  }
-  if (line.rules.policy != overlap_policy::allow && !line.load.is_idle())
-    return "another run is active, and the job's runs must not overlap";
-  if (!has_room_to_leave(with, job)) {
-    return "the job's quota, the mount or the tree is full, so only " +
-           std::to_string(max_runs_without_room) + " runs are active at a time";
-  }
-  if (count_ready(with, job, 1) > 0)
-    return why_earlier_tasks_wait(with, job) + " (see `troupe tasks waiting`)";
-  return "the next runs are about to start";
-}
-
 std::string why_in_line(book& with, const std::string& job) {
   return "it is in the backlog, where " +
          backlog_count(trigger_of(with, job).backlog.in_line, "run") +
@@ -132,7 +112,37 @@ std::string explain_line(book& with, const std::string& job, const backlog_statu
   return text;
 }
 
+std::string explain_retry_later(book& with, const std::string& job, const backlog_status& status) {
+  const auto runs = trigger_of(with, job).deferred + status.postponed;
+  if (runs == 0) return {};
+  const auto text = "backlog: " + backlog_count(runs, "active run") +
+                    " waiting for RetryLater, outside max_active";
+  if (status.postponed == 0) return text + "\n";
+  const auto due = local_time_text({}, status.postponed_due);
+  if (status.postponed_due > with.now()) return text + "; the next is due at " + due + "\n";
+  return text + "; the first has been due since " + due + "; " + backlog_obstacle(with, job) + "\n";
+}
+
 }  // namespace
+
+std::string backlog_obstacle(book& with, const std::string& job) {
+  if (with.job(job)->deleted) return "the job is being deleted";
+  if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
+  const auto line = line_of_job(with, job);
+  if (is_at_max_active(line)) {
+    return "the job has reached its limit of " +
+           backlog_count(line.rules.most_active, "active run") + " (max_active)";
+  }
+  if (line.rules.policy != overlap_policy::allow && !line.load.is_idle())
+    return "another run is active, and the job's runs must not overlap";
+  if (!has_room_to_leave(with, job)) {
+    return "the job's quota, the mount or the tree is full, so only " +
+           std::to_string(max_runs_without_room) + " runs are active at a time";
+  }
+  if (count_ready(with, job, 1) > 0)
+    return why_earlier_tasks_wait(with, job) + " (see `troupe tasks waiting`)";
+  return "the next runs are about to start";
+}
 
 std::optional<run_facts> backlog_summary(book& with, const std::string& job,
                                          const std::string& run) {
@@ -172,10 +182,7 @@ std::string explain_backlog(book& with, const std::string& job) {
   }
   if (const auto tenants = largest_tenants_text(status); !tenants.empty())
     text += "backlog: " + tenants + "\n";
-  if (const auto deferred = trigger_of(with, job).deferred; deferred > 0)
-    text += "backlog: " + backlog_count(deferred, "active run") +
-            " waiting for RetryLater, outside max_active\n";
-  return text;
+  return text + explain_retry_later(with, job, status);
 }
 
 }  // namespace scheduler

@@ -21,6 +21,9 @@ struct backlog_summaries {
   std::vector<run_facts> runs;
   std::string next;  ///< Empty on the last page.
 };
+/// Returns why no run leaves the job's line at this moment.
+std::string backlog_obstacle(book& with, const std::string& job);
+
 /// A page of `list_backlog`.
 backlog_summaries list_backlog_summaries(book& with, const std::string& job,
                                          const std::string& after, std::size_t limit);

@@ -173,6 +173,8 @@ void set_priority(book& with, const task_name& name, std::int32_t priority) {
   check_priority(priority);
   auto& task = existing(with, name);
   change_priority(with, name, task, priority);
+  if (with.run(name.job, name.run)->is_postponed())
+    with.events.deferring_runs.emplace(name.job, name.run);
   for (std::uint32_t i = 0; i < task.items; ++i) {
     const auto item = item_name(name, i);
     // Succeeded items are left out, because their results could exceed a decision's bytes.

@@ -8,6 +8,7 @@
 #include "core/assignment/placement.hpp"
 #include "core/cron/dates.hpp"
 #include "core/runs/attempt.hpp"
+#include "decisions/calls/backlog_report.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -53,8 +54,12 @@ private:
   }
 
   [[nodiscard]] std::string why_retrying() const {
-    if (task_.deferred) return subject_ + " has asked to be retried at " + end_of_wait();
-    return subject_ + " has failed, and its backoff lasts until " + end_of_wait();
+    if (!task_.deferred)
+      return subject_ + " has failed, and its backoff lasts until " + end_of_wait();
+    auto text = subject_ + " has asked to be retried at " + end_of_wait();
+    if (task_.until <= with_.elapsed() && with_.run(name_.job, name_.run)->is_postponed())
+      text += ", and waits for its turn; " + backlog_obstacle(with_, name_.job);
+    return text;
   }
 
   /// Returns why the pool admits no task, if that is so.

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <tuple>
 #include <utility>
 
 #include <troupe/base/check.hpp>
 
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 
@@ -103,8 +105,10 @@ void count_indexed_runs(book& with, const std::string& job, job_line& line) {
   }
   if (!run->waiting) refuse_unreadable(with.paths().run(job, name));
   const auto arrival = [&](const std::string& waiting) {
-    const auto time = turn_time(with, *with.run(job, waiting));
-    return std::pair{time, with.run_zxids(job, waiting).created.value};
+    const auto& record = *with.run(job, waiting);
+    // `rerun_failed` repairs the runs of one transaction in the order of their names.
+    return std::tuple{turn_time(with, record), with.run_zxids(job, waiting).created.value,
+                      record.repaired == 0 ? std::string{} : waiting};
   };
   // Within one decision, a backfill's run, which is listed, arrives last.
   if (load.waiting == 0 || arrival(name) <= arrival(line.first_waiting)) line.first_waiting = name;
@@ -162,6 +166,10 @@ std::vector<std::string> active_runs(book& with, const std::string& job,
     runs.insert(runs.end(), names.begin(), names.end());
     with.budget.spend(work_kind::search, 2 * names.size());
   }
+  for (auto& postponed : list_postponed(with, job, max_indexed)) {
+    runs.push_back(std::move(postponed.run));
+    with.budget.spend(work_kind::search, 2);
+  }
   return runs;
 }
 
@@ -197,8 +205,8 @@ job_line line_of_job(book& with, const std::string& job) {
   load.is_stopping = stopping_until(with, job) > with.elapsed();
   load.catching_up = trigger.catching_up;
   load.deferred = trigger.deferred;
-  load.max_deferred = with.common().counts.deferred;
   load.in_line = trigger.backlog.in_line;
+  load.has_due_postponed = trigger.backlog.due_lanes > 0;
   load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);

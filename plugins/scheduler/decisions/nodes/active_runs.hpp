@@ -16,7 +16,7 @@ namespace scheduler {
 /// Adds a run that has just become active.
 void add_active_run(book& with, const std::string& job, const std::string& run);
 
-/// Does nothing if the run is not active. The run's record may be corrupt or gone.
+/// Does nothing if the run is postponed or not active. The run's record may be corrupt or gone.
 void remove_active_run(book& with, const std::string& job, const std::string& run);
 
 /// Notes that a run has stopped waiting.
@@ -26,8 +26,8 @@ void note_released(book& with, const std::string& job, const std::string& run);
 /// good, because thousands may continue at once. Returns false if nothing has changed.
 bool set_deferred(book& with, const std::string& job, const std::string& run, bool is_deferred);
 
-/// The listed runs, and up to `max_indexed` of the executing and of the waiting runs in the index.
-/// Adds the cost of reading those to the budget.
+/// The listed runs, and up to `max_indexed` each of the indexed waiting and executing runs, and
+/// of the postponed ones. Adds the cost of reading those to the budget.
 std::vector<std::string> active_runs(book& with, const std::string& job,
                                      std::uint32_t max_indexed = UINT32_MAX);
 

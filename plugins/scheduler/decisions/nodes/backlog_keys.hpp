@@ -71,7 +71,7 @@ struct turn_of_lane {
   auto fields() { return std::tie(owner); }
 };
 
-/// The number of a tenant's runs.
+/// The number of a tenant's runs, with the postponed ones.
 struct size_of_tenant {
   static constexpr char tag = 'n';
   using value = std::uint64_t;
@@ -86,6 +86,26 @@ struct lane_head {
   age since = {};
   auto fields() { return std::tie(since); }
 };
+
+/// The postponed runs of each lane, by the time at which they are due.
+struct postponed {
+  static constexpr char tag = 'p';
+  using value = std::string;
+  lane owner = {};
+  age due = {};
+  auto fields() { return std::tie(owner, due); }
+};
+
+/// The first postponed run of each lane has one of these two keys.
+template <char Tag>
+struct postponed_head {
+  static constexpr char tag = Tag;
+  using value = lane;
+  age due = {};
+  auto fields() { return std::tie(due); }
+};
+using sleeping_lane = postponed_head<'q'>;  ///< The run waits for its time.
+using due_lane = postponed_head<'u'>;       ///< The run waits for its turn.
 
 /// The lanes of each priority, in the order of their turns.
 struct ring {

@@ -62,7 +62,7 @@ void backlog_orders::insert(const backlog_run& run) {
   const backlog_keys::in_line key{{{run.rank}, run.tenant}, {run.time, run.sequence}};
   const auto head = first_age(key.owner);
   index_.set(key, run.run);
-  if (!head) enter_ring(key.owner);
+  if (!head && !is_due(key.owner)) enter_ring(key.owner);
   if (!head || key.since < *head) replace_head(head, key.since);
 }
 
@@ -74,8 +74,8 @@ void backlog_orders::erase(const backlog_run& run) {
   index_.erase(key);
   const auto head = first_age(key.owner);
   if (!head || key.since < *head) replace_head(key.since, head);
-  if (!head) leave_ring(key.owner);
-  if (record_.in_line == 0) record_.overtook = false;
+  if (!head && !is_due(key.owner)) leave_ring(key.owner);
+  if (!record_.has_line()) record_.overtook = false;
 }
 
 void backlog_orders::resize_tenant(const std::string& tenant, int change) {
@@ -91,7 +91,33 @@ void backlog_orders::resize_tenant(const std::string& tenant, int change) {
   if (before > 0) index_.erase(backlog_keys::by_size{{before}, tenant});
 }
 
-std::string backlog_orders::take_turn() {
+void backlog_orders::insert(const backlog_keys::postponed& key, const std::string& run) {
+  const auto before = first_postponed_age(key.owner);
+  index_.set(key, run);
+  ++record_.postponed;
+  replace_postponed_head(key.owner, before);
+}
+
+bool backlog_orders::erase(const backlog_keys::postponed& key) {
+  if (!index_.find(key)) return false;
+  const auto before = first_postponed_age(key.owner);
+  index_.erase(key);
+  if (record_.postponed-- == 0) refuse_unreadable(index_.path());
+  replace_postponed_head(key.owner, before);
+  return true;
+}
+
+bool backlog_orders::wake_next_lane() {
+  const auto first = index_.first<backlog_keys::sleeping_lane>();
+  if (!first || first->key.due.time > with_.elapsed()) return false;
+  index_.set(backlog_keys::due_lane{first->key.due}, first->value);
+  index_.erase(first->key);
+  ++record_.due_lanes;
+  if (!first_age(first->value)) enter_ring(first->value);
+  return true;
+}
+
+backlog_orders::candidate backlog_orders::take_turn() {
   auto heads = candidates();
   if (heads.empty()) refuse_unreadable(index_.path());
   std::ranges::stable_sort(
@@ -106,7 +132,7 @@ std::string backlog_orders::take_turn() {
   set_last_turn(record_, chosen.owner);
   leave_ring(chosen.owner);
   enter_ring(chosen.owner);
-  return chosen.run;
+  return chosen;
 }
 
 std::uint32_t& backlog_orders::count_of(backlog_state state) {
@@ -123,6 +149,50 @@ std::optional<backlog_keys::age> backlog_orders::first_age(const lane& owner) {
 void backlog_orders::replace_head(std::optional<age> before, std::optional<age> after) {
   if (after) index_.set(backlog_keys::lane_head{*after});
   if (before) index_.erase(backlog_keys::lane_head{*before});
+}
+
+std::optional<backlog_keys::age> backlog_orders::first_postponed_age(const lane& owner) {
+  const auto first = index_.first<backlog_keys::postponed>(owner);
+  if (!first) return std::nullopt;
+  return first->key.due;
+}
+
+bool backlog_orders::is_due(const lane& owner) {
+  const auto head = record_.due_lanes == 0 ? std::nullopt : first_postponed_age(owner);
+  return head && index_.find(backlog_keys::due_lane{*head});
+}
+
+void backlog_orders::replace_postponed_head(const lane& owner, std::optional<age> before) {
+  const auto after = first_postponed_age(owner);
+  if (after == before) return;
+  const bool was_due = before && index_.find(backlog_keys::due_lane{*before});
+  const bool is_due_now = after && after->time <= with_.elapsed();
+  if (is_due_now) {
+    index_.set(backlog_keys::due_lane{*after}, owner);
+    ++record_.due_lanes;
+  } else if (after) {
+    index_.set(backlog_keys::sleeping_lane{*after}, owner);
+  }
+  if (was_due) {
+    index_.erase(backlog_keys::due_lane{*before});
+    if (record_.due_lanes-- == 0) refuse_unreadable(index_.path());
+  } else if (before) {
+    index_.erase(backlog_keys::sleeping_lane{*before});
+  }
+  if (was_due == is_due_now || first_age(owner)) return;
+  if (is_due_now) return enter_ring(owner);
+  leave_ring(owner);
+  if (!record_.has_line()) record_.overtook = false;
+}
+
+backlog_orders::candidate backlog_orders::first_of(const lane& owner) {
+  if (is_due(owner)) {
+    auto first = index_.first<backlog_keys::postponed>(owner).value();
+    return {owner, first.key.due, std::move(first.value), true};
+  }
+  auto first = index_.first<backlog_keys::in_line>(owner);
+  if (!first) refuse_unreadable(index_.path());
+  return {owner, first->key.since, std::move(first->value)};
 }
 
 void backlog_orders::enter_ring(const lane& owner) {
@@ -145,12 +215,8 @@ std::vector<backlog_orders::candidate> backlog_orders::candidates() {
     if (lanes.empty()) continue;
     // No lane gets two turns in a row, so a new tenant waits for no further run of a large one.
     const bool had_last_turn = std::ranges::count(last, lanes.front().value) > 0;
-    const auto& owner = (had_last_turn ? lanes.back() : lanes.front()).value;
-    const auto first = index_.first<backlog_keys::in_line>(owner);
-    if (!first) refuse_unreadable(index_.path());
-    const auto since = first->key.since;
-    heads.push_back({owner, since, first->value,
-                     importance_of(rank, with_.elapsed() - since.time, with_.common().growth)});
+    auto& head = heads.emplace_back(first_of((had_last_turn ? lanes.back() : lanes.front()).value));
+    head.weight = importance_of(rank, with_.elapsed() - head.since.time, with_.common().growth);
   }
   return heads;
 }

@@ -19,7 +19,7 @@ void notice_restore(book& with, backlog_record& record);
 void set_last_turn(backlog_record& record, const backlog_keys::lane& lane);
 
 /// Keeps the index and the counts in step with the runs. A lane is in its priority's ring exactly
-/// while it has a run in line.
+/// while it has a run in line, or is a `due_lane`.
 class backlog_orders {
 public:
   backlog_orders(book& with, const std::string& job);
@@ -28,24 +28,35 @@ public:
   void erase(const backlog_run& run);
   void resize_tenant(const std::string& tenant, int change);
 
+  void insert(const backlog_keys::postponed& key, const std::string& run);
+  /// Returns false if the key is missing.
+  bool erase(const backlog_keys::postponed& key);
+  /// Makes the first sleeping lane due, if its time has come. Returns false otherwise.
+  bool wake_next_lane();
+
+  /// The run that would leave next at one priority.
+  struct candidate {
+    backlog_keys::lane owner;
+    backlog_keys::age since;
+    std::string run;
+    bool is_postponed = false;
+    importance weight = 0;
+  };
+
   /// Chooses the next run, and sends its lane to the end of the ring.
-  std::string take_turn();
+  candidate take_turn();
 
 private:
   using lane = backlog_keys::lane;
   using age = backlog_keys::age;
 
-  /// The run that would leave next at one priority.
-  struct candidate {
-    lane owner;
-    age since;
-    std::string run;
-    importance weight = 0;
-  };
-
   std::uint32_t& count_of(backlog_state state);
   std::optional<age> first_age(const lane& owner);
   void replace_head(std::optional<age> before, std::optional<age> after);
+  std::optional<age> first_postponed_age(const lane& owner);
+  bool is_due(const lane& owner);
+  void replace_postponed_head(const lane& owner, std::optional<age> before);
+  candidate first_of(const lane& owner);
   void enter_ring(const lane& owner);
   void leave_ring(const lane& owner);
   /// One for each priority that has runs in line, from the highest.

@@ -29,6 +29,19 @@ void create_closed_parents(book& with, const std::string& path) {
   create_closed_node(with.tree(), path);
 }
 
+void create_backlog(book& with, const std::string& job) {
+  create_closed_parents(with, with.paths().backlog(job) + "/runs");
+  create_closed_parents(with, with.paths().backlog(job) + "/index");
+}
+
+backlog_keys::postponed key_of_postponed(const postponed_run& run) {
+  return {{{run.place.rank}, run.tenant}, {run.place.until, run.place.sequence}};
+}
+
+postponed_run postponed_run_at(const backlog_keys::postponed& key, std::string run) {
+  return {std::move(run), key.owner.tenant, {key.due.time, key.due.sequence, key.owner.rank.value}};
+}
+
 /// Returns the key that a cursor of `list_backlog` stands for.
 std::string key_of_cursor(std::string_view cursor) {
   constexpr std::size_t max_cursor_bytes = 510;
@@ -80,10 +93,7 @@ void add_to_backlog(book& with, const std::string& job, backlog_run run) {
   TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_7), "every leader knows backlogs");
   with.common().touched->queues.insert(job);
   auto& record = trigger_of(with, job).backlog;
-  if (record.size() == 0) {
-    create_closed_parents(with, with.paths().backlog(job) + "/runs");
-    create_closed_parents(with, with.paths().backlog(job) + "/index");
-  }
+  if (record.size() == 0) create_backlog(with, job);
   run.sequence = ++record.sequence;
   record.bytes += size_in_backlog(run);
   create_closed_node(with.tree(), with.paths().backlog_run(job, run.run), encode(run));
@@ -119,9 +129,80 @@ void move_in_backlog(book& with, const std::string& job, backlog_run run, backlo
   with.budget.add_bytes(run.parameters.size());
 }
 
-backlog_run take_next_in_line(book& with, const std::string& job) {
-  auto run = indexed_run(with, job, backlog_orders{with, job}.take_turn());
+postponement add_postponed(book& with, const std::string& job, const postponed_run& run) {
+  TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_8),
+               "every leader knows postponed runs");
+  auto& record = trigger_of(with, job).backlog;
+  if (record.total() == 0) create_backlog(with, job);
+  auto added = run;
+  added.place.sequence = ++record.sequence;
+  backlog_orders orders{with, job};
+  orders.insert(key_of_postponed(added), run.run);
+  orders.resize_tenant(run.tenant, 1);
+  return added.place;
+}
+
+void remove_postponed(book& with, const std::string& job, const postponed_run& run) {
+  backlog_orders orders{with, job};
+  if (orders.erase(key_of_postponed(run))) orders.resize_tenant(run.tenant, -1);
+}
+
+void end_postponement(book& with, const std::string& job, const std::string& run,
+                      run_record& record) {
+  if (!record.is_postponed()) return;
+  const auto place = std::exchange(record.postponed, {});
+  // The index of a deleted job may be corrupt, and is deleted without being read.
+  if (!with.job(job)->deleted) remove_postponed(with, job, {run, record.tenant, place});
+}
+
+std::vector<postponed_run> list_postponed(book& with, const std::string& job, std::size_t limit,
+                                          const std::optional<std::string>& tenant) {
+  std::vector<postponed_run> runs;
+  if (trigger_of(with, job).backlog.postponed == 0) return runs;
+  auto index = index_of_backlog(with, job);
+  const auto add = [&](const auto&... lane) {
+    for (auto& [key, run] : index.scan<backlog_keys::postponed>(limit - runs.size(), lane...))
+      runs.push_back(postponed_run_at(key, std::move(run)));
+  };
+  if (!tenant) add();
+  for (auto rank = most_priority; tenant && rank >= least_priority; --rank)
+    add(backlog_keys::lane{{rank}, *tenant});
+  return runs;
+}
+
+std::optional<instant> next_lane_due(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.postponed == 0) return std::nullopt;
+  const auto first = index_of_backlog(with, job).first<backlog_keys::sleeping_lane>();
+  if (!first) return std::nullopt;
+  return first->key.due.time;
+}
+
+bool wake_next_lane(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.postponed == 0 || !backlog_orders{with, job}.wake_next_lane())
+    return false;
+  with.common().touched->queues.insert(job);
+  return true;
+}
+
+run_in_line take_next_in_line(book& with, const std::string& job) {
+  const auto next = backlog_orders{with, job}.take_turn();
+  if (next.is_postponed) {
+    auto run = postponed_run_at({next.owner, next.since}, next.run);
+    remove_postponed(with, job, run);
+    return run;
+  }
+  auto run = indexed_run(with, job, next.run);
   remove_from_backlog(with, job, run);
+  return run;
+}
+
+postponed_run take_oldest_due(book& with, const std::string& job) {
+  auto index = index_of_backlog(with, job);
+  const auto lane = index.first<backlog_keys::due_lane>();
+  const auto first = lane ? index.first<backlog_keys::postponed>(lane->value) : std::nullopt;
+  if (!first) refuse_unreadable(index.path());
+  auto run = postponed_run_at(first->key, first->value);
+  remove_postponed(with, job, run);
   return run;
 }
 
@@ -173,8 +254,13 @@ backlog_status status_of_backlog(book& with, const std::string& job) {
   backlog_status status{record.in_line, record.scheduled, record.held};
   if (with.elapsed() < record.restored_at + restored_finding_time)
     status.restored = record.restored;
-  if (record.size() == 0) return status;
+  status.postponed = record.postponed;
+  if (record.total() == 0) return status;
   auto index = index_of_backlog(with, job);
+  if (const auto due = index.first<backlog_keys::due_lane>())
+    status.postponed_due = due->key.due.time + with.clock_offset();
+  else if (const auto next = next_lane_due(with, job))
+    status.postponed_due = *next + with.clock_offset();
   if (const auto oldest = index.first<backlog_keys::lane_head>()) {
     const auto since = oldest->key.since.time;
     status.oldest = since + with.clock_offset();

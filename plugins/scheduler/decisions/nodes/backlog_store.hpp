@@ -3,17 +3,22 @@
 /// A run is one closed znode. All orders are in one `packed_index`, and the job's trigger has the
 /// counts. A lane holds the runs of one priority and tenant, oldest first. The lanes of a priority
 /// form a ring, in which they take turns.
+///
+/// A postponed run keeps its own znodes, and has only an entry in the index. When it is due, it is
+/// ahead of its lane's other runs. That moves no entry, however many runs come due together.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
 
+/// Finds only a run that has not started.
 std::optional<backlog_run> find_in_backlog(book& with, const std::string& job,
                                            const std::string& run);
 
@@ -35,8 +40,32 @@ void remove_from_backlog(book& with, const std::string& job, const backlog_run& 
 void move_in_backlog(book& with, const std::string& job, backlog_run run, backlog_state to,
                      instant time);
 
+/// An entry can outlive its run, or its run's `postponed`, if the run was corrupt or quarantined.
+struct postponed_run {
+  std::string run, tenant;
+  postponement place;
+};
+
+/// Stores the entry, and returns its place with the `sequence`.
+postponement add_postponed(book& with, const std::string& job, const postponed_run& run);
+/// Does nothing if the entry is missing.
+void remove_postponed(book& with, const std::string& job, const postponed_run& run);
+/// Removes the entry of a run that is postponed, and clears `postponed` in its record.
+void end_postponement(book& with, const std::string& job, const std::string& run,
+                      run_record& record);
+/// Returns the first `limit` postponed runs, of one tenant or of all, by priority and tenant.
+std::vector<postponed_run> list_postponed(book& with, const std::string& job, std::size_t limit,
+                                          const std::optional<std::string>& tenant = std::nullopt);
+/// Returns the elapsed time at which the next lane's postponed runs begin to wait for their turn.
+std::optional<instant> next_lane_due(book& with, const std::string& job);
+/// Lets that lane take turns, if the time has come. Returns false otherwise.
+bool wake_next_lane(book& with, const std::string& job);
+
+using run_in_line = std::variant<backlog_run, postponed_run>;
 /// Removes and returns the run whose turn it is. The line must not be empty.
-backlog_run take_next_in_line(book& with, const std::string& job);
+run_in_line take_next_in_line(book& with, const std::string& job);
+/// The same for the postponed run that has been due for the longest time, out of turn.
+postponed_run take_oldest_due(book& with, const std::string& job);
 /// Notes the turn of a run that starts without having been in line.
 void note_turn(book& with, const std::string& job, std::int32_t rank, const std::string& tenant);
 
@@ -65,8 +94,11 @@ struct backlog_status {
   /// The runs that were in line at a restore; 0 once that is an hour ago, and all have left.
   std::uint32_t restored = 0;
   bool has_restored_runs = false;  ///< Some of those runs are still in line.
+  std::uint32_t postponed = 0;
+  instant postponed_due = 0;  ///< The date at which the first of them is or was due.
 
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
+  [[nodiscard]] std::uint32_t total() const noexcept { return size() + postponed; }
 };
 backlog_status status_of_backlog(book& with, const std::string& job);
 /// Returns "largest tenants: acme (900), beta (3)", or nothing if no run names a tenant.

@@ -55,7 +55,7 @@ run_room room_for_run(book& with, const std::string& job) {
 
 bool is_spared(const run_record& run) {
   return run.repaired != 0 || run.handles_failure || run.cause == run_cause::backfill ||
-         (run.waiting && run.cause == run_cause::request);
+         run.is_postponed() || (run.waiting && run.cause == run_cause::request);
 }
 
 /// Cancels those of `runs` that `replace` does not spare. Returns false if that needs more
@@ -179,10 +179,10 @@ void require_room_in_backlog(book& with, const std::string& job, std::size_t run
   const auto& backlog = trigger_of(with, job).backlog;
   const auto refuse_run = [&](const char* reason) {
     refuse(troupe::error_code::quota_exceeded, "job \"" + job + "\" has " +
-                                                   std::to_string(backlog.size()) +
+                                                   std::to_string(backlog.total()) +
                                                    " runs in its backlog, which " + reason);
   };
-  if (backlog.size() >= with.common().counts.backlog)
+  if (backlog.total() >= with.common().counts.backlog)
     refuse_run("is the limit; try again when some have started, or spread them over several jobs");
   if (backlog.size() == 0) return;
   const auto bytes = run_bytes + static_cast<std::size_t>(backlog.bytes / 4);

@@ -1,6 +1,8 @@
 #include "decisions/runs/backlog_runs.hpp"
 
 #include <algorithm>
+#include <utility>
+#include <variant>
 
 #include <troupe/base/check.hpp>
 
@@ -9,6 +11,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/bulk.hpp"
+#include "decisions/runs/deferring.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 #include "decisions/runs/start_times.hpp"
 #include "decisions/tasks/life.hpp"
@@ -25,11 +28,24 @@ bool may_leave_in_decision(book& with, const std::string& job) {
          with.budget.allows(work_kind::run_task, tasks_at_first(newest_definition(with, job)));
 }
 
+/// Postponed runs count, because any number of them could otherwise be created in the reserve.
+bool may_create_in_reserve(const trigger_record& trigger) {
+  return trigger.active_count() - trigger.deferred < max_runs_without_room;
+}
+
 /// Repairs may not, because they free no room.
 bool may_use_reserve(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
-  return trigger.backlog.in_line > 0 &&
-         trigger.active_count() - trigger.deferred < max_runs_without_room;
+  if (trigger.backlog.due_lanes > 0) return trigger.placed_count() < max_runs_without_room;
+  return trigger.backlog.in_line > 0 && may_create_in_reserve(trigger);
+}
+
+/// The elapsed time at which the next scheduled or postponed run joins the line.
+std::optional<instant> next_due_time(book& with, const std::string& job) {
+  const auto lane = next_lane_due(with, job);
+  const auto start = next_start_time(with, job);
+  if (!start) return lane;
+  return std::min(start->at, lane.value_or(start->at));
 }
 
 instant due_at_start(const book& with, const backlog_run& run) {
@@ -82,7 +98,7 @@ bool has_room_to_leave(book& with, const std::string& job) {
 }
 
 bool has_backlog_line(book& with, const std::string& job) {
-  return trigger_of(with, job).backlog.in_line > 0 || has_repairs_in_line(with, job);
+  return trigger_of(with, job).backlog.has_line() || has_repairs_in_line(with, job);
 }
 
 bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
@@ -95,7 +111,7 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
     if (would_hold(with, job, request)) break;
     evict_for_run(with, job, bytes_for_run(with, job));
     const bool has_room = has_room_to_leave(with, job);
-    if (has_room && (backlog.in_line == 0 || !backlog.repaired_last) &&
+    if (has_room && (!backlog.has_line() || !backlog.repaired_last) &&
         has_repairs_in_line(with, job)) {
       with.budget.spend(work_kind::backlog_start);
       if (!repair_next_in_line(with, job)) return false;
@@ -104,8 +120,13 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
     }
     if (!has_room && (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
       return false;
-    const auto run = take_next_in_line(with, job);
-    create_from_backlog(with, job, run, due_at_start(with, run), request);
+    auto next = has_room || may_create_in_reserve(trigger_of(with, job))
+                    ? take_next_in_line(with, job)
+                    : run_in_line{take_oldest_due(with, job)};
+    if (const auto* run = std::get_if<backlog_run>(&next))
+      create_from_backlog(with, job, *run, due_at_start(with, *run), request);
+    else
+      continue_postponed(with, job, std::get<postponed_run>(std::move(next)));
     backlog.repaired_last = false;
   }
   return true;
@@ -151,17 +172,17 @@ instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   const auto& backlog = trigger_of(with, job).backlog;
   if (with.job(job)->deleted) return 0;
   const bool has_line = has_backlog_line(with, job);
-  if (!has_line && backlog.size() == 0 && backlog.decided.until == 0) return 0;
+  if (!has_line && backlog.total() == 0 && backlog.decided.until == 0) return 0;
   // The timers of the next 100 ms share a bucket. Work that this decision has no budget for goes
   // into the previous one, which is due.
   const auto at_once = with.elapsed() - 99;
   if (backlog.decided.until != 0) return at_once;
-  const auto next = next_start_time(with, job);
-  if (next && next->at <= with.elapsed()) return at_once;
-  const auto or_next = [&](instant at) { return next ? std::min(at, next->at) : at; };
+  const auto next = next_due_time(with, job);
+  if (next && *next <= with.elapsed()) return at_once;
+  const auto or_next = [&](instant at) { return next ? std::min(at, *next) : at; };
   if (is_settled || !has_line || with.job(job)->paused ||
       would_hold(with, job, backlog_request(with, job, run_source::backlog_run, 0)))
-    return next ? next->at : 0;
+    return next.value_or(0);
   if (all_are_paused(with) || (!has_room_to_leave(with, job) && !may_use_reserve(with, job)))
     return or_next(with.elapsed() + backlog_poll_period);
   return may_leave_in_decision(with, job) ? with.elapsed() : at_once;

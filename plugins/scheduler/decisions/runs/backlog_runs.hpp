@@ -17,7 +17,7 @@ enum class reserve_use : std::uint8_t {
   allowed,
 };
 
-/// Whether runs in line, or repairs of `rerun_failed`, wait for a place.
+/// Whether runs in line, due postponed runs, or repairs of `rerun_failed`, wait for a place.
 bool has_backlog_line(book& with, const std::string& job);
 
 /// Starts the runs whose turn it is, as far as `admit` and the decision's budget allow. Repairs get

@@ -1,37 +1,146 @@
 #include "decisions/runs/deferring.hpp"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
 
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/timers.hpp"
+#include "decisions/tasks/life.hpp"
+#include "decisions/tasks/successors.hpp"
 
 namespace scheduler {
 namespace {
 
+/// A larger run is never postponed, because a decision would have to read all its tasks.
+constexpr std::uint32_t max_postponed_tasks = 100;
+/// A decision reads the tasks of so small a run whatever it has read before.
+constexpr std::uint32_t max_cheap_tasks = 8;
+constexpr duration quarantined_run_delay = 60'000;
+
+using task_list = std::vector<std::pair<task_name, task_record*>>;
+
+/// Unlike `tasks_of`, this does not write the decision's records first.
+task_list read_tasks(book& with, const run_name& name, const run_record& run) {
+  with.budget.spend(work_kind::search, 2 * std::size_t{run.tasks});
+  task_list tasks;
+  for (const auto& defined : with.definition(name.job, run.revision).job.tasks) {
+    const task_name whole{name.job, name.run, defined.name};
+    auto* record = with.task(whole);
+    if (record == nullptr) continue;  // The run is being deleted.
+    tasks.emplace_back(whole, record);
+    for (std::uint32_t i = 0; i < record->items; ++i)
+      if (auto* item = with.task(item_name(whole, i)))
+        tasks.emplace_back(item_name(whole, i), item);
+  }
+  return tasks;
+}
+
+bool may_read_tasks(const book& with, const run_record& run) {
+  return run.tasks <= max_cheap_tasks ||
+         (run.tasks <= max_postponed_tasks && (run.is_postponed() || may_look_back(with)));
+}
+
+bool only_wait_for_retry(const task_list& tasks) {
+  return std::ranges::all_of(tasks, [](const auto& entry) {
+    const auto& task = *entry.second;
+    return task.deferred || is_over(task.state) || task.state == task_state::blocked;
+  });
+}
+
 /// If the answer needs too many reads, it is false, and the run keeps its place.
-bool only_waits_for_retry(book& with, const run_name& name, const run_record& run) {
-  constexpr std::uint32_t max_read_tasks = 100;
+bool is_deferrable(book& with, const run_name& name, const run_record& run) {
   if (run.deferred_tasks == 0) return false;
   if (run.deferred_tasks + run.over == run.tasks) return true;
-  if (run.tasks > max_read_tasks || !may_look_back(with)) return false;
-  with.budget.spend(work_kind::search, 2 * std::size_t{run.tasks});
-  return std::ranges::all_of(tasks_of(with, name.job, name.run), [&](const task_name& task) {
-    const auto& record = *with.task(task);
-    return record.deferred || is_over(record.state) || record.state == task_state::blocked;
-  });
+  return may_read_tasks(with, run) && only_wait_for_retry(read_tasks(with, name, run));
+}
+
+/// The run is due with its first retry, and waits with the highest priority of its tasks.
+postponement postponement_of(const task_list& tasks) {
+  postponement place;
+  for (const auto& [name, task] : tasks) {
+    place.rank = std::max(place.rank, task->priority);
+    if (task->deferred && (place.until == 0 || task->until < place.until))
+      place.until = task->until;
+  }
+  return place;
+}
+
+void postpone(book& with, const run_name& name, run_record& run, const task_list& tasks) {
+  const auto place = postponement_of(tasks);
+  if (!run.is_postponed()) {
+    remove_active_run(with, name.job, name.run);
+  } else if (place.until == run.postponed.until && place.rank == run.postponed.rank) {
+    return;
+  }
+  end_postponement(with, name.job, name.run, run);
+  run.postponed = add_postponed(with, name.job, {name.run, run.tenant, place});
+  for (const auto& [task, record] : tasks) {
+    if (!record->deferred) continue;
+    arm(with, timer_of(task), 0, record->timer);  // `rearm` would keep the earlier timer.
+    rearm(with, task, *record);
+  }
+  with.events.freed_jobs.push_back(name.job);
+}
+
+/// Gives a postponed run a place, whether or not one is free.
+void reactivate(book& with, const run_name& name, run_record& run) {
+  end_postponement(with, name.job, name.run, run);
+  add_active_run(with, name.job, name.run);
+  for (const auto& [task, record] : read_tasks(with, name, run)) {
+    if (record->deferred && record->until <= with.elapsed())
+      move(with, task, *record, task_state::ready, reason::backoff_over);
+    else if (record->deferred)
+      rearm(with, task, *record);
+  }
+}
+
+void review_postponement(book& with, const run_name& name, run_record& run) {
+  const bool has_room = run.is_postponed() ||
+                        trigger_of(with, name.job).backlog.postponed < with.common().counts.backlog;
+  if (run.deferred_tasks > 0 && has_room && may_read_tasks(with, run)) {
+    const auto tasks = read_tasks(with, name, run);
+    if (only_wait_for_retry(tasks)) return postpone(with, name, run, tasks);
+  }
+  if (!run.is_postponed()) {
+    set_deferred(with, name.job, name.run, false);  // It may have been deferred before.
+    return;
+  }
+  reactivate(with, name, run);
+  with.events.backlog_jobs.insert(name.job);  // The next run of its lane may need the timer.
 }
 
 }  // namespace
 
 void review_deferral(book& with, const run_name& name) {
-  const auto* run = with.run(name.job, name.run);
+  auto* run = with.run(name.job, name.run);
   if (run == nullptr || run->state != run_state::active || run->cause == run_cause::backfill ||
       is_being_deleted(with, name.job, name.run))
     return;
-  const bool is_deferred = only_waits_for_retry(with, name, *run);
+  if (run->is_postponed() ||
+      (with.tree().has_level(troupe::feature_level::v0_8) &&
+       newest_definition(with, name.job).overlap.policy == overlap_policy::allow))
+    return review_postponement(with, name, *run);
+  const bool is_deferred = is_deferrable(with, name, *run);
   if (set_deferred(with, name.job, name.run, is_deferred) && is_deferred)
     with.events.freed_jobs.push_back(name.job);
+}
+
+void continue_postponed(book& with, const std::string& job, postponed_run entry) {
+  with.budget.spend(work_kind::backlog_start);
+  if (with.aside().has_run(with.paths(), job, entry.run)) {
+    entry.place.until = with.elapsed() + quarantined_run_delay;
+    add_postponed(with, job, entry);
+    return;
+  }
+  auto* run = with.run(job, entry.run);
+  if (run == nullptr || !run->is_postponed()) return;  // The entry has outlived its run.
+  with.budget.spend(work_kind::run_task, run->tasks);
+  reactivate(with, {job, entry.run}, *run);
+  with.events.deferring_runs.emplace(job, entry.run);  // Such an entry may be due before its run.
 }
 
 }  // namespace scheduler

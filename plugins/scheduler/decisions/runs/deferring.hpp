@@ -1,11 +1,21 @@
-/// Finds the runs that only wait for RetryLater, and so do not count against `max_active`.
+/// Frees the place of a run that only waits for RetryLater.
+///
+/// Under `overlap: allow`, such a run is postponed: it waits in the job's backlog, and its tasks
+/// have no timer for their retry. Under other policies, and below level 8, it is deferred: it stays
+/// in the index of active runs, keeps its turn, and continues by its tasks' timers.
 #pragma once
 
+#include <string>
+
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
 
 /// Call it after a task has changed in a run that has, or has just had, a deferred task.
 void review_deferral(book& with, const run_name& name);
+
+/// Continues a postponed run that has got its turn, and has been taken from the backlog.
+void continue_postponed(book& with, const std::string& job, postponed_run entry);
 
 }  // namespace scheduler

@@ -82,7 +82,10 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   const bool has_more_logs = remove_logs(with, job + "." + run, left);
   spent += allowance - left;
   if (has_more_logs) return true;
-  if (known) arm(with, timer_of(job, run), 0, with.run(job, run)->timer);
+  if (known) {
+    arm(with, timer_of(job, run), 0, with.run(job, run)->timer);
+    end_postponement(with, job, run, *with.run(job, run));
+  }
   with.drop_bulk(job, run);
   with.order_of(job).remove_run(run);
   with.forget_run(job, run);

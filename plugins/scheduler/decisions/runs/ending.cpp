@@ -2,6 +2,7 @@
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -57,6 +58,7 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   note_job_outcome(trigger_of(with, job), name, run);
   check_promise(with, job, name, run);
   if (is_new_failure) announce_failure(with, job, name);
+  end_postponement(with, job, name, run);
   remove_active_run(with, job, name);
   if (run.state == run_state::failed)
     with.order_of(job).insert(run_list::failed, with.order_entry_of(job, name));

@@ -12,6 +12,8 @@ bool may_move_in_backlog(const book& with) {
 }
 
 void admit_due_runs(book& with, const std::string& job) {
+  while (may_move_in_backlog(with) && wake_next_lane(with, job))
+    with.budget.spend(work_kind::backlog_move);
   for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
     const auto next = next_start_time(with, job);
     if (!next || next->at > with.elapsed()) return;

@@ -28,7 +28,7 @@ void advance_backlog(book& with, const std::string& job, std::size_t free_slots)
   auto* trigger = with.aside().has_job(with.paths(), job) ? nullptr : with.trigger(job);
   const auto* known = trigger == nullptr ? nullptr : working_definition(with, job);
   if (known == nullptr) return;
-  if (trigger->backlog.size() == 0 &&
+  if (trigger->backlog.total() == 0 &&
       (known->job.overlap.backlog == 0 || !has_repairs_in_line(with, job)))
     return;
   on_behalf_of(with.paths().job(job), [&] {

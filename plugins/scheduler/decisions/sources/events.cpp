@@ -28,10 +28,10 @@ void handle_events(book& with) {
 }
 
 void commit_decision(book& with) {
-  do {  // A repair can end its run at once.
+  do {  // A repair can end its run at once, and a postponed run can continue.
     handle_events(with);
     advance_backlogs(with);
-  } while (!with.events.ended_runs.empty());
+  } while (!with.events.ended_runs.empty() || !with.events.deferring_runs.empty());
   with.commit();
 }
 

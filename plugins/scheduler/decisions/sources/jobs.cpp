@@ -250,7 +250,7 @@ run_reply request_run(book& with, const run_request& request) {
   offer.start_at = request.start_at;
   if (with.tree().has_level(troupe::feature_level::v0_8)) offer.start_id = request.start_id;
   if (offer_run(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
-  if (trigger_of(with, request.job).backlog.size() > 0)
+  if (trigger_of(with, request.job).backlog.total() > 0)
     with.events.backlog_jobs.insert(request.job);
   settle(with);
   return {run, true, key.was_used, uses_default_parameters(with, request)};

@@ -166,9 +166,14 @@ void clear_away(book& with, const std::string& worker) {
   if (removed == troupe::error_code::ok) with.forget_holding(worker);
 }
 
+std::optional<alarm> alarm_of(book& with, const task_name& name, const task_record& task) {
+  const auto& limits = with.definition(name, task).limits;
+  return next_alarm(task, limits, task.deferred && with.run(name.job, name.run)->is_postponed());
+}
+
 void rearm(book& with, const task_name& name, task_record& task) {
   const auto& definition = with.definition(name, task);
-  const auto next = next_alarm(task, definition.limits);
+  const auto next = alarm_of(with, name, task);
   auto at = next ? next->at : 0;
   const auto not_after = [&](instant when) { at = at == 0 ? when : std::min(at, when); };
   if (const auto late = late_at(task, definition.promise)) not_after(*late);

@@ -1,8 +1,10 @@
 /// How a task goes from state to state, with everything that hangs on it.
 #pragma once
 
+#include <optional>
 #include <string>
 
+#include "core/runs/attempt.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -16,6 +18,9 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
 
 /// Gives a repeated task all its attempts and time again, and clears its result.
 void forget_attempts(task_record& task);
+
+/// Returns `next_alarm` with the task's definition and run.
+std::optional<alarm> alarm_of(book& with, const task_name& name, const task_record& task);
 
 /// Arms the task's timer for what comes next; after a change that is no step.
 void rearm(book& with, const task_name& name, task_record& task);

@@ -107,7 +107,7 @@ void ring_task(book& with, const task_name& name, const std::string& entry,
   if (task->behind) catch_up(with, name, *task);
   if (is_outside(*task)) task->place = add_ready(with, name, *task);
   check_promise(with, name, *task);
-  const auto what = next_alarm(*task, with.definition(name, *task).limits);
+  const auto what = alarm_of(with, name, *task);
   if (!what || what->at > with.elapsed()) {
     rearm(with, name, *task);
   } else if (const auto wait = wait_for_worker(with, *task, what->at, outages); wait > 0) {

@@ -20,10 +20,12 @@ inline std::string request_text(const run_request& request) {
 
 inline waiting_run waiting_run_of(const run_request& request, const job_definition& job,
                                   instant now) {
-  const auto usual = std::ranges::max(job.tasks, {}, &task_definition::priority).priority;
-  return {"k-" + request.key, request.tenant,
-          request.priority == no_priority ? usual : request.priority,
-          std::max(now + request.delay, request.start_at)};
+  const bool has_priority = request.priority != no_priority;
+  return {.name = "k-" + request.key,
+          .tenant = request.tenant,
+          .priority = has_priority ? request.priority : usual_priority(job),
+          .since = std::max(now + request.delay, request.start_at),
+          .has_own_priority = has_priority};
 }
 
 /// Counts the READY tasks of the runs that the model knows as started.
@@ -32,13 +34,14 @@ inline std::size_t ready_tasks(const stored_runs& runs, const job_model& model) 
   for (const auto& [name, run] : runs) {
     if (run.state != run_state::active || !model.runs.contains(name)) continue;
     if (std::ranges::count(model.failed_to_repair, name) > 0) continue;
+    if (model.backlog.is_postponed(name)) continue;
     for (const auto& [part, task] : run.parts)
       if (task.state == task_state::ready) ++count;
   }
   return count;
 }
 
-/// Ends the model's waits after RetryLater whose timers have rung.
+/// Ends the model's waits after RetryLater whose timers have rung. A postponed run has none.
 inline void follow_retries(const stored_runs& runs, job_model& model) {
   for (auto& [name, run] : model.runs) {
     if (!run.graph.any([](const task_model& task) { return task.retry_at != 0; })) continue;
@@ -49,7 +52,8 @@ inline void follow_retries(const stored_runs& runs, job_model& model) {
       MODEL_EXPECT(waits ? task.until == expected.retry_at
                          : expected.retry_at <= model.clock || expected.state != task_state::ready,
                    "a task does not wait as its RetryLater says: " + name + "." + part);
-      if (!waits) expected.retry_at = 0;
+      const bool has_timer = !model.backlog.is_postponed(name);
+      if (!waits && (has_timer || expected.state != task_state::ready)) expected.retry_at = 0;
     }
   }
 }
@@ -81,19 +85,31 @@ inline std::vector<std::string> follow_backlog(book& with, const std::string& jo
                                                const stored_runs& runs, job_model& model,
                                                bool counts_ready) {
   auto& backlog = model.backlog;
-  if (trigger_of(with, job).backlog.scheduled < backlog.count(backlog_model::scheduled))
+  const auto next_due = next_lane_due(with, job).value_or(model.clock + 1);
+  if (trigger_of(with, job).backlog.scheduled < backlog.count(backlog_model::scheduled) ||
+      (backlog.has_overslept(model.clock) && next_due > model.clock))
     model.pass_start_times();
   std::vector<std::string> left;
-  const auto has_left = [&](const waiting_run& run) { return runs.contains(run.name); };
-  for (auto found = backlog.runs.begin();
-       (found = std::ranges::find_if(backlog.runs, has_left)) != backlog.runs.end();) {
+  const auto has_left = [&](const std::string& name) {
+    return runs.contains(name) && !runs.at(name).is_postponed();
+  };
+  const auto first_that_left = [&]() -> const waiting_run* {
+    for (const auto* list : {&backlog.runs, &backlog.postponed})
+      for (const auto& run : *list)
+        if (has_left(run.name)) return &run;
+    return nullptr;
+  };
+  while (const auto* found = first_that_left()) {
     const auto observed = job + "." + found->name;
-    MODEL_EXPECT(found->state == backlog_model::in_line, "a run starts early: " + observed);
+    MODEL_EXPECT(backlog.is_postponed(found->name) ? found->since <= model.clock
+                                                   : found->state == backlog_model::in_line,
+                 "a run starts early: " + observed);
     MODEL_EXPECT(model.is_backlog_due(counts_ready ? ready_tasks(runs, model) : 0),
                  "a run leaves the backlog without a place: " + observed);
+    const auto known = model.runs.size();
     const auto& name = left.emplace_back(model.start_from_backlog());
-    MODEL_EXPECT(runs.contains(name), observed + " leaves the backlog instead of " + name);
-    MODEL_EXPECT(runs.at(name).revision == with.job(job)->revision,
+    MODEL_EXPECT(has_left(name), observed + " leaves the backlog instead of " + name);
+    MODEL_EXPECT(model.runs.size() == known || runs.at(name).revision == with.job(job)->revision,
                  "a run leaves the backlog with an old definition: " + name);
   }
   return left;
@@ -106,8 +122,15 @@ inline void compare_backlog(book& with, const std::string& job, const job_model&
                    trigger.backlog.in_line == backlog.count(backlog_model::in_line) &&
                    trigger.backlog.held == backlog.count(backlog_model::held),
                "the backlog's counts differ: " + job);
-  MODEL_EXPECT(trigger.deferred == model.deferred_runs(),
+  MODEL_EXPECT(trigger.deferred + trigger.backlog.postponed == model.deferred_runs() &&
+                   trigger.backlog.postponed == backlog.postponed.size() &&
+                   trigger.backlog.due_lanes == backlog.due_lanes(),
                "the number of runs that wait for RetryLater differs: " + job);
+  for (const auto& run : backlog.postponed) {
+    const auto& place = with.run(job, run.name)->postponed;
+    MODEL_EXPECT(place.until == run.since && place.rank == run.priority,
+                 "a postponed run differs: " + job + "." + run.name);
+  }
   constexpr std::array states{backlog_state::scheduled, backlog_state::in_line,
                               backlog_state::held};
   for (const auto& run : backlog.runs) {

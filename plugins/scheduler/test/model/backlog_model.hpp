@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -25,6 +26,7 @@ struct waiting_run {
   std::int32_t priority = 0;
   instant since = 0;  ///< Its start time, or else the time of its submission.
   phase state = phase::scheduled;
+  bool has_own_priority = false;
 };
 
 class backlog_model {
@@ -38,6 +40,44 @@ public:
     return static_cast<std::size_t>(std::ranges::count(runs, state, &waiting_run::state));
   }
 
+  [[nodiscard]] bool is_empty() const { return runs.empty() && postponed.empty(); }
+  [[nodiscard]] bool has_line() const { return !turns_.empty(); }
+  [[nodiscard]] bool is_postponed(const std::string& name) const {
+    return std::ranges::count(postponed, name, &waiting_run::name) > 0;
+  }
+  [[nodiscard]] std::size_t due_lanes() const { return due_.size(); }
+  /// Whether the time of a postponed run has come by `time`, and its lane takes no turns for it.
+  [[nodiscard]] bool has_overslept(instant time) const {
+    return std::ranges::any_of(postponed, [&](const auto& run) {
+      return run.since <= time && !due_.contains(lane_of(run));
+    });
+  }
+  /// The same for any run with a time.
+  [[nodiscard]] bool has_missed(instant time) const {
+    return has_overslept(time) || std::ranges::any_of(runs, [&](const auto& run) {
+             return run.state == scheduled && run.since <= time;
+           });
+  }
+
+  /// `run.since` is the time at which the run is due.
+  void postpone(const waiting_run& run, instant now) {
+    const auto known = std::ranges::find(postponed, run.name, &waiting_run::name);
+    if (known != postponed.end() && known->since == run.since && known->priority == run.priority)
+      return;
+    end_postponement(run.name, now);
+    postponed.insert(std::ranges::upper_bound(postponed, run.since, {}, &waiting_run::since), run);
+    if (first_postponed(lane_of(run))->name == run.name) review_lane(lane_of(run), now);
+  }
+
+  void end_postponement(const std::string& name, instant now) {
+    const auto run = std::ranges::find(postponed, name, &waiting_run::name);
+    if (run == postponed.end()) return;
+    const auto owner = lane_of(*run);
+    const bool is_first = first_postponed(owner)->name == name;
+    postponed.erase(run);
+    if (is_first) review_lane(owner, now);
+  }
+
   void add(waiting_run run, instant now) {
     auto& added = *runs.insert(std::ranges::upper_bound(runs, run.since, {}, &waiting_run::since),
                                std::move(run));
@@ -46,6 +86,8 @@ public:
 
   /// A run whose start time lies in a lost interval may have run, so it is held.
   void pass_start_times(instant now, instant lost_until) {
+    for (const auto& run : postponed)
+      review_lane(lane_of(run), now);
     for (auto& run : runs) {
       if (run.state != scheduled || run.since > now) continue;
       if (run.since <= lost_until) {
@@ -67,8 +109,7 @@ public:
 
   void remove(const std::string& name) {
     std::erase_if(runs, [&](const auto& run) { return run.name == name; });
-    std::erase_if(turns_, [&](const lane& turn) { return first_of(turn) == nullptr; });
-    if (turns_.empty()) has_overtaken_ = false;
+    drop_empty_lanes();
   }
 
   /// A run has started without waiting.
@@ -89,11 +130,20 @@ public:
     note_turn(next);
     std::erase(turns_, lane_of(next));
     turns_.push_back(lane_of(next));
+    end_postponement(next.name, now);
     remove(next.name);
     return next.name;
   }
 
-  std::vector<waiting_run> runs;  ///< By `since`, and then by submission.
+  /// Takes the postponed run that has been due for the longest time, out of turn.
+  std::string take_oldest_due(instant now) {
+    auto name = postponed.front().name;
+    end_postponement(name, now);
+    return name;
+  }
+
+  std::vector<waiting_run> runs;       ///< By `since`, and then by submission.
+  std::vector<waiting_run> postponed;  ///< Likewise. These have started, and have no `state`.
   std::size_t overtakings = 0;
 
 private:
@@ -103,10 +153,35 @@ private:
 
   void join_line(waiting_run& run) {
     run.state = in_line;
-    if (std::ranges::count(turns_, lane_of(run)) == 0) turns_.push_back(lane_of(run));
+    join_turns(lane_of(run));
   }
 
+  void join_turns(const lane& turn) {
+    if (std::ranges::count(turns_, turn) == 0) turns_.push_back(turn);
+  }
+
+  void drop_empty_lanes() {
+    std::erase_if(turns_, [&](const lane& turn) { return first_of(turn) == nullptr; });
+    if (turns_.empty()) has_overtaken_ = false;
+  }
+
+  void review_lane(const lane& turn, instant now) {
+    if (const auto* first = first_postponed(turn); first != nullptr && first->since <= now) {
+      due_.insert(turn);
+      return join_turns(turn);
+    }
+    due_.erase(turn);
+    drop_empty_lanes();
+  }
+
+  [[nodiscard]] const waiting_run* first_postponed(const lane& turn) const {
+    const auto found = std::ranges::find(postponed, turn, lane_of);
+    return found == postponed.end() ? nullptr : &*found;
+  }
+
+  /// A postponed run that is due goes ahead of its lane's other runs.
   [[nodiscard]] const waiting_run* first_of(const lane& turn) const {
+    if (due_.contains(turn)) return first_postponed(turn);
     for (const auto& run : runs)
       if (run.state == in_line && lane_of(run) == turn) return &run;
     return nullptr;
@@ -122,6 +197,7 @@ private:
 
   std::vector<lane> turns_;  ///< The lanes that have runs in line, in the order of their turns.
   std::map<std::int32_t, lane> last_;  ///< By priority.
+  std::set<lane> due_;                 ///< The lanes in which a postponed run is known to be due.
   bool has_overtaken_ = false;
 };
 

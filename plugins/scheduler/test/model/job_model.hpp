@@ -7,60 +7,22 @@
 #include <set>
 #include <string>
 
-#include "backlog_model.hpp"
-#include "run_model.hpp"
+#include "job_records.hpp"
 
 namespace scheduler_model {
 
 using scheduler::overlap_policy;
 
-/// A job with a schedule fires at the multiples of this time.
-inline constexpr scheduler::duration fire_interval = 10'000;
-
-enum class origin : std::uint8_t { fire_time, follows, event, failure, manual, backfill, repair };
-
-struct admitted_run {
-  run_model graph;
-  origin from;
-  run_state state = run_state::active;
-  bool waiting = false;
-  bool counts = true;  ///< False for a backfill that does not take turns.
-  bool is_backfill = false;
-  instant since = 0;       ///< When it began to wait, or to execute.
-  instant not_before = 0;  ///< The start time of a run that was cancelled in the backlog.
-};
-
-struct ended_run {
-  std::string name;
-  bool succeeded = false;
-  bool is_announced = false;
-  bool is_backfill = false;
-};
-
-/// The events in a job's past that decide whether it has caught up.
-enum class job_event : std::uint8_t {
-  backfill_run,       ///< A run of a backfill that takes turns has arrived, or has got its turn.
-  followed_backfill,  ///< A backfill's run has ended in the followed job.
-  fire_time_delayed,  ///< A fire time has had to wait for a backfill's run, or for a deleted run.
-  idle,               ///< Nothing executed, waited or was pending.
-  period_outlasted,   ///< A run outside a backfill has outlasted a whole period of the schedule.
-};
-
-struct backfill_model {
-  std::deque<std::string> names = {};  ///< The remaining fire times.
-  std::size_t at_a_time = 0;
-  bool now = false, force = false;
-  instant lost_until = 0;              ///< The job's, when the backfill began.
-  std::string watermark = {};          ///< Likewise.
-  std::set<std::string> evicted = {};  ///< Since then.
-};
-
 class job_model {
 public:
   job_model(const task_graph& graph, const scheduler::job_definition& job)
-      : graph_(&graph), rules_(job.overlap), misfire_(job.misfire) {}
+      : graph_(&graph), rules_(job.overlap), misfire_(job.misfire), priority_(usual_priority(job)) {
+  }
 
-  void redefine(const scheduler::job_definition& job) { rules_ = job.overlap; }
+  void redefine(const scheduler::job_definition& job) {
+    rules_ = job.overlap;
+    priority_ = usual_priority(job);
+  }
 
   /// Returns false if the job has had this run, or may have had it. Up to the watermark, only the
   /// scheduler knows whether it can still rule that out.
@@ -90,6 +52,7 @@ public:
 
   void delete_run(const std::string& name) {
     take_from_backlog(name);
+    backlog.end_postponement(name, clock);
     runs.erase(name);
     std::erase(failed_to_repair, name);
     std::erase(active_, name);
@@ -108,6 +71,7 @@ public:
   bool request(const waiting_run& run, bool now, std::size_t ready) {
     if (!has_run(run.name)) {
       const auto unchanged = backlog;
+      submitted_[run.name] = run;
       if (quota_full || !submit(run, now, ready)) {
         backlog = unchanged;
         return false;
@@ -126,12 +90,18 @@ public:
     if (start_time != 0) runs.at(name).not_before = start_time;
   }
 
+  void raise_priority(const std::string& name, std::int32_t priority) {
+    runs.at(name).in_backlog.priority = priority;
+    if (backlog.is_postponed(name)) backlog.postpone(runs.at(name).in_backlog, clock);
+  }
+
   void pass_start_times() { backlog.pass_start_times(clock, lost_until); }
 
   /// Whether a run may leave the backlog. The job's other sources come first.
   [[nodiscard]] bool is_backlog_due(std::size_t ready) const {
-    if (is_paused || backlog.count(backlog_model::in_line) == 0 || !has_place(ready)) return false;
-    return quota_full ? counted_runs() < 4 : !has_prior_request();
+    if (is_paused || !backlog.has_line() || !has_place(ready)) return false;
+    if (!quota_full) return !has_prior_request();
+    return counted_runs() + (backlog.due_lanes() > 0 ? 0 : backlog.postponed.size()) < 4;
   }
 
   /// In a job with a backlog, `rerun --failed` shares the backlog's places.
@@ -145,8 +115,12 @@ public:
   }
 
   std::string start_from_backlog() {
-    auto name = backlog.take(clock);
-    create(name, origin::manual);
+    const bool may_create = !quota_full || active_.size() < 4 || backlog.due_lanes() == 0;
+    auto name = may_create ? backlog.take(clock) : backlog.take_oldest_due(clock);
+    if (runs.contains(name))
+      runs.at(name).graph.end_waits(clock);
+    else
+      create(name, origin::manual);
     return name;
   }
 
@@ -289,9 +263,7 @@ private:
   [[nodiscard]] bool is_at_max_active() const { return counted_runs() >= rules_.most_active; }
   /// Whether the first waiting run or queued fire time may start.
   [[nodiscard]] bool has_turn() const { return is_exclusive() ? !executes() : !is_at_max_active(); }
-  [[nodiscard]] bool uses_backlog() const {
-    return rules_.backlog > 0 || backlog.count(backlog_model::in_line) > 0;
-  }
+  [[nodiscard]] bool uses_backlog() const { return rules_.backlog > 0 || backlog.has_line(); }
   [[nodiscard]] bool has_prior_request() const {
     return !line_.empty() || !follows.empty() || !events.empty() || is_backfill_due() ||
            is_rerun_due();
@@ -311,9 +283,10 @@ private:
     if (now || !uses_backlog()) {
       if (is_at_max_active()) return false;
       create(run.name, origin::manual);
-    } else if (counted_runs() + in_line >= rules_.most_active + rules_.backlog) {
+    } else if ((backlog.due_lanes() > 0 ? 0 : counted_runs()) + in_line >=
+               rules_.most_active + rules_.backlog) {
       return false;
-    } else if (in_line == 0 && has_place(ready)) {
+    } else if (!backlog.has_line() && has_place(ready)) {
       backlog.note_turn(run);
       create(run.name, origin::manual);
     } else {
@@ -331,7 +304,7 @@ private:
 
   void start_out_of_turn(const std::string& name) {
     if (!take_from_backlog(name)) return;
-    runs.emplace(name, admitted_run{run_model{*graph_}, origin::manual});
+    runs.emplace(name, new_run(name, origin::manual));
     start(name);
   }
 
@@ -361,6 +334,11 @@ private:
     if (run.state != run_state::active) return;
     run.graph.advance(!run.waiting);
     run.state = run.graph.state();
+    run.in_backlog.since = run.graph.first_retry();
+    if (!is_exclusive() && !run.is_backfill && run.graph.is_deferred())
+      backlog.postpone(run.in_backlog, clock);
+    else
+      backlog.end_postponement(name, clock);
     if (run.state == run_state::active) return;
     const bool failed = run.state == run_state::failed;
     ended.push_back({name, run.state == run_state::succeeded, failed && run.graph.has_new_death,
@@ -388,8 +366,15 @@ private:
 
   void start(const std::string& name) { activate(name, false); }
 
-  void create(const std::string& name, origin from) {
+  [[nodiscard]] admitted_run new_run(const std::string& name, origin from) const {
     admitted_run run{run_model{*graph_}, from};
+    run.in_backlog = from == origin::manual ? submitted_.at(name) : waiting_run{name, ""};
+    if (!run.in_backlog.has_own_priority) run.in_backlog.priority = priority_;
+    return run;
+  }
+
+  void create(const std::string& name, origin from) {
+    auto run = new_run(name, from);
     run.is_backfill = from == origin::backfill;
     run.counts = !run.is_backfill || (is_exclusive() && !backfill_.now && backfill_.at_a_time == 1);
     const bool waits = run.counts && must_wait();
@@ -478,6 +463,8 @@ private:
   const task_graph* graph_;
   scheduler::overlap_rules rules_;
   scheduler::misfire_rules misfire_;
+  std::int32_t priority_;
+  std::map<std::string, waiting_run> submitted_;
   std::multimap<instant, std::string> line_;  ///< Waiting runs and queued fire times, by arrival.
   std::vector<std::string> active_;
   std::vector<std::pair<std::string, std::string>> dismissed_;

@@ -275,7 +275,7 @@ public:
     const auto is_about_stop = [&](const std::string& path) {
       if (path == server.common.paths.inbox(by.worker)) return true;  // The worker's stall ends.
       return kind <= worker_report::give_up &&  // `check` follows a backlog that moves on.
-             (!state.models.at(name.job).backlog.runs.empty() ||
+             (!state.models.at(name.job).backlog.is_empty() ||
               !state.models.at(name.job).failed_to_repair.empty() ||
               path.starts_with(server.common.paths.folder("triggers")) ||
               path.starts_with(server.common.paths.folder("timers")));
@@ -419,10 +419,7 @@ private:
     // A job with a full quota tries again once a second.
     if (!state.full_job.empty() || now <= state.quota_changed_at + 1'100) return;
     for (const auto& [job, model] : state.models) {
-      for (const auto& run : model.backlog.runs) {
-        MODEL_EXPECT(run.state != backlog_model::scheduled || run.since > now - 100,
-                     "a start time has passed without effect: " + job + "." + run.name);
-      }
+      MODEL_EXPECT(!model.backlog.has_missed(now - 100), "a start time had no effect: " + job);
       const auto ready = ready_tasks(state.stored[job], model);
       if (!model.is_line_due() && !model.is_backlog_due(ready) &&
           !model.is_shared_repair_due(ready) && (model.is_paused || !model.is_rerun_due()))

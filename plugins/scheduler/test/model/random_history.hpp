@@ -146,6 +146,7 @@ private:
     const auto& waiting = both_.state.models.at(job.name).backlog.runs;
     const auto choice = random_.below(22);
     if (choice >= 20) return both_.repair_failed(job.name);
+    if (choice < 3) return postpone_tasks();
     if (choice < 9) return submit_burst(job.name);
     if (const auto held = both_.held_tasks(); choice < 13 && !held.empty())
       return both_.report_retry_later(pick(held), static_cast<duration>(random_.below(5'000)));
@@ -158,6 +159,17 @@ private:
     if (choice == 16) return both_.remove_run({job.name, run.name});
     if (choice == 17) return both_.repair({job.name, run.name});
     both_.request({job.name, run.name.substr(2), "", random_.chance(1, 2)});
+  }
+
+  /// Whole seconds make runs come due together.
+  void postpone_tasks() {
+    assign();
+    both_.check();
+    for (auto count = 1 + random_.below(4); count > 0; --count, both_.check()) {
+      const auto held = both_.held_tasks();
+      if (held.empty()) return;
+      both_.report_retry_later(pick(held), static_cast<duration>(1'000 * random_.below(4)));
+    }
   }
 
   void submit_burst(const std::string& job) {
@@ -331,6 +343,8 @@ private:
     case 2:
       return both_.move_tasks("rebalance", [](book& with) { rebalance(with, {100, 8, 256}, ""); });
     case 3:
+      // The model counts all READY tasks, also those with a demand that the job no longer has.
+      if (both_.has_backlogs) return redefine(job);
       pick(job.tasks).needs.pool = random_.chance(1, 2) ? "p" : "";
       return both_.define(job);
     case 4:
@@ -359,7 +373,10 @@ private:
   void raise_priority() {
     const auto names = both_.tasks_where([](const auto& task) { return !is_over(task.state); });
     if (names.empty()) return;
-    const auto& name = pick(names);
+    auto name = pick(names);
+    // A repair may delete an item, and the model has only one priority for a run.
+    if (both_.has_backlogs) name.task.resize(1);
+    both_.state.models.at(name.job).raise_priority(name.run, 7);
     both_.move_tasks("set priority", [&](book& with) { set_priority(with, name, 7); });
   }
 

@@ -115,6 +115,31 @@ public:
            });
   }
 
+  /// The earliest end of a wait after RetryLater, or 0.
+  [[nodiscard]] scheduler::instant first_retry() const {
+    scheduler::instant first = 0;
+    const auto consider = [&](const task_model& task) {
+      if (task.state == ready && task.retry_at != 0 && (first == 0 || task.retry_at < first))
+        first = task.retry_at;
+    };
+    for (const auto& task : tasks) {
+      consider(task);
+      std::ranges::for_each(task.items, consider);
+    }
+    return first;
+  }
+
+  /// Ends the waits after RetryLater whose time has come.
+  void end_waits(scheduler::instant now) {
+    const auto end_wait = [now](task_model& task) {
+      if (task.retry_at <= now) task.retry_at = 0;
+    };
+    for (auto& task : tasks) {
+      end_wait(task);
+      std::ranges::for_each(task.items, end_wait);
+    }
+  }
+
   /// Applies the dependency rules. A run that waits its turn may not start tasks.
   void advance(bool may_start) {
     for (std::size_t i = 0; i < tasks.size(); ++i) {

@@ -71,7 +71,7 @@ public:
   lockstep_state state;
   std::size_t batch_size = 0;    ///< If set, a batch is full after so many tasks.
   bool loses_decisions = false;  ///< Each decision runs twice, and only the second one commits.
-  std::size_t runs_from_backlog = 0;
+  std::size_t runs_from_backlog = 0, continued_runs = 0;
 
 protected:
   void note(const std::string& line) { (state.trace += line) += '\n'; }
@@ -139,13 +139,15 @@ protected:
       follow_rerun_failed(state.stored[job], model, counts_ready);
       // The READY tasks of those repairs may be newer than the runs that have left.
       const bool is_ordered = counts_ready && model.failed_to_repair.size() == failed;
-      if (model.backlog.runs.empty()) continue;
+      if (model.backlog.is_empty()) continue;
+      const auto postponed = model.backlog.postponed.size();
       const auto left = server.decide([&](book& with) {
         return follow_backlog(with, job, state.stored[job], model, is_ordered);
       });
       for (const auto& run : left)
         note("  " + job + "." + run + " leaves the backlog");
       runs_from_backlog += left.size();
+      continued_runs += postponed - model.backlog.postponed.size();
     }
   }
 

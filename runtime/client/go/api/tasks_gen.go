@@ -605,11 +605,13 @@ type TasksJobFacts struct {
 type TasksBacklogFacts struct {
 	// Since when the oldest of the others has waited.
 	OldestMs int64 `json:"oldest_ms"`
-	// All runs in the backlog.
+	// The active runs that RetryLater has postponed.
+	Postponed int64 `json:"postponed"`
+	// The runs in the backlog that have not started.
 	Runs int64 `json:"runs"`
 	// Those whose start time has not come.
 	Scheduled int64 `json:"scheduled"`
-	// The largest tenants, with their numbers of runs.
+	// The largest tenants, with their waiting and postponed runs.
 	Tenants []TasksAmount `json:"tenants"`
 }
 

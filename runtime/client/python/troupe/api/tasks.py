@@ -714,11 +714,13 @@ class JobFacts:
 class BacklogFacts:
     """
     oldest_ms: Since when the oldest of the others has waited.
-    runs: All runs in the backlog.
+    postponed: The active runs that RetryLater has postponed.
+    runs: The runs in the backlog that have not started.
     scheduled: Those whose start time has not come.
-    tenants: The largest tenants, with their numbers of runs.
+    tenants: The largest tenants, with their waiting and postponed runs.
     """
     oldest_ms: int
+    postponed: int
     runs: int
     scheduled: int
     tenants: list[Amount]

@@ -856,11 +856,13 @@ public final class Tasks {
 
   /**
    * @param oldestMs Since when the oldest of the others has waited.
-   * @param runs All runs in the backlog.
+   * @param postponed The active runs that RetryLater has postponed.
+   * @param runs The runs in the backlog that have not started.
    * @param scheduled Those whose start time has not come.
-   * @param tenants The largest tenants, with their numbers of runs.
+   * @param tenants The largest tenants, with their waiting and postponed runs.
    */
-  public record BacklogFacts(long oldestMs, long runs, long scheduled, List<Amount> tenants) {}
+  public record BacklogFacts(long oldestMs, long postponed, long runs, long scheduled,
+      List<Amount> tenants) {}
 
   public static final class DescribeRunParams {
     private String job;
