@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`troupe worker` with commands that do not stop, and with outages of its server."""
 
+import fcntl
 import signal
 import subprocess
 from typing import Any
@@ -98,6 +99,34 @@ class Outages(FaultCase):
             self.assertEqual("pass --max-outage" in ended.stderr, not options)
         self.server.start()
         self.logged("registered")
+
+
+class ManyReports(FaultCase):
+    """Each report has to reach all followers of its job, so only a few fit one transaction."""
+
+    options = {"tree.decision_accesses": "2000"}
+
+    def test_a_refused_batch_of_reports_is_split(self) -> None:
+        count = 40
+        self.job({"name": "a", "command": "touch $TROUPE_RUN; flock --shared barrier true"},
+                 overlap="allow")
+        for number in range(count):
+            self.define(f"follower{number}", {"name": "a", "labels": "absent"},
+                        follows=[self.label])
+            self.troupe("tasks", "run", self.label, "--key", str(number))
+        with open(self.home / "barrier", "wb") as barrier:
+            fcntl.flock(barrier, fcntl.LOCK_EX)
+            self.launch("--slots", str(count), "--timeout", "40s")
+            wait_until(lambda: len(list(self.home.glob("k-*"))) == count, "all tasks", DEADLINE_S)
+            # The worker's first call waits, and the other reports gather behind it.
+            self.server.pause()
+            self.addCleanup(self.server.unpause)
+        self.logged("succeeded", times=count)
+        self.server.unpause()
+        active = ("tasks", "runs", self.label, "--state", "active")
+        wait_until(lambda: "k-" not in self.troupe(*active).stdout, "the end of all runs",
+                   DEADLINE_S, poll_s=0.2)
+        self.assertIn("decision_accesses", self.server.log())
 
 
 if __name__ == "__main__":

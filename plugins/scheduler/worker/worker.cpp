@@ -1,6 +1,7 @@
 #include "worker/worker.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include <troupe/client/recipe.hpp>
@@ -229,12 +230,24 @@ kj::Promise<void> worker::send_reports(std::vector<outgoing_report> reports) {
   std::erase_if(reports, [this](const auto& report) { return outbox_.delays_report(report.id); });
   if (reports.empty()) return kj::READY_NOW;
   auto responses = calls_->report(reports);
-  return responses.then([this, reports = std::move(reports)](const report_reply& received) {
-    for (std::size_t i = 0; i < reports.size(); ++i)
-      table_.responded(reports[i], received.responses[i], now());
-    table_.continued(reports, received.next.assignments);
-    advance(received.next);
-  });
+  const auto batch = std::make_shared<const std::vector<outgoing_report>>(std::move(reports));
+  return responses.then(
+      [this, batch](const report_reply& received) -> kj::Promise<void> {
+        for (std::size_t i = 0; i < batch->size(); ++i)
+          table_.responded((*batch)[i], received.responses[i], now());
+        table_.continued(*batch, received.next.assignments);
+        advance(received.next);
+        return kj::READY_NOW;
+      },
+      [this, batch](kj::Exception&& error) -> kj::Promise<void> {
+        // The ends of runs with many followers can exceed one transaction.
+        if (batch->size() == 1 || client::problem_of(error).what != client::fault::limit_exceeded)
+          return kj::mv(error);
+        const auto half = batch->begin() + std::ssize(*batch) / 2;
+        return send_reports({batch->begin(), half}).then([this, batch, half] {
+          return send_reports({half, batch->end()});
+        });
+      });
 }
 
 // --------------------------------------------------------------------------------- the commands
