@@ -22,7 +22,8 @@ namespace {
 /// Tasks that one who is gone loses in one decision; and accesses, about, for all who are gone.
 constexpr std::size_t most_lost = 256, most_swept = 3'000;
 constexpr std::size_t most_begun_beside = 100;
-constexpr std::size_t most_compacted = 4'000;  // accesses
+/// The accesses of one compaction. Each request of another client may wait for one.
+constexpr std::size_t most_compacted = 1'000;
 
 bool is_aside(book& with, const std::string& worker, const std::string& entry) {
   const auto name = task_of(entry);

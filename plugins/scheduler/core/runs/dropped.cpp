@@ -85,7 +85,8 @@ std::string why_dropped(const dropped_range& what) {
     return "its run did not fit the free space (max_mount_bytes, max_bytes of tree.znode, shards)";
   }
   if (!what.run.empty() && what.why == drop_reason::queue_full)
-    return "1,000 followed runs were waiting for this job already (overlap, max_active)";
+    return "too many followed runs were waiting for this job already, or the tree had no room "
+           "(backlog, overlap, max_active)";
   const auto missed =
       what.step_seconds > 0
           ? "the clock stepped forward by " + std::to_string(what.step_seconds) + " s, to " +

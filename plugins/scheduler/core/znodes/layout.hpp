@@ -11,6 +11,8 @@
 ///           /triggers/<job>/started/<entry>  the runs outside the history, by start
 ///           /triggers/<job>/failed/<entry>   those of them that have failed
 ///           /triggers/<job>/keys/<run>       the history's folders that have a keyed run
+///           /triggers/<job>/followed/<run>   runs to follow, beyond the 1,000 in the record
+///           /triggers/<job>/followed_order/<entry>   the same, in the order of their ends
 ///           /triggers/<job>/rerun            the progress of `rerun_failed`
 ///           /runs/<job>/<run>                a run
 ///           /runs/<job>/<run>/<task>         a task

@@ -61,7 +61,12 @@ void remove_entry(troupe::decision_tree& tree, const std::string& path, std::str
 std::vector<std::string> first_of(troupe::decision_tree& tree, const std::string& list,
                                   std::size_t most, std::size_t& accesses) {
   std::vector<std::string> found;
-  const auto chunks = tree.children(list);
+  // No chunk is empty, so `most` of them are enough.
+  constexpr std::int32_t max_listed_chunks = 256;
+  const auto facts = tree.node(list);
+  const auto chunks = facts && facts->stat.num_children > max_listed_chunks
+                          ? tree.children_after(list, {}, most)
+                          : tree.children(list);
   accesses += 1 + chunks.size();
   for (const auto& chunk : chunks) {
     if (found.size() >= most) break;

@@ -42,6 +42,8 @@ instant bucket_in(std::string_view path) {
 
 /// Entries of a bucket that are set aside: so many are passed over.
 constexpr std::size_t most_aside = 512;
+/// The pause between two samples of a bucket that has more.
+constexpr duration bucket_sample_pause = 100;
 
 bool is_aside(book& with, std::string_view entry) {
   if (with.aside().scopes().empty()) return false;
@@ -52,13 +54,28 @@ bool is_aside(book& with, std::string_view entry) {
   return owner.job && with.aside().has_job(with.paths(), *owner.job);
 }
 
-/// The first entries of a bucket that are not set aside.
-std::vector<std::string> entries_of(book& with, const std::string& bucket, std::size_t most) {
+struct bucket_entries {
+  std::vector<std::string> paths;
+  bool is_partial = false;  ///< Further entries were not examined.
+};
+
+/// Returns the first entries of a bucket that are not quarantined. Behind too many quarantined
+/// ones, it examines a random chunk, so that repeated calls find every entry.
+bucket_entries entries_of(book& with, const std::string& bucket, std::size_t most) {
   const auto extra = with.aside().scopes().empty() ? 0 : most_aside;
+  const auto is_hidden = [&](const auto& entry) { return is_aside(with, entry); };
   std::size_t accesses = 0;
-  auto found = first_of(with.tree(), bucket, most + extra, accesses);
-  std::erase_if(found, [&](const auto& entry) { return is_aside(with, entry); });
-  if (found.size() > most) found.resize(most);
+  bucket_entries found{first_of(with.tree(), bucket, most + extra, accesses)};
+  found.is_partial = found.paths.size() == most + extra;
+  std::erase_if(found.paths, is_hidden);
+  if (found.paths.empty() && found.is_partial) {
+    const auto chunks = with.tree().children(bucket);
+    const auto chunk = bucket + "/" + chunks[with.random() % chunks.size()];
+    for (const auto& name : with.tree().children(chunk))
+      found.paths.push_back(chunk + "/" + name);
+    std::erase_if(found.paths, is_hidden);
+  }
+  if (found.paths.size() > most) found.paths.resize(most);
   return found;
 }
 
@@ -99,7 +116,7 @@ std::vector<std::string> due_timers(book& with, std::size_t most) {
   std::vector<std::string> found;
   for (const auto& bucket : with.tree().children(folder)) {
     if (found.size() >= most || number_of(bucket) > with.elapsed()) break;
-    const auto more = entries_of(with, folder + "/" + bucket, most - found.size());
+    const auto more = entries_of(with, folder + "/" + bucket, most - found.size()).paths;
     found.insert(found.end(), more.begin(), more.end());
   }
   return found;
@@ -107,12 +124,16 @@ std::vector<std::string> due_timers(book& with, std::size_t most) {
 
 std::optional<instant> next_timer(book& with) {
   const auto folder = with.paths().folder("timers");
+  std::optional<instant> next_sample;
   for (const auto& bucket : with.tree().children(folder)) {
     const auto when = number_of(bucket);
-    // One that is due would come up at once, and again, for ever.
-    if (when > with.elapsed() || !entries_of(with, folder + "/" + bucket, 1).empty()) return when;
+    if (when > with.elapsed()) return std::min(when, next_sample.value_or(when));
+    // A due bucket with only quarantined entries would come up at once, and again, for ever.
+    const auto entries = entries_of(with, folder + "/" + bucket, 1);
+    if (!entries.paths.empty()) return when;
+    if (entries.is_partial) next_sample = with.elapsed() + bucket_sample_pause;
   }
-  return std::nullopt;
+  return next_sample;
 }
 
 }  // namespace scheduler

@@ -7,6 +7,7 @@
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
+#include "decisions/nodes/followed_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/sources/triggers.hpp"
@@ -60,8 +61,10 @@ bool is_due_to_follow(book& with, const job_definition& follower, const std::str
   upstream_counts counts{static_cast<std::uint32_t>(follower.follows.size()), 0, 0, 0};
   std::string absent;
   for (const auto& job : follower.follows) {
+    const bool is_searched = !due_of(run) || with.budget.allows_from_reserve(work_kind::search);
     const auto state = state_of_namesake(with, job, run, repaired);
-    if (!state && (repaired != nullptr || may_be_evicted(with, job, run, nullptr))) absent = job;
+    if (!state && (repaired != nullptr || !is_searched || may_be_evicted(with, job, run, nullptr)))
+      absent = job;
     if (!state || *state == run_state::active) continue;
     counts.add(*state == run_state::succeeded ? task_state::succeeded : task_state::dead);
   }
@@ -88,20 +91,18 @@ void tell_follower(book& with, const std::string& job, const std::string& follow
   if (record == nullptr || record->deleted) return;
   const auto& definition = with.definition(follower, record->revision).job;
   if (std::ranges::count(definition.follows, job) == 0) return;  // See `first_follower`.
-  auto& trigger = trigger_of(with, follower);
-  const bool known = current_run(with, follower, run) != nullptr ||
-                     std::count(trigger.following.begin(), trigger.following.end(), run) > 0;
+  const bool known =
+      current_run(with, follower, run) != nullptr || has_followed_run(with, follower, run);
   const auto* ended = with.run(job, run);
   const auto* repaired = ended != nullptr && ended->repaired != 0 ? ended : nullptr;
   if (known || !is_due_to_follow(with, definition, run, repaired)) return;
-  if (trigger.following.size() >= most_following) {
+  if (!push_followed_run(with, follower, run)) {
     ++with.seen.dropped;
     const auto due = due_of(run).value_or(with.now());
     dropped_range dropped{due, due, 0, drop_reason::queue_full, ""};
     dropped.run = run;
     return note_dropped(with, follower, std::move(dropped));
   }
-  trigger.following.push_back(run);
   if (ended != nullptr && ended->cause == run_cause::backfill)
     note_request(with, follower, {.source = run_source::follows, .from_backfill = true});
   arm_trigger(with, follower);

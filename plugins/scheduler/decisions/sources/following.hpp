@@ -9,9 +9,8 @@
 
 namespace scheduler {
 
-/// Jobs that follow one job, and jobs one after another; runs of others that a job has yet to
-/// follow. More are refused, or dropped.
-inline constexpr std::size_t most_followers = 64, most_follow_depth = 8, most_following = 1000;
+/// The limits of the jobs that follow one job, and of the jobs before one in a chain.
+inline constexpr std::size_t most_followers = 64, most_follow_depth = 8;
 
 /// Refuses followed jobs that do not exist, and cycles. The jobs in `pending` count as defined, and
 /// their stored `follows` are ignored.

@@ -9,6 +9,7 @@
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/followed_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
@@ -193,8 +194,8 @@ std::string archived_key(book& with, const std::vector<std::string>& jobs, const
 
 /// Offers the runs that follow runs of other jobs, and have their names.
 void offer_followed_runs(book& with, const std::string& job, const job_definition& definition) {
-  auto& pending = trigger_of(with, job).following;
-  for (; !pending.empty() && may_look_back(with); pending.erase(pending.begin())) {
+  const auto& pending = trigger_of(with, job).following;
+  for (; !pending.empty() && may_look_back(with); pop_followed_run(with, job)) {
     const auto run = pending.front();
     if (is_name_taken(with, job, run)) continue;
     const run_record* before = nullptr;
