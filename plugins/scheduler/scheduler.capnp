@@ -29,7 +29,8 @@ interface Scheduler {
                parameters :Data, now :Bool $Recipe.addedIn(5),
                priority :Int32 = -1 $Recipe.addedIn(6), allowEmpty :Bool $Recipe.addedIn(7),
                tenant :Text $Recipe.addedIn(7), delayMs :Int64 $Recipe.addedIn(7),
-               startAtMs :Int64 $Recipe.timestamp $Recipe.addedIn(7))
+               startAtMs :Int64 $Recipe.timestamp $Recipe.addedIn(7),
+               fromTask :Bool $Recipe.addedIn(8))
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
                reusedKey :Bool $Recipe.addedIn(5), usedDefault :Bool $Recipe.addedIn(7))
            $Recipe.sessionless;
@@ -39,6 +40,7 @@ interface Scheduler {
   # `started` reports that this call, or an earlier attempt of it, has created the run, and
   # `reused_key` that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
+  # A task of the job sets `from_task`, which means `now` unless the job's `overlap` is `allow`.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
   # The job's `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps
   # them empty. The run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most

@@ -126,6 +126,14 @@ class RunOrder(RunCase):
         self.tasks("run own --key outer --wait")
         self.assertEqual(self.order(), ["k-outer.a", "k-inner.a"])
 
+    def test_a_task_at_max_active_can_wait_for_a_run_of_its_own_job(self):
+        inner = f"'{troupe_program()}' tasks run full --key inner --max-wait 30s"
+        self.define("full", task("a", f"test $TROUPE_RUN = k-inner || {inner}"), max_active=1,
+                    backlog=5)
+        self.work("full")
+        self.tasks("run full --key outer --wait")
+        self.assertEqual(self.order(), ["k-outer.a", "k-inner.a"])
+
     def test_a_busy_handler_gets_every_failure(self):
         for overlap in ("forbid", "replace"):
             jobs = [f"{overlap}-{number}" for number in range(3)]

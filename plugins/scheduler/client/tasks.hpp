@@ -64,6 +64,15 @@ private:
   call_result<result_for<Request>> send(const Request& request) {
     auto result =
         by_.call([&](client::session& session) { return send_request(session, request); });
+    // A leader before 0.8.0 refuses `from_task`, and needs `now` instead.
+    if constexpr (requires { request.from_task; }) {
+      if (request.from_task && !result && result.error().is(client::fault::unimplemented)) {
+        auto older = request;
+        older.from_task = false;
+        older.now = true;
+        return send(older);
+      }
+    }
     // A leader before 0.5.0 refuses `now`, but starts every run at once.
     if constexpr (requires { request.now; }) {
       if (request.now && !result && result.error().is(client::fault::unimplemented)) {

@@ -33,7 +33,8 @@ tasks::start_run start_request(const task_wish& wish, workplace& at) {
   if (wish.run_priority) request.priority = static_cast<std::int32_t>(*wish.run_priority);
   if (const auto time = read_utc(wish.start_at); time > 0) request.start_at = time_at(*time);
   // A task that books a later run of its own job does not wait for that run.
-  request.now = starts_now(wish) && !has_start_time(request);
+  request.now = wish.now;
+  request.from_task = !wish.now && starts_now(wish) && !has_start_time(request);
   return request;
 }
 

@@ -1,4 +1,5 @@
 /// The commands that follow one run: `explain`, `result` and `run --wait`.
+#include <cstdlib>
 #include <unistd.h>
 
 #include <algorithm>
@@ -103,12 +104,26 @@ std::string task_status(const task_record& task) {
          (attempt->error.empty() ? std::string{to_string(attempt->why)} : attempt->error);
 }
 
+/// Returns JOB.RUN.TASK if this process is part of a task's command, or else an empty text.
+std::string own_assignment() {
+  std::string assignment;
+  for (const char* variable : {"TROUPE_JOB", "TROUPE_RUN", "TROUPE_TASK"}) {
+    const char* const value = std::getenv(variable);
+    if (value == nullptr) return "";
+    assignment.append(assignment.empty() ? "" : ".").append(value);
+  }
+  return assignment;
+}
+
 /// Waits up to `time` for the run's end, and returns false if it is still active then. Also returns
 /// true if the servers predate `await_runs`.
 bool await_run_end(const task_wish& wish, task_door& door, const std::string& waiter,
                    milliseconds time) try {
-  const auto added = door.call_if_supported(tasks::await_runs{
-      .waiter = waiter, .reset = true, .add = {{wish.on.job, wish.on.run}}, .mount = wish.mount});
+  const auto added = door.call_if_supported(
+      tasks::await_runs{.waiter = waiter,
+                        .reset = true,
+                        .add = {{wish.on.job, wish.on.run, own_assignment()}},
+                        .mount = wish.mount});
   if (!added || !added->ended.empty()) return true;
   return !door.call(tasks::await_runs{.waiter = waiter, .wait = time, .mount = wish.mount})
               .ended.empty();

@@ -24,6 +24,7 @@ void await_table::add(const planned_call& planned) {
     return term_.actor.refuse(number, troupe::error_code::limit_exceeded, exceeded);
   if (waiter == 0) return term_.actor.answer(number, reply_without_runs(true));
   expire_later();
+  nested_.advance();
 
   auto& call = calls_[number];
   call.planned = {planned.call, planned.served};
@@ -121,6 +122,7 @@ void await_table::mark_and_wake_later(const std::string& job, const std::string&
     wake_timer_ = term_.actor.after(await_wake_delay, [this] {
       for (const auto waiter : std::exchange(to_wake_, {}))
         wake(waiter);
+      nested_.advance();
     });
   }
   to_wake_.insert(waiters.begin(), waiters.end());

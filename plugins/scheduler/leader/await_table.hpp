@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "leader/call_decision.hpp"
+#include "leader/nested_wait_server.hpp"
 
 namespace scheduler {
 
@@ -49,6 +50,7 @@ private:
 
   const term_context& term_;
   waiter_sets& sets_;
+  nested_wait_server nested_{term_};
   std::map<std::uint64_t, open_call> calls_;
   std::set<waiter_sets::id> to_wake_;  ///< `wake_timer_` runs exactly while this is not empty.
   troupe::sdk::timer wake_timer_, expiry_timer_;

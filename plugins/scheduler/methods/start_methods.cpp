@@ -32,7 +32,8 @@ run_request run_request_of(call_context& in, start_params::Reader params) {
           .tenant = string_of(params.getTenant()),
           .delay = params.getDelayMs(),
           .start_at = params.getStartAtMs(),
-          .start_id = start_id_of(in)};
+          .start_id = start_id_of(in),
+          .from_task = params.getFromTask()};
 }
 
 void put_run_reply(book& with, const std::string& job, const run_reply& reply,

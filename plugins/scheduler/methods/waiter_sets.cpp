@@ -39,6 +39,7 @@ waiter_sets::update waiter_sets::apply(const await_request& request,
   }
   auto& set = sets_.at(waiter);
   set.last_call = now;
+  set.caller = caller;
   if (request.reset) {
     for (auto run = set.runs.begin(); run != set.runs.end();)
       run = run->second.serial <= request.serial ? remove_run(waiter, run) : std::next(run);
@@ -83,6 +84,10 @@ void waiter_sets::add_run(id waiter, const await_request::addition& added, std::
   }
   run->second.serial = std::max(run->second.serial, serial);
   make_due(set, *run);
+  if (!added.name.run.empty() && added.waiting_task.starts_with(added.name.job + ".")) {
+    run->second.is_nested = true;
+    nested_due_.emplace(added.name, waiter);
+  }
   auto& tasks = run->second.waiting_tasks;
   const auto place = std::ranges::lower_bound(tasks, added.waiting_task);
   if (added.waiting_task.empty() || (place != tasks.end() && *place == added.waiting_task)) return;
@@ -97,6 +102,8 @@ waiter_sets::entries::iterator waiter_sets::remove_run(id waiter, entries::itera
   const auto erased = by_run_.erase(key);
   TROUPE_CHECK(erased == 1, "every awaited run is in the index");
   of_handlers_.erase(key);
+  nested_due_.erase(key);
+  nested_taken_.erase(key);
   set.due.erase(run->second.marked);
   refund(set.client, awaited_bytes(run->first));
   for (const auto& task : run->second.waiting_tasks)
@@ -160,6 +167,7 @@ std::vector<waiter_sets::id> waiter_sets::mark(const std::string& job, const std
     const auto& [name, waiter] = next->first;
     if (name.job != job || (!run.empty() && name.run != run)) break;
     make_due(sets_.at(waiter), *next->second);
+    if (next->second->second.is_nested) nested_due_.insert(next->first);
     waiters.push_back(waiter);
   }
   return waiters;
@@ -232,6 +240,34 @@ std::vector<handler_wait> waiter_sets::handler_waits(std::size_t limit) const {
     }
   }
   return waits;
+}
+
+std::vector<waiter_sets::nested_check> waiter_sets::take_nested(std::size_t limit) {
+  constexpr std::size_t max_tasks = 64;  // Of one run, so that a check reads few znodes.
+  const std::lock_guard lock{mutex_};
+  std::vector<nested_check> checks;
+  while (!nested_due_.empty() && checks.size() < limit) {
+    const auto key = *nested_due_.begin();
+    nested_due_.erase(nested_due_.begin());
+    nested_wait wait{{key.first.job, key.first.run}, {}, sets_.at(key.second).caller};
+    const auto prefix = key.first.job + ".";
+    for (const auto& task : by_run_.at(key)->second.waiting_tasks)
+      if (task.starts_with(prefix) && wait.tasks.size() < max_tasks) wait.tasks.push_back(task);
+    nested_taken_.insert(key);
+    checks.push_back({key, std::move(wait)});
+  }
+  return checks;
+}
+
+void waiter_sets::note_served(const std::vector<entry_key>& keys) {
+  const std::lock_guard lock{mutex_};
+  for (const auto& key : keys)
+    nested_taken_.erase(key);
+}
+
+void waiter_sets::retry_nested() {
+  const std::lock_guard lock{mutex_};
+  nested_due_.merge(nested_taken_);
 }
 
 std::size_t waiter_sets::waiter_count() const {

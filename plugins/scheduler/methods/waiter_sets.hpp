@@ -16,6 +16,7 @@
 #include <troupe/base/time.hpp>
 
 #include "core/znodes/layout.hpp"
+#include "decisions/runs/nested_waits.hpp"
 #include "decisions/workers/starved_runs.hpp"
 
 namespace scheduler {
@@ -73,6 +74,11 @@ public:
     waiting_call call;
     awaited_name name;
   };
+  using entry_key = std::pair<awaited_name, id>;
+  struct nested_check {
+    entry_key key;
+    nested_wait wait;
+  };
 
   explicit waiter_sets(waiter_limits limits = {}) : limits_(limits) {}
 
@@ -99,6 +105,12 @@ public:
 
   /// Returns up to `limit` waits of handlers.
   [[nodiscard]] std::vector<handler_wait> handler_waits(std::size_t limit) const;
+  /// Returns up to `limit` runs for which a task of their own job waits, and which are new or have
+  /// changed. `retry_nested` offers them again, unless `note_served` has got them.
+  std::vector<nested_check> take_nested(std::size_t limit);
+  void note_served(const std::vector<entry_key>& keys);
+  void retry_nested();
+
   [[nodiscard]] std::size_t waiter_count() const;
   [[nodiscard]] std::size_t run_count() const;
 
@@ -107,6 +119,7 @@ private:
     std::uint64_t serial = 0;  ///< The highest among the calls that have added the run.
     mark_count marked = 0;     ///< The key in `due`, or 0.
     std::vector<std::string> waiting_tasks = {};
+    bool is_nested = false;  ///< One of those tasks belongs to the run's job.
   };
   using entries = std::map<awaited_name, entry>;
   struct waiter_set {
@@ -117,6 +130,7 @@ private:
     std::map<mark_count, const awaited_name*> due = {};
     std::set<std::string> readable_jobs = {};
     std::optional<waiting_call> call = {};
+    troupe::identities caller = {};  ///< Of the last call.
   };
 
   [[nodiscard]] std::string exceeded_limit(const waiter_set& set, const await_request& request,
@@ -133,8 +147,10 @@ private:
   std::map<id, waiter_set> sets_;
   std::map<std::string, id> by_key_;
   /// An index of all entries, by their job and run.
-  std::map<std::pair<awaited_name, id>, entries::value_type*> by_run_;
-  std::set<std::pair<awaited_name, id>> of_handlers_;  ///< The entries with `waiting_tasks`.
+  std::map<entry_key, entries::value_type*> by_run_;
+  std::set<entry_key> of_handlers_;  ///< The entries with `waiting_tasks`.
+  /// Nested entries that need a check now, and those that were taken and not served.
+  std::set<entry_key> nested_due_, nested_taken_;
   std::map<std::string, std::size_t> bytes_of_client_;
   std::size_t bytes_ = 0;
   id last_id_ = 0;

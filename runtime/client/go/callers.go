@@ -13,9 +13,8 @@ func (c *Client) invoke(ctx context.Context, call api.Call, send func(request) (
 	if err != nil {
 		return nil, err
 	}
-	if immediate, ok := withNow(ctx, call); ok {
-		// Before 0.5.0, servers refuse "now", and no run waits.
-		if body, err := c.invoke(ctx, immediate, send); !isUnsupported(err) || errors.Is(err, ErrOutcomeUnknown) {
+	for _, variant := range ownJobVariants(ctx, call) {
+		if body, err := c.invoke(ctx, variant, send); !isUnsupported(err) || errors.Is(err, ErrOutcomeUnknown) {
 			return body, err
 		}
 	}

@@ -310,6 +310,31 @@ func TestRunOfTheOwnJobDoesNotWait(t *testing.T) {
 	equal(t, waited, []bool{false, true})
 }
 
+func TestHandlerStartsRunsOfItsOwnJob(t *testing.T) {
+	ctx, c := connect(t)
+	must(c.Invoke(ctx, api.Call{Method: "POST", Target: "/v1/recipes/tasks/define_job",
+		Body: []byte(`{"job": {"name": "crawl", "backlog": 100, "tasks": [{"name": "only"}]}}`)}))
+	job := c.Job("crawl")
+	must(job.Start(ctx, nil, StartOptions{Key: "first"}))
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	var errs []string
+	expect(t, c.Work(running, WorkerOptions{Jobs: []string{"crawl"}}, func(own context.Context, task *Task) ([]byte, error) {
+		if task.Run == "k-first" {
+			defer stop()
+			for _, options := range append(make([]RunOptions, 10), RunOptions{Delay: time.Hour}) {
+				if _, err := job.StartWith(own, nil, options); err != nil {
+					errs = append(errs, err.Error())
+				}
+			}
+		}
+		return nil, nil
+	}), nil)
+	equal(t, errs, nil)
+	summary := must(api.NewTasks(c).DescribeJob(ctx, api.TasksDescribeJobParams{Job: "crawl"})).Summary
+	equal(t, summary.ActiveRuns < 10, true) // The other runs take turns in the backlog.
+}
+
 func TestWorkerOutcomes(t *testing.T) {
 	ctx, c := connect(t)
 	must(c.Invoke(ctx, api.Call{Method: "POST", Target: "/v1/recipes/tasks/define_job", Body: []byte(`{"job": {

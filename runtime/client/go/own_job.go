@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
+	"strings"
 
 	"troupe.example/troupe/api"
 )
@@ -26,21 +27,44 @@ func ownTask(ctx context.Context) (job, assignment string) {
 
 var runMethods = regexp.MustCompile(`^/v1/recipes/[^/]+/(start_run|rerun|control)$`)
 
-// withNow sets "now" if a task starts or repairs a run of its own job, because that run would
-// otherwise wait for the task. It reports whether it has changed the call.
-func withNow(ctx context.Context, call api.Call) (api.Call, bool) {
+// ownJobVariants returns the calls to try first if a task starts or repairs a run of its own job,
+// because that run would otherwise wait for the task. Servers before 0.8.0 refuse "from_task".
+// Those before 0.5.0 also refuse "now", but no run waits there.
+func ownJobVariants(ctx context.Context, call api.Call) []api.Call {
 	job, _ := ownTask(ctx)
-	var fields map[string]any
+	var fields struct {
+		Job      string      `json:"job"`
+		Action   string      `json:"action"`
+		Now      *bool       `json:"now"`
+		FromTask *bool       `json:"from_task"`
+		Delay    json.Number `json:"delay_ms"`
+		StartAt  json.Number `json:"start_at_ms"`
+	}
 	if job == "" || !runMethods.MatchString(call.Target) || json.Unmarshal(call.Body, &fields) != nil ||
-		fields["job"] != job || fields["now"] != nil {
-		return call, false
+		fields.Job != job || fields.Now != nil || fields.FromTask != nil {
+		return nil
 	}
-	switch fields["action"] {
-	case nil, "rerun", "skip_task", "mark_success":
-		fields["now"] = true
-		body, err := json.Marshal(fields)
-		call.Body = body
-		return call, err == nil
+	if orDefault(fields.Delay, "0") != "0" || orDefault(fields.StartAt, "0") != "0" {
+		return nil // A start time excludes "now".
 	}
-	return call, false
+	if strings.HasSuffix(call.Target, "/start_run") {
+		return []api.Call{withFlag(call, "from_task"), withFlag(call, "now")}
+	}
+	switch fields.Action {
+	case "", "rerun", "skip_task", "mark_success":
+		return []api.Call{withFlag(call, "now")}
+	}
+	return nil
+}
+
+// withFlag sets a field of a call whose body is a JSON object.
+func withFlag(call api.Call, name string) api.Call {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(call.Body, &fields) == nil {
+		fields[name] = json.RawMessage("true")
+		if body, err := json.Marshal(fields); err == nil {
+			call.Body = body
+		}
+	}
+	return call
 }

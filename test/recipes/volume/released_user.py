@@ -73,6 +73,25 @@ def use_additions_of_0_7(client: troupe.Client, pool: concurrent.futures.Executo
     check.assertEqual(run.status().state, "succeeded")
 
 
+def crawl_with_0_7(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
+    """The handler's starts have `now`, and meet `max_active`."""
+    job = client.job("crawl").define(max_active=2, max_attempts=1)
+
+    @job.worker(slots=2)
+    def fetch(task: troupe.Task) -> bytes:
+        if task.key != "root":
+            return task.parameters()
+        return [job.start(f"page {page}", key=page) for page in range(9)][-1].result(timeout=30)
+
+    serving = pool.submit(fetch.run)
+    try:
+        check.assertEqual(job.start(key="root").result(timeout=60), b"page 8")
+        check.assertEqual(job.run(7).result(timeout=60), b"page 7")
+    finally:
+        fetch.stop()
+    serving.result()
+
+
 if __name__ == "__main__":
     server, release = sys.argv[1:]
     project = pathlib.Path(troupe.__file__).parents[1] / "pyproject.toml"
@@ -81,3 +100,4 @@ if __name__ == "__main__":
         use(own, threads)
         if release != "0.6.0":
             use_additions_of_0_7(own, threads)
+            crawl_with_0_7(own, threads)

@@ -75,7 +75,8 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
                                                                   : admission::hold;
   case run_source::manual:
     if (request.is_scheduled) return admission::backlog;
-    if (!request.now && uses_backlog(rules, load))
+    if (request.now ? is_at_limit && rules.policy == overlap_policy::allow
+                    : uses_backlog(rules, load))
       return start_or_join_backlog(rules, load, request);
     return is_at_limit ? admission::refuse : in_turn(admission::start);
   case run_source::backfill:

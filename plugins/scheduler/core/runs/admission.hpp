@@ -59,7 +59,7 @@ enum class admission : std::uint8_t {
 
 struct admission_request {
   run_source source = run_source::manual;
-  bool now = false;            ///< An operator has overridden `overlap`.
+  bool now = false;            ///< The run passes `overlap`, and the backlog below `max_active`.
   bool has_replaced = false;   ///< The caller has acted on the answer `replace`.
   bool from_backfill = false;  ///< The waiting run, or the followed run, belongs to a backfill.
   /// A run outside a backfill has outlasted the whole period before this fire time. The job then

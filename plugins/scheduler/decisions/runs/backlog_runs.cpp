@@ -144,6 +144,23 @@ bool start_from_backlog_now(book& with, const std::string& job, const std::strin
   return true;
 }
 
+bool leave_line_early(book& with, const std::string& job, const run_in_line& run) {
+  if (with.job(job)->paused || all_are_paused(with) || !may_leave_in_decision(with, job))
+    return false;
+  if (const auto* postponed = std::get_if<postponed_run>(&run)) {
+    if (postponed->place.until > with.elapsed()) return false;
+    continue_postponed(with, job, *postponed);
+    with.events.backlog_jobs.insert(job);  // The next run of its lane may need the timer.
+    return true;
+  }
+  const auto& waiting = std::get<backlog_run>(run);
+  if (waiting.state != backlog_state::in_line || has_too_many_runs(with, job)) return false;
+  evict_for_run(with, job, bytes_for_run(with, job) + waiting.parameters.size());
+  if (!has_room_to_leave(with, job) && !may_create_in_reserve(trigger_of(with, job))) return false;
+  create_out_of_turn(with, job, waiting, due_at_start(with, waiting));
+  return true;
+}
+
 bool cancel_in_backlog(book& with, const std::string& job, const std::string& run) {
   const auto found = find_after_due_runs(with, job, run);
   if (!found) return false;

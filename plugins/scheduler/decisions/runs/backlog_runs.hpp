@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -30,6 +31,10 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
 /// These return false, and do nothing, if the run is not in the backlog.
 bool start_from_backlog_now(book& with, const std::string& job, const std::string& run);
 bool cancel_in_backlog(book& with, const std::string& job, const std::string& run);
+
+/// Starts or continues a run of the backlog out of its turn, also above `max_active`. Returns false
+/// if it is held or not due, if the job is paused, or if the job or this decision has no room.
+bool leave_line_early(book& with, const std::string& job, const run_in_line& run);
 
 /// Applies the next part of the job's `held_decision`.
 void apply_held_decision(book& with, const std::string& job);

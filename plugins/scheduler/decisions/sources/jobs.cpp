@@ -64,10 +64,22 @@ void check_backlog_options(book& with, const run_request& request) {
   }
 }
 
+/// Whether the request passes the job's other runs.
+bool is_immediate(const overlap_rules& rules, const run_request& request) {
+  const bool has_start_time = request.delay != 0 || request.start_at != 0;
+  return request.now ||
+         (request.from_task && rules.policy != overlap_policy::allow && !has_start_time);
+}
+
+bool may_join_line(const overlap_rules& rules, const run_request& request) {
+  return rules.backlog > 0 &&
+         (rules.policy == overlap_policy::allow || !is_immediate(rules, request));
+}
+
 [[noreturn]] void refuse_at_limit(book& with, const run_request& request) {
   const auto& rules = newest_definition(with, request.job).overlap;
   const auto job = "job \"" + request.job + "\" has ";
-  if (rules.backlog > 0 && !request.now) {
+  if (may_join_line(rules, request)) {
     refuse(error_code::quota_exceeded,
            job + "reached its limit of " + std::to_string(rules.most_active + rules.backlog) +
                " unfinished runs (max_active " + std::to_string(rules.most_active) +
@@ -217,10 +229,11 @@ run_reply request_run(book& with, const run_request& request) {
                std::to_string(most_parameters) +
                    " are allowed, so pass a reference to the data instead");
   }
+  const bool now = is_immediate(definition.overlap, request);
   const auto key = look_up_key(with, request.job, run);
   if (key.place != key_place::free) {
     auto reply = reply_for_held_key(with, request, run, key);
-    if (reply.begun || !request.now) return reply;
+    if (reply.begun || !now) return reply;
     if (key.place == key_place::runs) release_run(with, request.job, run);
     if (key.place == key_place::backlog) start_from_backlog_now(with, request.job, run);
     return reply;
@@ -233,9 +246,9 @@ run_reply request_run(book& with, const run_request& request) {
   require_quota(with, request.job);
   admit_due_runs(with, request.job);
   auto wanted = backlog_request(with, request.job, run_source::manual, 0);
-  wanted.now = request.now;
+  wanted.now = now;
   wanted.is_scheduled = request.delay > 0 || request.start_at > with.now();
-  const bool may_join = wanted.is_scheduled || (definition.overlap.backlog > 0 && !request.now);
+  const bool may_join = wanted.is_scheduled || may_join_line(definition.overlap, request);
   if (!may_join && is_full(with, request.job)) {
     refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
                                            std::to_string(with.common().counts.runs) +

@@ -43,6 +43,7 @@ struct run_request {
   instant start_at = 0;                 ///< or than this date. At most one of them is set.
   /// The same in all attempts of one start.
   std::uint64_t start_id = no_start_id;
+  bool from_task = false;  ///< A task of the job starts the run. Unless runs overlap, it is `now`.
 };
 
 /// Returns the run's name, and whether this start, in any of its attempts, began it.

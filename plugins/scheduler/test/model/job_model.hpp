@@ -76,8 +76,9 @@ public:
         backlog = unchanged;
         return false;
       }
+    } else if (now) {
+      start_out_of_turn(run.name);
     }
-    if (now) start_out_of_turn(run.name);
     if (now && runs.contains(run.name) && runs.at(run.name).waiting) start(run.name);
     return true;
   }
@@ -280,7 +281,7 @@ private:
       backlog.add(run, clock);
       return true;
     }
-    if (now || !uses_backlog()) {
+    if (now ? !is_at_max_active() || is_exclusive() : !uses_backlog()) {
       if (is_at_max_active()) return false;
       create(run.name, origin::manual);
     } else if ((backlog.due_lanes() > 0 ? 0 : counted_runs()) + in_line >=

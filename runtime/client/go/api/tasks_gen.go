@@ -198,7 +198,8 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 // The same key starts no second run until its run is deleted or has been over for `keep_runs`.
 // `started` reports that this call, or an earlier attempt of it, has created the run, and
 // `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its turn under
-// the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest first, replaces the
+// the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which means `now`
+// unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first, replaces the
 // priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
 // reports that. `allow_empty` keeps them empty. The run starts no earlier than after `delay_ms`, or
 // at `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
@@ -991,6 +992,7 @@ type TasksSetPoolParams struct {
 type TasksStartRunParams struct {
 	AllowEmpty *bool  `json:"allow_empty,omitempty"`
 	DelayMs    *int64 `json:"delay_ms,omitempty"`
+	FromTask   *bool  `json:"from_task,omitempty"`
 	Job        string `json:"job"`
 	Key        string `json:"key,omitempty"`
 	Now        *bool  `json:"now,omitempty"`

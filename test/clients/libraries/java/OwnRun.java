@@ -21,6 +21,8 @@ public final class OwnRun {
       var printed = new CompletableFuture<String>();
       waits.test("first");
       try (var worker = client.worker(task -> {
+        new Tasks(client) // A booked run gets no flag.
+            .startRun(new Tasks.StartRunParams().job("own").key("later").delayMs(3_600_000));
         printed.complete(waits.test("inside") + " "
             + CompletableFuture.supplyAsync(() -> waits.test("outside")).get());
         return null;

@@ -1,4 +1,4 @@
-"""Adds `now` to a task's calls for its own job, whose runs would otherwise wait for that task."""
+"""Marks a task's calls for its own job, whose runs would otherwise wait for that task."""
 
 import contextlib
 import contextvars
@@ -13,6 +13,7 @@ from .transport import Request
 
 _METHODS = re.compile(r"/v1/recipes/[^/]+/(start_run|rerun|control)")
 _REPAIRS = ("rerun", "skip_task", "mark_success")
+_FLAGS = ("from_task", "now")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,16 +40,22 @@ def current_task() -> CurrentTask | None:
     return _task.get()
 
 
-def with_now(request: Request) -> Request | None:
-    """Returns None unless the request starts or repairs a run of the own job, and omits `now`."""
+def own_job_variants(request: Request) -> list[Request]:
+    """Returns the requests to try first, if a task starts or repairs a run of its own job.
+
+    Servers before 0.8.0 refuse `from_task`. Those before 0.5.0 also refuse `now`, but no run waits
+    there.
+    """
     if not request.body or not _METHODS.fullmatch(request.target):
-        return None
+        return []
     job = task.job if (task := _task.get()) else os.environ.get("TROUPE_JOB")
     if not job:
-        return None
+        return []
     fields = json.loads(request.body)
-    if (fields.get("job") != job or fields.get("now") is not None
+    if (fields.get("job") != job or any(fields.get(flag) is not None for flag in _FLAGS)
             or fields.get("delay_ms") or fields.get("start_at_ms")  # These exclude `now`.
             or fields.get("action", "rerun") not in _REPAIRS):
-        return None
-    return dataclasses.replace(request, body=json.dumps(fields | {"now": True}).encode())
+        return []
+    flags = _FLAGS if request.target.endswith("/start_run") else ("now",)
+    return [dataclasses.replace(request, body=json.dumps(fields | {flag: True}).encode())
+            for flag in flags]

@@ -17,7 +17,7 @@ from .._log import log
 from .._values import Json, encode_json, wait_seconds
 from .grants import is_grant
 from .idling import prolonged
-from .own_job import with_now
+from .own_job import own_job_variants
 from .transport import (FAILURES, JSON_CONTENT, MAX_BACKOFF_S, MAX_WAIT_MS, RETRY, Request,
                         Response, Transport)
 
@@ -156,10 +156,10 @@ class Session:
 
     async def _send(self, request: Request, key: str | None,
                     timeout: float | None = None) -> Response:
-        if immediate := with_now(request):
+        for variant in own_job_variants(request):
             try:
-                return await self._send(immediate, key, timeout)
-            except Error as error:  # Before 0.5.0, servers refuse `now`, and no run waits.
+                return await self._send(variant, key, timeout)
+            except Error as error:
                 if error.code not in ("unknown_field", "unimplemented"):
                     raise
         headers = request.headers | self._header | ({"Idempotency-Key": key} if key else {})
@@ -304,10 +304,10 @@ class Sessions:
         request = _call_request(component, method, parameters)
         request = dataclasses.replace(
             request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex})
-        if immediate := with_now(request):
+        for variant in own_job_variants(request):
             try:
-                return (await self._transport.send(immediate, timeout=timeout)).json()
-            except Error as error:  # Before 0.5.0, servers refuse `now`, and no run waits.
+                return (await self._transport.send(variant, timeout=timeout)).json()
+            except Error as error:
                 if error.code not in ("unknown_field", "unimplemented"):
                     raise
         return (await self._transport.send(request, timeout=timeout)).json()

@@ -302,8 +302,9 @@ class Tasks(_api.Calls[_api.CallerT]):
             "limit": limit, "paused": paused, "pool": pool, "wait_ms": wait_ms})
 
     @_api.method
-    def start_run(self, *, allow_empty: bool | None = None, delay_ms: int | None = None, job: str,
-                  key: str | None = None, now: bool | None = None, parameters: bytes | None = None,
+    def start_run(self, *, allow_empty: bool | None = None, delay_ms: int | None = None,
+                  from_task: bool | None = None, job: str, key: str | None = None,
+                  now: bool | None = None, parameters: bytes | None = None,
                   priority: int | None = None, start_at_ms: int | None = None,
                   tenant: str | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
@@ -312,7 +313,8 @@ class Tasks(_api.Calls[_api.CallerT]):
         name. The same key starts no second run until its run is deleted or has been over for
         `keep_runs`. `started` reports that this call, or an earlier attempt of it, has created the
         run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits
-        its turn under the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest
+        its turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`,
+        which means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest
         first, replaces the priorities of the run's tasks. The job's `parameters` replace empty
         ones, and `used_default` reports that. `allow_empty` keeps them empty. The run starts no
         earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog,
@@ -322,9 +324,9 @@ class Tasks(_api.Calls[_api.CallerT]):
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "start_run", StartRunResult, {
-            "allow_empty": allow_empty, "delay_ms": delay_ms, "job": job, "key": key, "now": now,
-            "parameters": parameters, "priority": priority, "start_at_ms": start_at_ms,
-            "tenant": tenant, "wait_ms": wait_ms})
+            "allow_empty": allow_empty, "delay_ms": delay_ms, "from_task": from_task, "job": job,
+            "key": key, "now": now, "parameters": parameters, "priority": priority,
+            "start_at_ms": start_at_ms, "tenant": tenant, "wait_ms": wait_ms})
 
 
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]

@@ -51,7 +51,9 @@ struct start_options {
   std::string key = {};
   /// From 0 to 9, highest first. It replaces the priorities of the run's tasks.
   std::optional<std::int32_t> priority = {};
-  bool now = false;  ///< Ignores the job's `overlap`. A task that waits for its own job needs this.
+  /// Ignores the job's `overlap`, and below `max_active` its backlog. A task that waits for its own
+  /// job needs this, unless `overlap` is `allow`.
+  bool now = false;
   /// Decides what empty `parameters` mean. True passes them, and needs feature level 7. False uses
   /// those of the job. So does the default, but it warns once per job on `std::clog`.
   std::optional<bool> allow_empty = {};
@@ -68,7 +70,8 @@ struct result_options {
   std::string task = {};  ///< Default: the only final task.
   milliseconds timeout = wait_forever;
   /// In the handler of a pool's task, pass `work.context`. The task's cancellation then ends the
-  /// wait, and the scheduler reports it if all slots wait for runs that need a slot.
+  /// wait, a run of the task's own job leaves the backlog at once, and the scheduler reports it if
+  /// all slots wait for runs that need a slot.
   task_context caller = {};
 };
 

@@ -2,13 +2,14 @@ package troupe;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import troupe.api.Call;
 import troupe.api.Caller;
 import troupe.api.Codec;
 
-/** Adds {@code now} to a task's calls for its own job, whose runs would otherwise wait for it. */
+/** Marks a task's calls for its own job, whose runs would otherwise wait for it. */
 final class OwnJob {
   /** The task that this thread executes, as a handler or as part of a command. */
   static final ThreadLocal<Names> TASK = ThreadLocal.withInitial(OwnJob::fromEnvironment);
@@ -30,28 +31,41 @@ final class OwnJob {
     return new Names(job, isComplete ? job + "." + run + "." + task : null);
   }
 
-  /** Passes the call on, with {@code now} where the own job needs it. */
+  /**
+   * Passes the call on, with the flag that the own job needs. Servers before 0.8.0 refuse {@code
+   * from_task}. Those before 0.5.0 also refuse {@code now}, but no run waits there.
+   */
   static byte[] invoke(Call call, Caller next) {
-    Call immediate = withNow(call);
-    try {
-      if (immediate != null) return next.invoke(immediate);
-    } catch (TroupeException error) { // Before 0.5.0, servers refuse `now`, and no run waits.
-      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
+    for (String flag : flagsFor(call)) {
+      try {
+        return next.invoke(withFlag(call, flag));
+      } catch (TroupeException error) {
+        if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
+      }
     }
     return next.invoke(call);
   }
 
-  /** Returns null unless the call starts or repairs a run of the own job, and omits the field. */
-  private static Call withNow(Call call) {
+  /** Returns none unless the call starts or repairs a run of the own job, and has no such flag. */
+  private static List<String> flagsFor(Call call) {
     String job = TASK.get().job();
-    if (job == null || call.body() == null || !METHODS.matcher(call.target()).matches()) return null;
-    JsonNode fields = Codec.decode(call.body(), JsonNode.class);
-    if (!job.equals(fields.path("job").textValue()) || fields.hasNonNull("now")
-        || !REPAIRS.contains(fields.path("action").asText("rerun"))) {
-      return null;
+    if (job == null || call.body() == null || !METHODS.matcher(call.target()).matches()) {
+      return List.of();
     }
-    byte[] body = Codec.encode(((ObjectNode) fields).put("now", true));
-    return new Call(call.method(), call.target(), body, call.needsSession(), call.keyed(),
-        call.waitTime(), call.recipeType());
+    JsonNode fields = Codec.decode(call.body(), JsonNode.class);
+    boolean hasStartTime = // It excludes `now`.
+        fields.path("delay_ms").asLong() != 0 || fields.path("start_at_ms").asLong() != 0;
+    if (!job.equals(fields.path("job").textValue()) || fields.hasNonNull("now")
+        || fields.hasNonNull("from_task") || hasStartTime
+        || !REPAIRS.contains(fields.path("action").asText("rerun"))) {
+      return List.of();
+    }
+    return call.target().endsWith("/start_run") ? List.of("from_task", "now") : List.of("now");
+  }
+
+  private static Call withFlag(Call call, String flag) {
+    var fields = (ObjectNode) Codec.decode(call.body(), JsonNode.class);
+    return new Call(call.method(), call.target(), Codec.encode(fields.put(flag, true)),
+        call.needsSession(), call.keyed(), call.waitTime(), call.recipeType());
   }
 }

@@ -233,7 +233,8 @@ public final class Tasks {
    * same key starts no second run until its run is deleted or has been over for `keep_runs`.
    * `started` reports that this call, or an earlier attempt of it, has created the run, and
    * `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its turn under
-   * the job's `overlap`; `waiting` says why. A `priority` from 0 to 9, highest first, replaces the
+   * the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which means `now`
+   * unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first, replaces the
    * priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
    * reports that. `allow_empty` keeps them empty. The run starts no earlier than after `delay_ms`,
    * or at `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take
@@ -1342,6 +1343,7 @@ public final class Tasks {
   public static final class StartRunParams {
     private Boolean allowEmpty;
     private Long delayMs;
+    private Boolean fromTask;
     private String job;
     private String key;
     private Boolean now;
@@ -1352,6 +1354,7 @@ public final class Tasks {
     private Long waitMs;
     public StartRunParams allowEmpty(boolean value) { allowEmpty = value; return this; }
     public StartRunParams delayMs(long value) { delayMs = value; return this; }
+    public StartRunParams fromTask(boolean value) { fromTask = value; return this; }
     /** Required. */
     public StartRunParams job(String value) { job = value; return this; }
     public StartRunParams key(String value) { key = value; return this; }
