@@ -1,6 +1,7 @@
 /// A library's worker, whose handlers may never return. It serves one-task runs of the job `j`.
 #pragma once
 
+#include <functional>
 #include <limits>
 #include <map>
 #include <set>
@@ -19,7 +20,15 @@ struct handler_effects {
   std::map<std::string, std::uint64_t> last_started;  ///< The fence.
   std::set<std::string> may_fail;                     ///< A handler has hung or was abandoned.
   std::size_t hangs = 0, late_outcomes = 0, returned_tasks = 0, assigned_by_starts = 0;
-  std::size_t postponed = 0;
+  std::size_t postponed = 0, started = 0;
+};
+
+/// What a handler's code has done by the end of a step.
+struct handler_outcome {
+  enum kind : std::uint8_t { succeeds, fails, postpones, waits };
+
+  kind what = succeeds;
+  duration retry_after = 0;  ///< For `postpones`.
 };
 
 class library_model {
@@ -27,6 +36,7 @@ public:
   /// An `old` library offers the slots of hung handlers, and drops outcomes after a long outage.
   /// The handlers of one that `postpones` never hang, but some raise RetryLater.
   enum class kind : std::uint8_t { old, current, never_hangs, postpones };
+  using handler_code = std::function<handler_outcome(const std::string& run)>;
 
   library_model(looped_desk& server, handler_effects& effects, std::string name, kind release,
                 std::uint32_t slots)
@@ -63,6 +73,9 @@ public:
     if (hung_slots() != offered_hung_) offer_slots();
     start_tasks(random);
   }
+
+  /// Runs when a handler's time has passed, and again in each step while it `waits`.
+  handler_code code = [](const std::string&) { return handler_outcome{}; };
 
 private:
   static constexpr duration session_timeout = 10'000, worker_grace = 10'000;
@@ -109,15 +122,23 @@ private:
   /// Returns whether the handler has returned.
   bool report(const running_handler& handler) {
     const auto by = claim_of(handler);
+    handler_outcome outcome{handler_outcome::postpones, handler.retry_after};
     if (server_.now() < handler.returns_at) {
+      outcome.what = handler_outcome::waits;
+    } else if (handler.retry_after == 0) {
+      outcome = code(handler.task.run);
+    }
+    if (outcome.what == handler_outcome::waits) {
       if (is_listed(handler))
         server_.commit([&](book& with) { heartbeat(with, handler.task, by, ""); });
       return false;
     }
-    if (handler.retry_after > 0) {
+    if (outcome.what == handler_outcome::fails) {
+      server_.commit([&](book& with) { fail(with, handler.task, by, "Error", "", false); });
+    } else if (outcome.what == handler_outcome::postpones) {
       ++effects_.postponed;
       server_.commit([&](book& with) {
-        retry_later(with, handler.task, by, handler.retry_after, "");
+        retry_later(with, handler.task, by, outcome.retry_after, "");
         server_.assign_after_report(with);
       });
     } else if (!handler.is_abandoned) {
@@ -169,6 +190,7 @@ private:
       if (kind_ == kind::postpones && random.chance(1, 5))
         handlers_.back().retry_after = 1 + static_cast<duration>(random.below(20'000));
       effects_.last_started[name.run] = task.fence;
+      ++effects_.started;
     }
   }
 

@@ -72,6 +72,12 @@ public:
     }
   }
 
+  /// The leader does this for each job once a minute.
+  void compact(const std::string& job) {
+    loop_->add({step_kind::compact, job});
+    run_loop();
+  }
+
   stored_jobs stored;
   std::function<void()> on_change = [] {};  ///< Runs after each transaction that changes a znode.
 
