@@ -27,8 +27,8 @@ void create_many(world& test, const std::string& prefix, int count) {
       batch.items.emplace_back(
           troupe::create_op{prefix + std::to_string(100'000 + number), {}, open});
     }
-    REQUIRE(test.zookeeper_client().write(std::move(batch)).value().front().error ==
-            error_code::ok);
+    const auto results = test.zookeeper_client().write(std::move(batch));
+    REQUIRE(results.value().front().error == error_code::ok);
   }
 }
 

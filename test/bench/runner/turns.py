@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import os
 import pathlib
 import shutil
 import time
@@ -174,6 +175,7 @@ def run_turns(folder: pathlib.Path, removed_runs: int, results: int) -> Figures:
     figures = []
     for remove in (archive_runs, delete_runs):
         shutil.copytree(folder / "results", folder / "copy")
+        os.sync()  # Otherwise the server's syncs wait for the copy.
         figures += remove(folder / "copy", removed_runs)
         shutil.rmtree(folder / "copy")
     with serving(folder / "results") as server:
