@@ -25,6 +25,7 @@ export interface Run {
 export interface Backlog {
   runs: number;
   scheduled: number;
+  postponed?: number;
   oldest_ms: number;
   tenants: { name: string; amount: number }[];
 }
