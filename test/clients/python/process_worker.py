@@ -47,6 +47,11 @@ def use_everything(task: Any) -> object:
 def use_multiprocessing(_task: Any) -> int:
     with multiprocessing.get_context("fork").Pool(1) as pool:
         pool.apply_async(signal.pause)
+    for _ in range(20):  # The signal arrives before the new process has run.
+        process = multiprocessing.get_context("fork").Process(target=signal.pause)
+        process.start()
+        process.terminate()
+        process.join()
     return os.getpid()
 
 

@@ -22,6 +22,7 @@ import signal
 import socket
 import stat
 import sys
+import threading
 import traceback
 import warnings
 from collections.abc import Callable
@@ -171,22 +172,12 @@ class _Server:
         _send_status(control, os.waitstatus_to_exitcode(status))
 
     def _become_child(self, channel: socket.socket, keeper: int) -> None:
-        def restore_signals() -> None:
-            for number, default in defaults.items():
-                if signal.getsignal(number) is _ignore:
-                    signal.signal(number, default)
-
         os.setpgid(0, 0)
         self._set_option(_PR_SET_PDEATHSIG, signal.SIGKILL)
         if os.getppid() != keeper:
             return
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-        # A service manager signals all processes of the worker, which then drains.
-        defaults: dict[int, Any] = {signal.SIGTERM: signal.SIG_DFL,
-                                    signal.SIGINT: signal.default_int_handler}
-        for number in defaults:
-            signal.signal(number, _ignore)
-        os.register_at_fork(after_in_child=restore_signals)  # `multiprocessing` needs SIGTERM.
+        _ignore_stop_signals()
         signal.pthread_sigmask(signal.SIG_SETMASK, ())
         channel.set_inheritable(False)
         self._main(channel)
@@ -221,6 +212,33 @@ def _await_end(child: int, control: socket.socket) -> int | None:
                     woken.recv(4096)
         finally:
             signal.set_wakeup_fd(-1)
+
+
+def _ignore_stop_signals() -> None:
+    """A service manager signals all processes of the worker, which then drains.
+
+    A process that a function forks gets the default handlers, because `multiprocessing` needs
+    SIGTERM. The signals stay blocked during that fork, so that an early one is not ignored.
+    """
+    defaults: dict[int, Any] = {signal.SIGTERM: signal.SIG_DFL,
+                                signal.SIGINT: signal.default_int_handler}
+    forking = threading.local()
+
+    def block() -> None:
+        forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, defaults)
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
+
+    def restore_defaults() -> None:
+        for number, default in defaults.items():
+            if signal.getsignal(number) is _ignore:
+                signal.signal(number, default)
+        unblock()
+
+    for number in defaults:
+        signal.signal(number, _ignore)
+    os.register_at_fork(before=block, after_in_parent=unblock, after_in_child=restore_defaults)
 
 
 def _kill_orphans() -> None:
