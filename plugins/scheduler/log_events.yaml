@@ -12,6 +12,8 @@ sections:
     scheduler_backfill_shortened:
       meaning: >-
         The clock stepped back, so a backfill's range now ends at the present; the schedule starts the later fire times.
+    scheduler_backlog_deleted:
+      meaning: A call has deleted runs in a job's backlog, or the job with its backlog. `reason` has their number.
     scheduler_cannot_begin:
       meaning: The scheduler failed to start on a new leader and retries.
       action: Follow `reason`.

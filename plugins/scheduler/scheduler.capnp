@@ -61,6 +61,7 @@ interface Scheduler {
               followers :List(Text) $Recipe.addedIn(5)) $Recipe.sessionless;
   # Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the action
   # does not need them. Returns the number of affected tasks, after the last batch of a large run.
+  # For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
   # For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
 
   setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ()
@@ -197,6 +198,13 @@ interface Scheduler {
   # Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
   # `max_active`. Returns their number. It needs feature level 7. `evicted` counts the failed runs
   # that cannot be repaired, because they moved to the history early for lack of room.
+
+  deleteBacklog @24 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, tenant :Text,
+                     allTenants :Bool) -> (runs :UInt32) $Recipe.sessionless;
+  # Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog, or with
+  # `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
+  # without one. Their keys are free at once, and later runs are kept. The memory of a long backlog
+  # is freed in the background, while `describe_job` shows `deleting`. It needs feature level 8.
 }
 
 struct AwaitedRun {
@@ -219,6 +227,7 @@ struct BacklogFacts {
   oldestMs @2 :Int64 $Recipe.timestamp;  # Since when the oldest of the others has waited.
   tenants @3 :List(Amount);     # The largest tenants, with their waiting and postponed runs.
   postponed @4 :UInt32 $Recipe.addedIn(8);  # The active runs that RetryLater has postponed.
+  deleting @5 :UInt32 $Recipe.addedIn(8);   # Deleted runs that still take memory.
 }
 
 struct WaitingKind {            # The waiting tasks of one job that have the same demands.
@@ -629,6 +638,7 @@ struct TriggerRecord {
   backlog @34 :BacklogRecord;   # Absent until the job uses its backlog. Needs level 7.
   postponed @35 :UInt32;        # The active runs that wait in the backlog's index. Needs level 8.
   dueLanes @36 :UInt32;         # The lanes in which such a run waits for its turn.
+  deletion @37 :BacklogDeletion;  # Absent unless deleted runs are still stored. Needs level 8.
 
   struct Stop {
     job @0 :Text;               # The hash of the job's name.
@@ -652,6 +662,18 @@ struct BacklogRecord {
   restoredAt @11 :Int64;        # Elapsed time.
   bytes @12 :UInt64;            # The approximate size of all runs.
   repairedLast @13 :Bool;       # A repair of `rerun_failed` has taken the last place.
+}
+
+struct BacklogDeletion {
+  cutoffs @0 :List(Cutoff);
+  cursor @1 :Data;              # The key in the backlog's index at which the removal continues.
+
+  struct Cutoff {
+    tenant @0 :Text;
+    allTenants @1 :Bool;
+    sequence @2 :UInt64;        # The runs up to this number are deleted.
+    runs @3 :UInt32;            # Those that are still stored.
+  }
 }
 
 struct BacklogRun {

@@ -335,7 +335,7 @@ def test_envelope(folder):
 def test_turns(folder):
     """The meter sees the turns of a server with 3,000 results and 300 entities."""
     figures = long_turns(folder, Tiny(), ["troupe"], 0.001)
-    expect(len(figures) == 6 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
+    expect(len(figures) == 7 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
 
 
 def test_neighbours(folder):

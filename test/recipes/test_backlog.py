@@ -176,6 +176,64 @@ class Backlog(BacklogCase):
         self.assertCountEqual(job.execute(accepted), [str(number) for number in range(accepted)])
 
 
+class Deletion(BacklogCase):
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}"}
+
+    def test_the_command_deletes_a_tenants_runs_and_answers_their_waiters(self) -> None:
+        job = Submitter(self.api, "mistake", max_active=1, backlog=10_000)
+        for number in range(900):
+            job.start(number, tenant="acme", delay_ms=number % 2 * WEEK_MS).ok()
+        job.start("other", tenant="beta").ok()
+        job.start("plain").ok()
+        self.api.call("tasks", "await_runs", waiter="w", reset=True,
+                      add=[{"job": "mistake", "run": "k-899"}]).ok()
+        delete = ("tasks", "delete", "mistake", "--backlog")
+        self.assertEqual(self.troupe(*delete, "--tenant", "acme").stdout, "899\n")
+        self.assertEqual((job.backlog()["runs"], job.backlog().get("deleting", 0)), (2, 0))
+        [ended] = self.api.call("tasks", "await_runs", waiter="w", wait_ms=20_000).ok().json["ended"]
+        self.assertEqual((ended["run"], ended.get("summary")), ("k-899", None))
+        self.assertEqual(self.troupe(*delete, "--tenant", "").stdout, "1\n")
+        self.assertTrue(job.start(899, tenant="acme").ok().json["started"])
+        self.assertEqual(job.execute(3), ["0", "other", "899"])
+        self.assertEqual(self.troupe(*delete).stdout, "0\n")
+
+    def test_a_deletion_survives_a_crash_and_its_retry_keeps_later_runs(self) -> None:
+        job = Submitter(self.api, "crash")
+        for number in range(600):
+            job.start(number, delay_ms=WEEK_MS).ok()
+
+        def delete() -> Any:
+            return self.api.with_key("deletion").call("tasks", "delete_backlog", job="crash",
+                                                      all_tenants=True)
+        self.assertEqual(delete().ok().json["runs"], 600)
+        self.server.kill9()
+        self.server.start()
+        wait_until(lambda: self.api.serves() and job.start(599, delay_ms=WEEK_MS).status == 200,
+                   "the restart")
+        self.assertEqual(delete().ok().json["runs"], 600)
+        wait_until(lambda: not job.backlog().get("deleting"), "the clean-up")
+        self.assertEqual(job.call("control", action="delete_job")["tasks"], 1)
+        wait_until(lambda: "backlog: 1, together with the job" in self.server.log(), "the log line")
+
+
+class FullTree(BacklogCase):
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}", "tree.max_bytes": "1MiB"}
+
+    def test_a_deletion_frees_a_full_tree_and_a_full_quota(self) -> None:
+        job = Submitter(self.api, "full", backlog=10_000)
+        for number in range(600):
+            job.start(number, delay_ms=WEEK_MS).ok()
+        self.troupe("quota-set", "/troupe/tasks/jobs/full", "--hard-bytes", "1")
+        for size in (20_000, 100):
+            refusal = next(answer for number in range(1_000) if (answer := self.api.put(
+                f"/tree/filler-{size}-{number}", bytes(size))).status >= 300)
+            self.assertIn("max_bytes", refusal.json["detail"])
+        self.assertEqual(self.troupe("tasks", "delete", "full", "--backlog").stdout, "600\n")
+        self.assertIsNone(job.backlog())
+
+
 class Restore(BacklogCase):
     api = Api(free_port())
     options = {"http.listen": f"127.0.0.1:{api.port}"}
@@ -223,6 +281,9 @@ class BelowLevel7(BacklogCase):
                                       job={"name": "new", "backlog": 1, "tasks": [{"name": "t"}]})):
             self.assertEqual(refused.outcome, (501, "unimplemented"))
             self.assertIn("level 7", refused.json["detail"])
+        refused = self.api.call("tasks", "delete_backlog", job="old", all_tenants=True)
+        self.assertEqual(refused.outcome, (501, "unimplemented"))
+        self.assertIn("level 8", refused.json["detail"])
         job.start("a").ok()
         job.execute(1, state="failed", retry_after_ms=1)
         details = job.call("describe_task", run="k-a", task="t")

@@ -57,6 +57,28 @@ backlog_record backlog_of(wire::BacklogRecord::Reader from) {
           .repaired_last = from.getRepairedLast()};
 }
 
+void put(const backlog_deletion& deletion, wire::BacklogDeletion::Builder to) {
+  auto list = to.initCutoffs(static_cast<unsigned>(deletion.cutoffs.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    const auto& cutoff = deletion.cutoffs[i];
+    if (cutoff.tenant) list[i].setTenant(text_of(*cutoff.tenant));
+    list[i].setAllTenants(!cutoff.tenant);
+    list[i].setSequence(cutoff.sequence);
+    list[i].setRuns(cutoff.runs);
+  }
+  to.setCursor(data_of(deletion.cursor));
+}
+
+backlog_deletion deletion_of(wire::BacklogDeletion::Reader from) {
+  backlog_deletion deletion{.cursor = string_of(from.getCursor())};
+  for (const auto stored : from.getCutoffs()) {
+    backlog_cutoff cutoff{.sequence = stored.getSequence(), .runs = stored.getRuns()};
+    if (!stored.getAllTenants()) cutoff.tenant = string_of(stored.getTenant());
+    deletion.cutoffs.push_back(std::move(cutoff));
+  }
+  return deletion;
+}
+
 troupe::blob encode(const backlog_run& run) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
     const bool has_start_id = run.start_id != no_start_id;

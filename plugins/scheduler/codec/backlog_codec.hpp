@@ -15,6 +15,8 @@ namespace scheduler {
 
 void put(const backlog_record& record, wire::BacklogRecord::Builder to);
 backlog_record backlog_of(wire::BacklogRecord::Reader from);
+void put(const backlog_deletion& deletion, wire::BacklogDeletion::Builder to);
+backlog_deletion deletion_of(wire::BacklogDeletion::Reader from);
 
 /// The run's name is not encoded.
 troupe::blob encode(const backlog_run& run);

@@ -75,15 +75,18 @@ troupe::blob encode(const trigger_record& record) {
     const bool has_level_6 = record.active_count() > record.active.size() || !record.stops.empty();
     const bool has_incidents = record.incidents != job_incidents{};
     const bool has_level_7 = record.deferred != 0 || record.backlog != backlog_record{};
-    const auto [words, pointers] = has_level_7 ? std::pair{19U, 9U}
- : has_incidents ? std::pair{19U, 8U}
+    const bool has_deletion = !record.deletion.cutoffs.empty();
+    const bool has_level_8 = record.backlog.postponed != 0;
+    const auto [words, pointers] = has_level_8 ? std::pair{20U, 9U}
+                                   : has_level_7 ? std::pair{19U, 9U}
+                                   : has_incidents ? std::pair{19U, 8U}
                                    : has_level_6 ? std::pair{16U, 8U}
                                    : is_restored ? std::pair{15U, 7U}
                                    : is_newest   ? std::pair{14U, 6U}
                                    : is_extended ? std::pair{13U, 5U}
                                                  : std::pair{5U, 4U};
-    const bool has_level_8 = record.backlog.postponed != 0;
-    auto root = init_record<wire::TriggerRecord>(pointer, has_level_8, words, pointers);
+    auto root = init_record<wire::TriggerRecord>(pointer, has_deletion, words, pointers);
+    if (has_deletion) put(record.deletion, root.initDeletion());
     if (has_level_8) {
       root.setPostponed(record.backlog.postponed);
       root.setDueLanes(record.backlog.due_lanes);
@@ -165,6 +168,7 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.backlog = backlog_of(root.getBacklog());
     to.backlog.postponed = root.getPostponed();
     to.backlog.due_lanes = root.getDueLanes();
+    if (root.hasDeletion()) to.deletion = deletion_of(root.getDeletion());
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();
     to.backfill = {root.getBackfillNow(), root.getBackfillForce(),

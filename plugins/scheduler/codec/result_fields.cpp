@@ -16,6 +16,7 @@ void put_backlog(const backlog_status& backlog, wire::BacklogFacts::Builder to) 
   to.setRuns(backlog.size());
   to.setScheduled(backlog.scheduled);
   to.setPostponed(backlog.postponed);
+  to.setDeleting(backlog.deleting);
   to.setOldestMs(backlog.oldest);
   auto tenants = to.initTenants(list_size(backlog.tenants));
   for (unsigned i = 0; i < tenants.size(); ++i) {
@@ -150,7 +151,7 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setLastSuccessMs(job.last_success);
   to.setJobSet(text_of(job.job_set));
   to.setHeldFireTimes(job.held_fire_times);
-  if (job.backlog.total() > 0) put_backlog(job.backlog, to.initBacklog());
+  if (job.backlog.total() + job.backlog.deleting > 0) put_backlog(job.backlog, to.initBacklog());
   to.setRecentlySucceeded(job.recent.succeeded);
   to.setRecentlyFailed(job.recent.failed);
   to.setByProgram(job.by_program);

@@ -1,6 +1,8 @@
 /// `troupe tasks delete`, and the check that keeps a deletion from dropping a backlog unnoticed.
+#include <chrono>
 #include <ostream>
 #include <string>
+#include <thread>
 
 #include "commands/task_verbs.hpp"
 
@@ -8,7 +10,7 @@ namespace troupe::cli {
 namespace {
 
 /// Returns an empty summary for a job that is missing, corrupt, or closed to the caller.
-tasks::job_facts summary_before_deletion(const task_wish& wish, task_door& door) try {
+tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door) try {
   const auto described =
       door.call_if_supported(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
   return described ? described->summary.value_or(tasks::job_facts{}) : tasks::job_facts{};
@@ -16,7 +18,39 @@ tasks::job_facts summary_before_deletion(const task_wish& wish, task_door& door)
   return {};
 }
 
+int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
+  const auto reply =
+      door.call_if_supported(tasks::delete_backlog{.job = wish.on.job,
+                                                   .tenant = wish.deleted_tenant.value_or(""),
+                                                   .all_tenants = !wish.deleted_tenant,
+                                                   .mount = wish.mount});
+  if (!reply)
+    throw call_refused("--backlog needs release 0.8.0 on all members and feature level 8; upgrade "
+                       "them, or delete each RUN that `troupe tasks runs " +
+                       wish.on.job + " --backlog` lists");
+  at.show.number("runs", reply->runs);
+  const auto is_cleaning_up = [&] {
+    const auto backlog = summary_if_readable(wish, door).backlog;
+    return backlog && backlog->deleting > 0;
+  };
+  while (is_cleaning_up())
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
+  return exit_ok;
+}
+
 }  // namespace
+
+void add_backlog_deletion(command_spec& command, task_wish& wish) {
+  command.example("tasks delete deliver --backlog --tenant acme");
+  auto* backlog = command.add_flag("--backlog", wish.backlog,
+                                   "Delete only the runs in the backlog, and print their number");
+  backlog->excludes(command.get_option("RUN"))->excludes(command.get_option("--force"));
+  command
+      .add_option("--tenant", wish.deleted_tenant,
+                  "Only this tenant's runs; '' for those without one")
+      ->type_name("NAME")
+      ->needs(backlog);
+}
 
 std::string backlog_loss_error(const tasks::job_facts& job) {
   if (!job.backlog || job.backlog->runs == 0) return "";
@@ -26,9 +60,10 @@ std::string backlog_loss_error(const tasks::job_facts& job) {
 }
 
 int delete_job_or_run(const task_wish& wish, task_door& door, workplace& at) {
+  if (wish.backlog) return delete_backlog_runs(wish, door, at);
   const bool is_job = wish.on.run.empty();
   if (is_job && !wish.force) {
-    const auto error = backlog_loss_error(summary_before_deletion(wish, door));
+    const auto error = backlog_loss_error(summary_if_readable(wish, door));
     at.err << error;
     if (!error.empty()) return exit_refused;
   }

@@ -442,9 +442,10 @@ void add_controls(declarer& to) {
   to.about(to.add("priority", "Change a task's priority", set_priority, "etl first pack 9"), 3, 3)
       .add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)")
       ->required();
-  auto& remove = to.add("delete", "Delete a job with all its runs, or one run", delete_job_or_run,
+  auto& remove = to.add("delete", "Delete a job, one run or a job's backlog", delete_job_or_run,
                         "etl first");
   to.about(remove, 1, 2).add_flag("--force", to.wish().force, force_deletion_help);
+  add_backlog_deletion(remove, to.wish());
   auto& pool = to.add("pool", "Limit the concurrent tasks of a pool", set_pool, "db --limit 4");
   pool.add_option("POOL", to.wish().pool, "The pool (default: all tasks)")->check(not_empty_word);
   pool.add_option("--limit", to.wish().limit, "The maximum number of assigned tasks")->required();

@@ -114,6 +114,22 @@ export function deleteRunButton(context: Context, job: string, summary: Run): Ch
   }, [], () => context.call("control", { action: "delete_run", job, run })), "danger");
 }
 
+/** Deletes the runs of `tenant` in a job's backlog, or without one, all of them. */
+export function deleteBacklogButton(context: Context, job: string, tenant?: string): Child {
+  const { ui } = context;
+  const subject = tenant === undefined ? "all runs"
+    : tenant ? `the runs of “${tenant}”` : "the runs without a tenant";
+  return ui.button(tenant === undefined ? "Delete backlog" : "Delete runs", () => ui.form({
+    title: `Delete ${subject} in the backlog of ${job}?`, action: "Delete", danger: true,
+    body: "They never start, and their keys become free. The job and its executing runs stay. " +
+      "This cannot be undone.",
+  }, [], async () => {
+    const { runs } = await context.call<{ runs: number }>("delete_backlog",
+      tenant === undefined ? { job, all_tenants: true } : { job, tenant });
+    ui.toast(`Deleted ${ui.format.count(runs)} ${runs === 1 ? "run" : "runs"}`, "good");
+  }), "danger");
+}
+
 export function cancelTaskButton(context: Context, job: string, run: string, task: string): Child {
   const { ui } = context;
   return ui.button("Cancel task", () => ui.form({

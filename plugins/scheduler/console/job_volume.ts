@@ -1,7 +1,7 @@
 // A job's submitted work: its rates, its backlog with the tenants, and the search by key.
 
 import type { Child, Column, Context } from "troupe/console";
-import { runButton } from "./actions";
+import { deleteBacklogButton, runButton } from "./actions";
 import { Job, JobDetails, Run, runLink } from "./model";
 
 const PAGE_SIZE = 100;
@@ -56,16 +56,18 @@ export function volumeFigures(context: Context, job: Job): Child {
       ["Postponed", ui.format.count(backlog.postponed ?? 0)] as const,
       ["Oldest in line", ui.time(backlog.oldest_ms)] as const,
     ] : [],
+    ...backlog?.deleting ? [["Being removed", ui.format.count(backlog.deleting)] as const] : [],
   ]);
 }
 
-export function tenantCard(context: Context, { backlog }: Job): Child {
+export function tenantCard(context: Context, { job, backlog }: Job): Child {
   const { ui } = context;
   return backlog && backlog.tenants.some(({ name }) => name) &&
     ui.card("Largest tenants in the backlog", ui.table([
       ["Tenant", ({ name }) => tenantName(context, name)],
       ["Share", ({ amount }) => ui.meter(amount, backlog.runs, "info")],
       ["Runs", ({ amount }) => ui.format.count(amount), "right"],
+      ["", ({ name }) => deleteBacklogButton(context, job, name), "right"],
     ], backlog.tenants));
 }
 
@@ -86,6 +88,9 @@ export function backlogList(context: Context, job: string, after: string): Child
   };
   return context.live(load, ({ summary, runs, next }) => [
     volumeFigures(context, summary),
+    tenantCard(context, summary),
+    Boolean(summary.backlog && !summary.backlog.deleting) &&
+      ui.h("div", { class: "row" }, deleteBacklogButton(context, job)),
     ui.card(null, ui.table(columns, runs,
       ui.empty(after ? "No more runs" : "The backlog is empty",
         "A run waits here for its start time, or for room if the job has a backlog."))),

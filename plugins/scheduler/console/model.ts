@@ -27,6 +27,7 @@ export interface Backlog {
   scheduled: number;
   postponed?: number;
   oldest_ms: number;
+  deleting?: number;
   tenants: { name: string; amount: number }[];
 }
 

@@ -19,6 +19,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/announcing.hpp"
+#include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 #include "decisions/sources/backlog_source.hpp"
@@ -156,6 +157,7 @@ void serve_rerun(call_context& in, calls::RerunParams::Reader params,
                  calls::RerunResults::Builder results) {
   const auto job = job_param(params);
   const auto run = run_param(params);
+  remove_if_cut_off(in.with, job, run);
   const auto task = params.getTask().size() > 0 ? task_param(params).task : std::string{};
   const auto tasks =
       rerun(in.with, job, run, {task, params.getLatest(), params.getNow(), calling_user(in)});
@@ -170,6 +172,16 @@ void serve_rerun_failed(call_context& in, calls::RerunFailedParams::Reader param
   const auto runs = rerun_failed(in.with, job_param(params), params.getLatest(), calling_user(in));
   results.setRuns(static_cast<std::uint32_t>(runs));
   results.setEvicted(evicted_failures(in.with, job_param(params)));
+}
+
+void serve_delete_backlog(call_context& in, calls::DeleteBacklogParams::Reader params,
+                          calls::DeleteBacklogResults::Builder results) {
+  std::optional<std::string> tenant;
+  if (!params.getAllTenants())
+    tenant = string_of(params.getTenant());
+  else if (params.getTenant().size() > 0)
+    throw bad_call("give either `tenant` or `all_tenants`");
+  results.setRuns(delete_backlog_runs(in.with, job_param(params), tenant));
 }
 
 void control_repair(call_context& in, calls::ControlParams::Reader params,
@@ -202,6 +214,9 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
     results.setTasks(1);
     return task_param(params);
   };
+  // These actions change a run or one of its tasks.
+  if (params.getAction() >= Action::CANCEL_RUN && params.getAction() <= Action::SET_PRIORITY)
+    remove_if_cut_off(in.with, job_param(params), run_param(params));
   switch (params.getAction()) {
   case Action::PAUSE_ALL:
     return pause_all(in.with, true);
@@ -212,7 +227,7 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::RESUME_JOB:
     return pause_job(in.with, job_param(params), false);
   case Action::DELETE_JOB:
-    return delete_job(in.with, job_param(params));
+    return results.setTasks(delete_job(in.with, job_param(params)));
   case Action::HAND_OVER:
     return hand_over_job(in.with, job_param(params));
   case Action::STOP_BACKFILL:
@@ -465,6 +480,7 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::readLogRequest, right::to_look, serve_read_log),
       typed_method(&calls::Client::awaitRunsRequest, right::to_look, serve_await_runs),
       typed_method(&calls::Client::rerunFailedRequest, right::to_control, serve_rerun_failed),
+      typed_method(&calls::Client::deleteBacklogRequest, right::to_control, serve_delete_backlog),
       typed_method(&calls::Client::registerRequest, right::to_work, serve_register),
       typed_method(&calls::Client::pollRequest, right::of_own_worker, serve_poll),
       typed_method(&calls::Client::appendLogsRequest, right::of_own_worker, serve_append_logs),

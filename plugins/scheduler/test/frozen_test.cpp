@@ -199,6 +199,8 @@ void for_each_record(F f) {
   delayed.backlog.postponed = 20;
   delayed.backlog.due_lanes = 21;
   f("trigger-postponed-1", delayed);
+  delayed.deletion = {{{"acme", 1, 2}, {{}, 3, 4}}, "w"};
+  f("trigger-deletion-1", delayed);
   f("backlog-run-1",
     backlog_run{"", backlog_state::held, 1, true, 2, 3, 4, "acme", "input", "ops", "a:1", true});
   f("backlog-chunk-1", index_entries{{"a", ""}, {"b", "k-1"}});

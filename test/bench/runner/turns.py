@@ -156,6 +156,18 @@ def delete_runs(folder: pathlib.Path, runs: int) -> Figures:
         return [turn_figure(f"{runs:,} runs deleted", server, since)]
 
 
+def delete_backlog(folder: pathlib.Path, runs: int) -> Figures:
+    with serving(folder) as server:
+        define_job(server.api, "j")
+        call_all(server.api.port, "start_run", (
+            {"job": "j", "key": uuid.uuid4().hex, "parameters": PARAMETERS} for _ in range(runs)))
+        since = time.time()
+        server.api.call("tasks", "delete_backlog", job="j", all_tenants=True).ok()
+        wait_until(lambda: "backlog" not in server.api.call("tasks", "describe_job", job="j")
+                   .ok().json["summary"], "the clean-up", DEADLINE_S, 0.2)
+        return [turn_figure(f"a backlog of {runs:,} runs deleted", server, since)]
+
+
 def lead_anew(folder: pathlib.Path, results: int) -> Figures:
     """The leader also completes runs, and lists some, for which it must sort them all."""
     with serving(folder) as server:
@@ -172,7 +184,7 @@ def run_turns(folder: pathlib.Path, removed_runs: int, results: int) -> Figures:
     with serving(folder / "results") as server:
         define_job(server.api, "j")
         server.finish_runs(removed_runs)
-    figures = []
+    figures = delete_backlog(folder / "backlog", removed_runs)
     for remove in (archive_runs, delete_runs):
         shutil.copytree(folder / "results", folder / "copy")
         os.sync()  # Otherwise the server's syncs wait for the copy.

@@ -81,6 +81,24 @@ class SubmittedWork(BrowserCase):
         browser.confirm("Cancel run")
         browser.see("cancelled", within=".stats")
 
+    def test_deleting_a_tenants_runs_and_the_backlog(self) -> None:
+        browser = self.browser
+        self.define("deliver", max_active=1, backlog=1000)
+        for number in range(9):
+            self.call("start_run", job="deliver", key=f"order:{number}",
+                      tenant=HOSTILE if number < 6 else "north")
+        self.open("backlog/deliver")
+        self.see_figures(in_the_backlog="8")
+        browser.screenshot("backlog-deletion")
+        browser.click("Delete runs")
+        browser.see(HOSTILE, within="dialog")
+        browser.confirm("Delete")
+        browser.see("Deleted 5 runs")
+        self.see_figures(in_the_backlog="3")
+        browser.click("Delete backlog")
+        browser.confirm("Delete")
+        browser.see("Deleted 3 runs", "The backlog is empty")
+
     def test_one_click_repairs_all_failed_runs(self) -> None:
         browser = self.browser
         for job in ("deliver", "mail", "pay"):

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -115,6 +116,21 @@ struct backlog_record {
   bool operator==(const backlog_record&) const = default;
 };
 
+/// Marks runs of a backlog as deleted. No two cut-offs cover the same run.
+struct backlog_cutoff {
+  std::optional<std::string> tenant = {};  ///< Without one, it covers all tenants.
+  std::uint64_t sequence = 0;              ///< It covers the runs up to this number.
+  std::uint32_t runs = 0;                  ///< The covered runs that are still stored; never 0.
+  bool operator==(const backlog_cutoff&) const = default;
+};
+
+/// The deleted runs that a backlog has yet to remove. Needs level 8.
+struct backlog_deletion {
+  std::vector<backlog_cutoff> cutoffs = {};
+  std::string cursor = {};  ///< The key in the backlog's index at which the removal continues.
+  bool operator==(const backlog_deletion&) const = default;
+};
+
 /// triggers/<job>: when it is due, and which of its runs are not over.
 struct trigger_record {
   instant last = 0;                 ///< the newest instant that was dealt with
@@ -147,6 +163,7 @@ struct trigger_record {
   job_incidents incidents = {};
   std::uint32_t deferred = 0;  ///< The indexed runs that only wait for RetryLater. Needs level 7.
   backlog_record backlog = {};  ///< Needs level 7.
+  backlog_deletion deletion = {};
 
   [[nodiscard]] std::size_t active_count() const noexcept {
     return active.size() + indexed_executing + indexed_waiting + backlog.postponed;

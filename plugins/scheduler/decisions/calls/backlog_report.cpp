@@ -6,6 +6,7 @@
 #include "core/cron/dates.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
@@ -163,13 +164,16 @@ backlog_summaries list_backlog_summaries(book& with, const std::string& job,
   backlog_summaries summaries{{}, std::move(page.next)};
   std::string in_line;
   for (const auto& run : page.runs)
-    summaries.runs.push_back(summary_in_backlog(with, job, run, in_line));
+    if (!is_cut_off(with, job, run))
+      summaries.runs.push_back(summary_in_backlog(with, job, run, in_line));
   return summaries;
 }
 
 std::string explain_backlog(book& with, const std::string& job) {
   const auto status = status_of_backlog(with, job);
   std::string text;
+  if (status.deleting > 0)
+    text += "backlog: removing " + backlog_count(status.deleting, "deleted run") + "\n";
   if (status.in_line > 0) text += explain_line(with, job, status);
   if (const auto next = next_start_time(with, job)) {
     text += "backlog: " + backlog_count(status.scheduled, "run") + " with a start time, the next " +

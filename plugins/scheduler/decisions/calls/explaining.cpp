@@ -6,6 +6,7 @@
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backlog_report.hpp"
 #include "decisions/calls/queries.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -119,7 +120,8 @@ std::string explain_job(book& with, const std::string& job) {
 
 run_outcome load_outcome(book& with, const std::string& job, const std::string& run) {
   if (run.empty()) return {.text = explain_job(with, job)};
-  if (with.run(job, run)) return current_outcome(with, job, run);
+  if (const auto* record = with.run(job, run); record != nullptr && !is_cut_off(with, job, *record))
+    return current_outcome(with, job, run);
   if (const auto waiting = backlog_summary(with, job, run)) return begin_outcome(*waiting);
   if (const auto archived = find_archived(with, job, run))
     return decode_history(archived->node.data.view());

@@ -10,6 +10,7 @@
 #include "decisions/archive/archive.hpp"
 #include "decisions/calls/backlog_report.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/sources/jobs.hpp"
@@ -341,7 +342,9 @@ std::optional<run_facts> read_run(book& with, const std::string& folder, const s
   }
   run_record run;
   if (!decode(node->data.view(), run)) return std::nullopt;
-  return summary_of(with, std::string{troupe::base_name(folder)}, name, run);
+  const std::string job{troupe::base_name(folder)};
+  if (is_cut_off(with, job, run)) return std::nullopt;
+  return summary_of(with, job, name, run);
 }
 
 run_page list_runs(book& with, const run_query& query) {

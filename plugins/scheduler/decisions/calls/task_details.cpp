@@ -2,6 +2,7 @@
 
 #include "core/runs/job_inputs.hpp"
 #include "decisions/archive/archive.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 
 namespace scheduler {
@@ -26,7 +27,8 @@ void refuse_if_archived(book& with, const task_name& name) {
 
 task_details details_of(book& with, const task_name& name, const troupe::identities& caller) {
   const auto* const run = with.run(name.job, name.run);
-  const auto* const task = run == nullptr ? nullptr : with.task(name);
+  const auto* const task =
+      run == nullptr || is_cut_off(with, name.job, *run) ? nullptr : with.task(name);
   if (run == nullptr) refuse_if_in_backlog(with, name.job, name.run);
   if (run == nullptr) refuse_if_archived(with, name);
   if (task == nullptr)

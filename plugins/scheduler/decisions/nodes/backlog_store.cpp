@@ -7,6 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/backlog_codec.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_orders.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -18,7 +19,7 @@ constexpr duration restored_finding_time = 3'600'000;
 
 /// For a run that the index names.
 backlog_run indexed_run(book& with, const std::string& job, const std::string& run) {
-  auto found = is_run(run) ? find_in_backlog(with, job, run) : std::nullopt;
+  auto found = is_run(run) ? stored_in_backlog(with, job, run) : std::nullopt;
   if (!found) refuse_unreadable(with.paths().backlog_run(job, run));
   return std::move(*found);
 }
@@ -40,6 +41,22 @@ backlog_keys::postponed key_of_postponed(const postponed_run& run) {
 
 postponed_run postponed_run_at(const backlog_keys::postponed& key, std::string run) {
   return {std::move(run), key.owner.tenant, {key.due.time, key.due.sequence, key.owner.rank.value}};
+}
+
+/// Beside a cut-off for all tenants, their sizes are unknown and omitted.
+void subtract_cut_off_runs(const trigger_record& trigger, backlog_status& status) {
+  auto left = status.deleting = runs_cut_off(trigger);
+  for (auto* count : {&status.postponed, &status.in_line, &status.held, &status.scheduled}) {
+    const auto part = std::min(*count, left);
+    *count -= part;
+    left -= part;
+  }
+  for (const auto& cutoff : trigger.deletion.cutoffs) {
+    if (!cutoff.tenant) status.tenants.clear();
+    for (auto& [tenant, runs] : status.tenants)
+      if (cutoff.tenant == tenant) runs -= std::min(runs, cutoff.runs);
+  }
+  std::erase_if(status.tenants, [](const auto& tenant) { return tenant.second == 0; });
 }
 
 /// Returns the key that a cursor of `list_backlog` stands for.
@@ -67,13 +84,20 @@ std::string cursor_of_key(std::string_view key) {
 
 }  // namespace
 
-std::optional<backlog_run> find_in_backlog(book& with, const std::string& job,
-                                           const std::string& run) {
+std::optional<backlog_run> stored_in_backlog(book& with, const std::string& job,
+                                             const std::string& run) {
   const auto path = with.paths().backlog_run(job, run);
   const auto node = with.tree().node(path);
   if (!node) return std::nullopt;
   backlog_run found{run};
   if (!decode(node->data.view(), found)) refuse_unreadable(path);
+  return found;
+}
+
+std::optional<backlog_run> find_in_backlog(book& with, const std::string& job,
+                                           const std::string& run) {
+  auto found = stored_in_backlog(with, job, run);
+  if (found && is_cut_off(with, job, *found)) found.reset();
   return found;
 }
 
@@ -107,6 +131,7 @@ void remove_from_backlog(book& with, const std::string& job, const backlog_run& 
   backlog_orders orders{with, job};
   orders.erase(run);
   orders.resize_tenant(run.tenant, -1);
+  count_against_cutoff(with, job, run.tenant, run.sequence);
   auto& bytes = trigger_of(with, job).backlog.bytes;
   bytes -= std::min<std::uint64_t>(bytes, size_in_backlog(run));
   const auto path = with.paths().backlog_run(job, run.run);
@@ -144,7 +169,9 @@ postponement add_postponed(book& with, const std::string& job, const postponed_r
 
 void remove_postponed(book& with, const std::string& job, const postponed_run& run) {
   backlog_orders orders{with, job};
-  if (orders.erase(key_of_postponed(run))) orders.resize_tenant(run.tenant, -1);
+  if (!orders.erase(key_of_postponed(run))) return;
+  orders.resize_tenant(run.tenant, -1);
+  count_against_cutoff(with, job, run.tenant, run.place.sequence);
 }
 
 void end_postponement(book& with, const std::string& job, const std::string& run,
@@ -246,6 +273,33 @@ backlog_page list_backlog(book& with, const std::string& job, const std::string&
   return page;
 }
 
+std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::string& tenant) {
+  if (trigger_of(with, job).backlog.total() == 0) return 0;
+  const auto size = index_of_backlog(with, job).find(backlog_keys::size_of_tenant{tenant});
+  return static_cast<std::uint32_t>(size.value_or(0));
+}
+
+stored_runs read_stored_runs(book& with, const std::string& job, const std::string& from,
+                             std::size_t limit) {
+  using backlog_keys::postponed;
+  auto index = index_of_backlog(with, job);
+  const auto start = std::max(from, std::string{postponed::tag});
+  stored_runs page;
+  for (auto& [key, run] : index.untyped().scan({}, limit + 1, start)) {
+    const auto entry = backlog_keys::parse_key<postponed>(key);
+    const std::string first_unstarted{backlog_keys::in_line::tag};
+    if (page.runs.size() == limit || (!entry && key < first_unstarted)) {
+      page.next = entry ? key : std::max(key, first_unstarted);
+      break;
+    }
+    if (entry)
+      page.runs.emplace_back(postponed_run_at(*entry, std::move(run)));
+    else
+      page.runs.emplace_back(indexed_run(with, job, run));
+  }
+  return page;
+}
+
 backlog_status status_of_backlog(book& with, const std::string& job) {
   const auto* trigger = with.trigger(job);
   if (trigger == nullptr || trigger->backlog.sequence == 0) return {};
@@ -269,6 +323,7 @@ backlog_status status_of_backlog(book& with, const std::string& job) {
   }
   for (const auto& [key, unused] : index.scan<backlog_keys::by_size>(max_shown_tenants))
     status.tenants.emplace_back(key.tenant, static_cast<std::uint32_t>(key.runs.value));
+  subtract_cut_off_runs(*trigger, status);
   return status;
 }
 

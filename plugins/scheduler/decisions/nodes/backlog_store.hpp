@@ -18,6 +18,9 @@
 
 namespace scheduler {
 
+/// Also returns a run that is deleted, and that the clean-up has yet to remove.
+std::optional<backlog_run> stored_in_backlog(book& with, const std::string& job,
+                                             const std::string& run);
 /// Finds only a run that has not started.
 std::optional<backlog_run> find_in_backlog(book& with, const std::string& job,
                                            const std::string& run);
@@ -87,6 +90,16 @@ struct backlog_page {
 backlog_page list_backlog(book& with, const std::string& job, const std::string& after,
                           std::size_t limit);
 
+std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::string& tenant);
+
+struct stored_runs {
+  std::vector<run_in_line> runs;
+  std::string next;  ///< Empty on the last page.
+};
+/// Reads the runs of all states, also the deleted ones. `from` is empty, or the last page's `next`.
+stored_runs read_stored_runs(book& with, const std::string& job, const std::string& from,
+                             std::size_t limit);
+
 struct backlog_status {
   std::uint32_t in_line = 0, scheduled = 0, held = 0;
   instant oldest = 0;  ///< The date since which the oldest run in line has waited.
@@ -96,6 +109,8 @@ struct backlog_status {
   bool has_restored_runs = false;  ///< Some of those runs are still in line.
   std::uint32_t postponed = 0;
   instant postponed_due = 0;  ///< The date at which the first of them is or was due.
+  /// Deleted runs that are still stored. Meanwhile, only the sum of the other counts is exact.
+  std::uint32_t deleting = 0;
 
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
   [[nodiscard]] std::uint32_t total() const noexcept { return size() + postponed; }

@@ -21,6 +21,8 @@ constexpr work_rate work_rate_of(work_kind kind) {
   case work_kind::backlog_start:
   case work_kind::backlog_move:
     return {20, 64};
+  case work_kind::backlog_deletion:
+    return {20, 256};
   case work_kind::announcement:
     break;
   }

@@ -9,13 +9,14 @@ namespace scheduler {
 
 /// The work that a decision counts. Each comment names the unit.
 enum class work_kind : std::uint8_t {
-  run_task,       ///< A task of a run that is begun, cancelled, repaired or archived as a whole.
-  batch_task,     ///< A task that changes for its group or for a bulk operation.
-  search,         ///< An access that looks for a run.
-  eviction,       ///< An access.
-  announcement,   ///< An access, or 256 bytes of a failure's event.
-  backlog_start,  ///< A run that leaves a backlog.
-  backlog_move,   ///< A run that changes its state in a backlog, or is deleted there.
+  run_task,          ///< A task of a run that is begun, cancelled, repaired or archived as a whole.
+  batch_task,        ///< A task that changes for its group or for a bulk operation.
+  search,            ///< An access that looks for a run.
+  eviction,          ///< An access.
+  announcement,      ///< An access, or 256 bytes of a failure's event.
+  backlog_start,     ///< A run that leaves a backlog.
+  backlog_move,      ///< A run that changes its state in a backlog.
+  backlog_deletion,  ///< A deleted run that is removed from a backlog.
 };
 
 /// Estimates the accesses and the bytes of one decision, so that it stays within the tree's limits
@@ -56,7 +57,7 @@ public:
 
 private:
   using unit_counts =
-      std::array<std::size_t, static_cast<std::size_t>(work_kind::backlog_move) + 1>;
+      std::array<std::size_t, static_cast<std::size_t>(work_kind::backlog_deletion) + 1>;
   [[nodiscard]] static std::size_t total_accesses(const unit_counts& units);
 
   unit_counts units_{};

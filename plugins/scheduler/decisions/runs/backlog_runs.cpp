@@ -7,9 +7,11 @@
 #include <troupe/base/check.hpp>
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deferring.hpp"
 #include "decisions/runs/rerun_failed.hpp"
@@ -120,9 +122,14 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
     }
     if (!has_room && (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
       return false;
+    const auto deletion = trigger_of(with, job).deletion;  // The take may end a cut-off.
     auto next = has_room || may_create_in_reserve(trigger_of(with, job))
                     ? take_next_in_line(with, job)
                     : run_in_line{take_oldest_due(with, job)};
+    if (discard_if_cut_off(with, job, deletion, next)) {
+      with.budget.spend(work_kind::backlog_start);
+      continue;
+    }
     if (const auto* run = std::get_if<backlog_run>(&next))
       create_from_backlog(with, job, *run, due_at_start(with, *run), request);
     else
@@ -175,6 +182,8 @@ void apply_held_decision(book& with, const std::string& job) {
     auto run = first_held_run(with, job, decided.from);
     if (!run || run->time > decided.until) {
       decided = {};
+    } else if (is_cut_off(with, job, *run)) {
+      remove_from_backlog(with, job, *run);
     } else if (!decided.dismisses) {
       move_in_backlog(with, job, std::move(*run), backlog_state::in_line, with.elapsed());
     } else if (may_leave_in_decision(with, job)) {
@@ -193,7 +202,7 @@ instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   // The timers of the next 100 ms share a bucket. Work that this decision has no budget for goes
   // into the previous one, which is due.
   const auto at_once = with.elapsed() - 99;
-  if (backlog.decided.until != 0) return at_once;
+  if (backlog.decided.until != 0 || runs_cut_off(trigger_of(with, job)) > 0) return at_once;
   const auto next = next_due_time(with, job);
   if (next && *next <= with.elapsed()) return at_once;
   const auto or_next = [&](instant at) { return next ? std::min(at, *next) : at; };

@@ -17,7 +17,7 @@ void admit_due_runs(book& with, const std::string& job) {
   for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
     const auto next = next_start_time(with, job);
     if (!next || next->at > with.elapsed()) return;
-    auto run = find_in_backlog(with, job, next->run);
+    auto run = stored_in_backlog(with, job, next->run);
     if (!run || run->state != backlog_state::scheduled)
       refuse_unreadable(with.paths().backlog_run(job, next->run));
     if (const auto date = date_of(with, *run); date <= lost_interval_end(with))

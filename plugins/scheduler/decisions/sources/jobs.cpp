@@ -9,10 +9,12 @@
 #include "codec/record_codec.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/start_times.hpp"
@@ -230,6 +232,7 @@ run_reply request_run(book& with, const run_request& request) {
                    " are allowed, so pass a reference to the data instead");
   }
   const bool now = is_immediate(definition.overlap, request);
+  remove_if_cut_off(with, request.job, run);
   const auto key = look_up_key(with, request.job, run);
   if (key.place != key_place::free) {
     auto reply = reply_for_held_key(with, request, run, key);
@@ -277,7 +280,7 @@ std::optional<run_reply> recall_start(book& with, const run_request& request) {
   return reply_for_held_key(with, request, run, key);
 }
 
-void delete_job(book& with, const std::string& job) {
+std::uint32_t delete_job(book& with, const std::string& job) {
   replace_if_corrupt(with, with.paths().job(job), job_record{1, false, false, {}});
   replace_if_corrupt(with, with.paths().trigger(job), trigger_record{});
   auto* record = with.job(job);
@@ -289,13 +292,21 @@ void delete_job(book& with, const std::string& job) {
     refuse(troupe::error_code::not_empty, "job \"" + job + "\" is followed by \"" + follower +
                                       "\"; first remove it from that job's `follows`");
   }
-  if (record->deleted) return;
+  if (record->deleted) return 0;
   if (const auto* known = readable_definition(with, job, record->revision))
     unfollow(with, known->job);
   if (with.trigger(job) == nullptr) with.add_trigger(job, {});
   record->deleted = true;
   with.common().ends->forget(job);
   arm_trigger(with, job);
+  const auto& trigger = trigger_of(with, job);
+  const auto runs = trigger.backlog.total() - runs_cut_off(trigger);
+  if (runs > 0) {
+    with.seen.notices.push_back({"scheduler_backlog_deleted", job, "", "",
+                                 "runs deleted from the backlog: " + std::to_string(runs) +
+                                     ", together with the job"});
+  }
+  return runs;
 }
 
 void check_priority(std::int32_t priority) {

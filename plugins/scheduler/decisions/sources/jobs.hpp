@@ -60,7 +60,8 @@ std::optional<run_reply> recall_start(book& with, const run_request& request);
 
 /// Marks a job as deleted: it begins nothing any more, and what is left of it goes with
 /// `delete_some`. Refuses while others follow it. The job's records may be corrupt.
-void delete_job(book& with, const std::string& job);
+/// Returns the number of runs in its backlog.
+std::uint32_t delete_job(book& with, const std::string& job);
 
 /// Refuses a priority outside 0 to 9.
 void check_priority(std::int32_t priority);

@@ -14,6 +14,7 @@
 #include "decisions/nodes/timers.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/failure_event.hpp"
@@ -329,6 +330,7 @@ void fire(book& with, const std::string& job) {
   const auto step = follow_steps(with, job);
   const bool is_on = !record->paused && !record->deleted;
   if (!record->deleted) {
+    continue_backlog_deletion(with, job);
     admit_due_runs(with, job);
     apply_held_decision(with, job);
   }

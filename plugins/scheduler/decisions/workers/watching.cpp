@@ -13,6 +13,7 @@
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
+#include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -129,6 +130,10 @@ void ring_run(book& with, const run_name& name, const std::string& entry) {
 
 void ring_entry(book& with, const std::string& entry, const troupe::sdk::outages& outages) {
   const auto owner = owner_of(troupe::base_name(entry));
+  if (const auto name = owner.task ? run_name{owner.task->job, owner.task->run} : owner.run) {
+    const auto* run = with.run(name->job, name->run);
+    if (run != nullptr && run->is_postponed()) remove_if_cut_off(with, name->job, name->run);
+  }
   if (owner.task) {
     ring_task(with, *owner.task, entry, outages);
   } else if (owner.run) {

@@ -64,8 +64,8 @@ func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
 
 // Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
 // the action does not need them. Returns the number of affected tasks, after the last batch of a
-// large run. For an action that repairs a run, `now`, `waiting` and `followers` are those of
-// `rerun`.
+// large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For an
+// action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
 	return Send[TasksControlResult](ctx, c.Caller, c.route("control", false), p)
 }
@@ -78,6 +78,15 @@ func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlR
 // 7.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
 	return Send[TasksDefineJobResult](ctx, c.Caller, c.route("define_job", false), p)
+}
+
+// DeleteBacklog: Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog,
+// or with `all_tenants` all of them, and returns their number. An empty `tenant` stands for the
+// runs without one. Their keys are free at once, and later runs are kept. The memory of a long
+// backlog is freed in the background, while `describe_job` shows `deleting`. It needs feature level
+// 8.
+func (c Tasks) DeleteBacklog(ctx context.Context, p TasksDeleteBacklogParams) (TasksDeleteBacklogResult, error) {
+	return Send[TasksDeleteBacklogResult](ctx, c.Caller, c.route("delete_backlog", false), p)
 }
 
 // DeletePool: Removes a pool's limit and pause. Fails while the pool has assigned or waiting tasks.
@@ -552,6 +561,18 @@ type TasksDefineJobResult struct {
 	Revision      int64 `json:"revision"`
 }
 
+type TasksDeleteBacklogParams struct {
+	AllTenants *bool  `json:"all_tenants,omitempty"`
+	Job        string `json:"job"`
+	Tenant     string `json:"tenant,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type TasksDeleteBacklogResult struct {
+	Runs int64 `json:"runs"`
+}
+
 type TasksDeletePoolParams struct {
 	Pool string `json:"pool,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
@@ -604,6 +625,8 @@ type TasksJobFacts struct {
 }
 
 type TasksBacklogFacts struct {
+	// Deleted runs that still take memory.
+	Deleting int64 `json:"deleting"`
 	// Since when the oldest of the others has waited.
 	OldestMs int64 `json:"oldest_ms"`
 	// The active runs that RetryLater has postponed.

@@ -86,8 +86,8 @@ class Tasks(_api.Calls[_api.CallerT]):
                 task: str | None = None, wait_ms: int | None = None) -> _api.Request[ControlResult]:
         """Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
         action does not need them. Returns the number of affected tasks, after the last batch of a
-        large run. For an action that repairs a run, `now`, `waiting` and `followers` are those of
-        `rerun`.
+        large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
+        For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -109,6 +109,21 @@ class Tasks(_api.Calls[_api.CallerT]):
         """
         return _api.recipe(self, "define_job", DefineJobResult, {
             "by_program": by_program, "job": job, "wait_ms": wait_ms})
+
+    @_api.method
+    def delete_backlog(self, *, all_tenants: bool | None = None, job: str,
+                       tenant: str | None = None,
+                       wait_ms: int | None = None) -> _api.Request[DeleteBacklogResult]:
+        """Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog, or with
+        `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
+        without one. Their keys are free at once, and later runs are kept. The memory of a long
+        backlog is freed in the background, while `describe_job` shows `deleting`. It needs feature
+        level 8.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "delete_backlog", DeleteBacklogResult, {
+            "all_tenants": all_tenants, "job": job, "tenant": tenant, "wait_ms": wait_ms})
 
     @_api.method
     def delete_pool(self, *, pool: str | None = None,
@@ -668,6 +683,11 @@ class DefineJobResult:
 
 
 @dataclass(frozen=True, kw_only=True)
+class DeleteBacklogResult:
+    runs: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class DescribeJobResult:
     definition: Job | None
     summary: JobFacts | None
@@ -715,12 +735,14 @@ class JobFacts:
 @dataclass(frozen=True, kw_only=True)
 class BacklogFacts:
     """
+    deleting: Deleted runs that still take memory.
     oldest_ms: Since when the oldest of the others has waited.
     postponed: The active runs that RetryLater has postponed.
     runs: The runs in the backlog that have not started.
     scheduled: Those whose start time has not come.
     tenants: The largest tenants, with their waiting and postponed runs.
     """
+    deleting: int
     oldest_ms: int
     postponed: int
     runs: int

@@ -74,8 +74,8 @@ public final class Tasks {
   /**
    * Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
    * action does not need them. Returns the number of affected tasks, after the last batch of a
-   * large run. For an action that repairs a run, `now`, `waiting` and `followers` are those of
-   * `rerun`.
+   * large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For
+   * an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
    */
   public ControlResult control(ControlParams params) {
     return route("control", false).send(caller, params, ControlResult.class);
@@ -90,6 +90,16 @@ public final class Tasks {
    */
   public DefineJobResult defineJob(DefineJobParams params) {
     return route("define_job", false).send(caller, params, DefineJobResult.class);
+  }
+
+  /**
+   * Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog, or with
+   * `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
+   * without one. Their keys are free at once, and later runs are kept. The memory of a long backlog
+   * is freed in the background, while `describe_job` shows `deleting`. It needs feature level 8.
+   */
+  public DeleteBacklogResult deleteBacklog(DeleteBacklogParams params) {
+    return route("delete_backlog", false).send(caller, params, DeleteBacklogResult.class);
   }
 
   /**
@@ -794,6 +804,21 @@ public final class Tasks {
 
   public record DefineJobResult(boolean keepsCommands, long revision) {}
 
+  public static final class DeleteBacklogParams {
+    private Boolean allTenants;
+    private String job;
+    private String tenant;
+    private Long waitMs;
+    public DeleteBacklogParams allTenants(boolean value) { allTenants = value; return this; }
+    /** Required. */
+    public DeleteBacklogParams job(String value) { job = value; return this; }
+    public DeleteBacklogParams tenant(String value) { tenant = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public DeleteBacklogParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record DeleteBacklogResult(long runs) {}
+
   public static final class DeletePoolParams {
     private String pool;
     private Long waitMs;
@@ -856,14 +881,15 @@ public final class Tasks {
   }
 
   /**
+   * @param deleting Deleted runs that still take memory.
    * @param oldestMs Since when the oldest of the others has waited.
    * @param postponed The active runs that RetryLater has postponed.
    * @param runs The runs in the backlog that have not started.
    * @param scheduled Those whose start time has not come.
    * @param tenants The largest tenants, with their waiting and postponed runs.
    */
-  public record BacklogFacts(long oldestMs, long postponed, long runs, long scheduled,
-      List<Amount> tenants) {}
+  public record BacklogFacts(long deleting, long oldestMs, long postponed, long runs,
+      long scheduled, List<Amount> tenants) {}
 
   public static final class DescribeRunParams {
     private String job;
