@@ -142,5 +142,8 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:full_volume volume/test_volume.py 3600 TIER long
                       ARGUMENTS Volume.test_full_size)
   troupe_process_test(recipes:own_job test_own_job.py 120)
+  troupe_process_test(recipes:large_job volume/test_large_job.py 300 ARGUMENTS LargeJob.test_small)
+  troupe_process_test(recipes:full_large_job volume/test_large_job.py 3600 TIER long
+                      ARGUMENTS LargeJob.test_full_size)
   troupe_process_test(recipes:released_library volume/test_released_library.py 120)
 endif()

@@ -108,7 +108,8 @@ class Permissions(unittest.TestCase):
 
         def is_in_line(key):
             return call("describe_run", job="j", run=f"k-{key}")["summary"].get("in_backlog")
-        call("define_job", job={"name": "j", "max_active": 1, "backlog": 9, "tasks": [{"name": "t"}]})
+        call("define_job",
+             job={"name": "j", "max_active": 1, "backlog": 9, "tasks": [{"name": "t"}]})
         for key in ("parent", "a", "b"):
             call("start_run", job="j", key=key)
         call("register", worker="w", slots=1)
