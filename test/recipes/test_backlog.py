@@ -191,7 +191,8 @@ class Deletion(BacklogCase):
         delete = ("tasks", "delete", "mistake", "--backlog")
         self.assertEqual(self.troupe(*delete, "--tenant", "acme").stdout, "899\n")
         self.assertEqual((job.backlog()["runs"], job.backlog().get("deleting", 0)), (2, 0))
-        [ended] = self.api.call("tasks", "await_runs", waiter="w", wait_ms=20_000).ok().json["ended"]
+        answer = self.api.call("tasks", "await_runs", waiter="w", wait_ms=20_000)
+        [ended] = answer.ok().json["ended"]
         self.assertEqual((ended["run"], ended.get("summary")), ("k-899", None))
         self.assertEqual(self.troupe(*delete, "--tenant", "").stdout, "1\n")
         self.assertTrue(job.start(899, tenant="acme").ok().json["started"])
