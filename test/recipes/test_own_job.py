@@ -27,7 +27,7 @@ class OwnJob(unittest.TestCase):
         self.job = self.client.job(self._testMethodName).define(max_active=1, max_attempts=1)
 
     def serve(self, handler, slots=2):
-        worker = self.job.worker(slots=slots)(handler)
+        worker = self.client.worker(jobs=[self.job.name], slots=slots)(handler)
         self.addCleanup(Worker(worker.run).finish)
         self.addCleanup(worker.stop)
 
@@ -81,7 +81,7 @@ class OwnJob(unittest.TestCase):
             async with aio.connect(self.server) as client:
                 job = client.job(self.job.name)
 
-                @job.worker(slots=3)
+                @client.worker(jobs=[job.name], slots=3)
                 async def square(task):
                     if task.key != "sum":
                         return (await task.json()) ** 2

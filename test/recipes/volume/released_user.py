@@ -77,7 +77,7 @@ def crawl_with_0_7(client: troupe.Client, pool: concurrent.futures.Executor) -> 
     """The handler's starts have `now`, and meet `max_active`."""
     job = client.job("crawl").define(max_active=2, max_attempts=1)
 
-    @job.worker(slots=2)
+    @client.worker(jobs=["crawl"], slots=2)
     def fetch(task: troupe.Task) -> bytes:
         if task.key != "root":
             return task.parameters()
