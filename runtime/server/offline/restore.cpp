@@ -11,6 +11,7 @@
 #include "actors/storage/files/housekeeper.hpp"
 #include "actors/tree/codec/snapshot_stream.hpp"
 #include "actors/tree/core/state/restore_record.hpp"
+#include "runtime/base/internal/backup_record.hpp"
 #include "runtime/base/internal/restore_epoch.hpp"
 #include "runtime/server/offline/history_swap.hpp"
 #include "runtime/server/offline/new_directory.hpp"
@@ -75,6 +76,10 @@ restore_info begin_new_history(tree::state& state, std::uint32_t epoch,
     // A backup can be days old, so no client may resume a session as if nothing had happened.
     state.apply(change::set_secret{options.machine.entropy->secret(32)});
     state.forget_imported_passwords();
+    // The failure was that of an earlier backup's copy. Without the znode, this changes nothing.
+    tree::acl_pointer deleted_acl;
+    state.apply(change::delete_node{std::string{backup_copy_failure_path}}, zxid::of(epoch, 1),
+                deleted_acl);
   }
   // The deployment file sets the members of the restored history.
   const tree::node* config = state.find(config_path);

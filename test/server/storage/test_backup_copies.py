@@ -7,11 +7,16 @@ import pathlib
 import re
 import shlex
 import shutil
+import signal
+import socket
 import subprocess
+import time
 
 from support import programs, servers
 from support.backups import BackupCase
 from support.case import main
+from support.object_store import ObjectStore
+from support.ports import free_port
 from support.secure import environment
 from support.servers import ROOT, wait_until
 
@@ -39,15 +44,21 @@ class CopyCase(BackupCase):
         file.write_text(f"#!/bin/sh\nrclone={shutil.which('rclone')}\n{script}\n")
         file.chmod(0o755)
 
+    def variables(self, **further: object) -> dict[str, str]:
+        """rclone gets only the test's remotes, and looks for no credentials elsewhere."""
+        inherited = {name: value for name, value in environment({}).items()
+                     if not name.startswith(("AWS_", "RCLONE_"))}
+        own = {"TROUPE_SERVER": self.native or "", "RCLONE_CONFIG": self.config, "HOME": self.home,
+               "PATH": f"{self.home}/tools:{os.environ['PATH']}", "TMPDIR": self.home / "tmp",
+               "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "127.0.0.1", **further}
+        return inherited | {name: str(value) for name, value in own.items()}
+
     def execute(self, *words: object, code: int = 0, stdin: bytes = b"",
                 **variables: object) -> str:
         """Returns both outputs."""
         done = subprocess.run(
             [str(word) for word in words], input=stdin, cwd=self.home, timeout=120, check=False,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            env=environment({"TROUPE_SERVER": self.native or "", "RCLONE_CONFIG": self.config,
-                             "PATH": f"{self.home}/tools:{os.environ['PATH']}",
-                             "TMPDIR": self.home / "tmp", **variables}))
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=self.variables(**variables))
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout.decode()
 
@@ -170,6 +181,163 @@ class Copies(CopyCase):
             before = set(self.home.iterdir())
         self.assertTrue(self.json("inspect", "restored")["valid"])
         self.assertEqual((self.home / "site/a/restore.backup").read_bytes(), whole)
+
+
+class Interruptions(CopyCase):
+
+    def uploads(self) -> set[str]:
+        return {name for name in self.copies() if name.endswith(".partial")}
+
+    def limit_room(self, files: int) -> None:
+        self.tool("rclone", f'''
+            [ $1 != copyto ] || [ $(ls {self.remote} | wc -l) -lt {files} ] ||
+              {{ echo "no space left on device" >&2; exit 1; }}
+            exec $rclone "$@"''')
+
+    def start_stalled_upload(self, folder: str) -> tuple[subprocess.Popen[bytes], int]:
+        """Returns the command, and the id of its rclone, which has written the file and hangs."""
+        pid_file = self.home / f"{folder}.pid"
+        self.tool("rclone", f'''
+            $rclone "$@" || exit
+            [ $1 != copyto ] || {{ echo $$ > {pid_file}; exec {shutil.which("sleep")} 200; }}''')
+        command = self.enterContext(subprocess.Popen(
+            ["troupe", "backup", "rotate", folder, "--copy-to", TARGET], cwd=self.home,
+            env=self.variables(), stdout=subprocess.DEVNULL))
+        self.addCleanup(command.kill)
+        wait_until(lambda: pid_file.exists() and pid_file.read_text(), "the upload")
+        (self.home / "tools/rclone").unlink()
+        return command, int(pid_file.read_text())
+
+    def test_a_failed_upload_is_deleted(self) -> None:
+        self.serve()
+        good = self.copy()
+        self.tool("rclone", '$rclone "$@" && [ $1 != copyto ]')
+        self.rotate(code=COPY_FAILED)
+        self.assertEqual(self.copies(), {good})
+
+    def test_a_signal_ends_rclone(self) -> None:
+        def has_ended(pid: int) -> bool:
+            try:
+                return ") Z " in pathlib.Path(f"/proc/{pid}/stat").read_text()
+            except (FileNotFoundError, ProcessLookupError):
+                return True
+
+        self.serve()
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            command, pid = self.start_stalled_upload(number.name)
+            command.send_signal(number)
+            command.wait(60)
+            wait_until(lambda pid=pid: has_ended(pid), "the end of rclone")
+
+    def test_the_remains_of_a_killed_command_make_room(self) -> None:
+        self.serve()
+        self.copy()
+        second = self.copy()
+        command, _ = self.start_stalled_upload("all")
+        command.kill()
+        command.wait()
+        self.limit_room(3)
+        third = self.copy("--keep", 2)
+        self.assertEqual(self.copies(), {second, third})
+
+    def test_a_running_upload_stays(self) -> None:
+        self.serve()
+        self.start_stalled_upload("other")
+        (running,) = self.uploads()
+        newest = self.copy("--keep", 1)
+        self.limit_room(2)
+        self.assertRegex(self.rotate("--keep", 1, code=COPY_FAILED),
+                         "the target is full.* of other commands stay in the target: 1")
+        self.assertEqual(self.copies(), {running, newest})
+
+    def test_another_machines_upload_goes_an_hour_after_its_deadline(self) -> None:
+        self.serve()
+        good = self.copy()
+        now = int(time.time())
+        other_ensemble = f"troupe-20200101T000000Z-{1:016x}-{1:016x}.backup"
+        kept = {f"{good}.0123456789abcdef-{now - 600:x}.partial", f"{good}.1.partial",
+                f"{other_ensemble}.0123456789abcdef-5e0be100.partial"}
+        abandoned = {f"{good}.0123456789abcdef-5e0be100.partial",
+                     f"troupe-2020{good[len('troupe-2020'):]}.1.partial"}  # Of release 0.7.
+        for name in kept | abandoned:
+            (self.remote / name).touch()
+        self.limit_room(len(kept) + 2)
+        self.copy()
+        self.assertEqual(self.uploads(), kept)
+
+    def test_a_failed_renaming_costs_no_good_copy(self) -> None:
+        self.serve()
+        self.tool("rclone", '[ $1 != moveto ] && exec $rclone "$@"')
+        self.rotate(code=COPY_FAILED)
+        (verified,) = self.uploads()
+        self.limit_room(0)
+        self.rotate(code=COPY_FAILED)
+        self.assertEqual(self.copies(), {verified})
+
+        self.limit_room(2)
+        good = self.copy("--keep", 1)
+        self.limit_room(0)
+        self.assertEqual((self.copy("--copy-only"), self.copies()), (good, {good}))
+
+    def test_a_restored_backup_has_no_finding_of_a_failed_copy(self) -> None:
+        self.serve()
+        self.fail_once()
+        self.rotate(code=COPY_FAILED)
+        self.troupe("backup", "save", "failing.backup")
+        self.troupe("backup", "restore", "failing.backup", "--data-dir", "restored")
+        self.assertTrue(self.has_finding())
+        self.serve(data_dir=self.home / "restored")
+        self.assertEqual(self.troupe("get", "/zookeeper/restores").returncode, 0)
+        self.assertFalse(self.has_finding())
+
+
+class Servers(CopyCase):
+
+    def serve_s3(self) -> ObjectStore:
+        store = ObjectStore()
+        self.addCleanup(store.close)
+        self.config.write_text(
+            "[far]\ntype = s3\nprovider = Other\nenv_auth = false\naccess_key_id = test\n"
+            f"secret_access_key = test\nendpoint = http://127.0.0.1:{store.server_port}\n")
+        return store
+
+    def test_an_s3_key_need_not_create_the_bucket(self) -> None:
+        self.serve()
+        store = self.serve_s3()
+        self.copy()
+        newest = self.copy("--keep", 1)
+        self.assertEqual(store.objects, {f"troupe/{newest}": self.backups()[0].read_bytes()})
+        store.max_objects = 1
+        self.assertIn("the target is full", self.rotate(code=COPY_FAILED))
+
+    def test_a_missing_bucket_is_created(self) -> None:
+        self.serve()
+        store = self.serve_s3()
+        store.has_bucket = False
+        self.assertEqual([f"troupe/{self.copy()}"], list(store.objects))
+
+    def test_sftp_needs_no_writable_configuration(self) -> None:
+        """rclone retries a failed write to its configuration for several seconds in each call."""
+        def listens() -> bool:
+            with socket.socket() as probe:
+                return probe.connect_ex(("127.0.0.1", port)) == 0
+
+        self.serve()
+        port = free_port()
+        (self.home / "far").mkdir()
+        server = self.enterContext(subprocess.Popen(
+            ["rclone", "serve", "sftp", "far", f"--addr=127.0.0.1:{port}", "--user=test",
+             "--pass=test", "--dir-cache-time=0"],
+            cwd=self.home, env=self.variables(), stderr=subprocess.DEVNULL))
+        self.addCleanup(server.kill)
+        wait_until(listens, "the SFTP server", 60)
+        settings = (f"[far]\ntype = sftp\nhost = 127.0.0.1\nport = {port}\nuser = test\n"
+                    f"pass = {self.execute('rclone', 'obscure', 'test')}")
+        self.config.write_text(settings)
+        self.copy()
+        newest = self.copy("--keep", 1)
+        self.assertEqual(self.copies(), {newest})
+        self.assertEqual(self.config.read_text(), settings)
 
 
 class Schedulers(CopyCase):

@@ -21,9 +21,10 @@ own_backups() {
   find "$backups" -maxdepth 1 -name "$RELEASE-????????T??????Z.backup" -printf '%f\n' | sort
 }
 
-# rclone's messages can hold credentials.
+# rclone's messages can hold credentials. It cannot save an SFTP server's shell in the read-only Secret.
 quiet_rclone() {
-  rclone --ask-password=false "$@" 2>/dev/null ||
+  RCLONE_SFTP_SHELL_TYPE=none RCLONE_SFTP_DISABLE_HASHCHECK=true \
+    rclone --ask-password=false "$@" 2>/dev/null ||
     fail "rclone $1 failed for $COPY_TO; check the remote, and the Secret of backup.rcloneSecret"
 }
 

@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <tuple>
 #include <utility>
 
 #include <kj/io.h>
@@ -28,9 +29,16 @@ constexpr int rclone_directory_not_found = 3;
 std::string_view rclone_error_cause(std::string_view messages) {
   constexpr std::string_view refused = "the remote refused the credentials, or this operation";
   constexpr std::string_view unreachable = "the remote is unreachable";
+  constexpr std::string_view full = "the target is full";
   constexpr auto causes = std::to_array<std::pair<std::string_view, std::string_view>>(
       {{"Failed to load config file", "rclone cannot read its configuration file"},
        {"didn't find section in config file", "rclone's configuration has no such remote"},
+       // Some servers send these with the status 403 Forbidden, so they come first.
+       {"no space left on device", full},
+       {"disk quota exceeded", full},
+       {"QuotaExceeded", full},
+       {"StorageFull", full},
+       {"Insufficient Storage", full},
        {"InvalidAccessKeyId", refused},
        {"SignatureDoesNotMatch", refused},
        {"AccessDenied", refused},
@@ -46,15 +54,41 @@ std::string_view rclone_error_cause(std::string_view messages) {
        {"network is unreachable", unreachable},
        {"no route to host", unreachable},
        {"i/o timeout", unreachable},
-       {"no space left on device", "the remote's disk is full"},
        {"read-only file system", "a file system is read-only for this process"},
-       {"permission denied", "permission to a file or directory is denied"}});
+       {"permission denied", "permission to a file or directory is denied"},
+       // The SFTP protocol has no code for a full disk.
+       {"SSH_FX_FAILURE", "the target is full, or its SFTP server has another fault"}});
   for (const auto& [phrase, cause] : causes)
     if (messages.find(phrase) != std::string_view::npos) return cause;
   return {};
 }
 
-/// A running rclone. The destructor kills it.
+/// Returns rclone's options for `command`. They are variables, because an older rclone ignores an
+/// unknown variable, but refuses an unknown flag.
+std::vector<std::string> rclone_variables(const std::string& command) {
+  // rclone would probe an SFTP server's shell, and wait for a read-only configuration file to take
+  // the result. Reading the copy back replaces the shell's checksums.
+  std::vector<std::string> variables{"RCLONE_SFTP_SHELL_TYPE=none",
+                                     "RCLONE_SFTP_DISABLE_HASHCHECK=true",
+                                     "RCLONE_INPLACE=true"};  // The name is temporary already.
+  // Otherwise each write begins by creating the bucket, which few keys may do.
+  if (command != "mkdir") variables.emplace_back("RCLONE_S3_NO_CHECK_BUCKET=true");
+  return variables;
+}
+
+/// Returns the null-terminated array that `exec` takes: the entries of `inherited`, if any, and
+/// then `words`.
+std::vector<char*> exec_array(std::vector<std::string>& words, char** inherited = nullptr) {
+  std::vector<char*> entries;
+  for (; inherited != nullptr && *inherited != nullptr; ++inherited)
+    entries.push_back(*inherited);
+  for (auto& word : words)
+    entries.push_back(word.data());
+  entries.push_back(nullptr);
+  return entries;
+}
+
+/// A running rclone. It is killed by the destructor, and when the thread that started it dies.
 class rclone_process {
 public:
   rclone_process() = default;
@@ -67,27 +101,39 @@ public:
   }
 
   /// Returns 0, or an errno.
-  int start(std::vector<std::string> words) {
-    std::array<kj::AutoCloseFd, 2> write_ends;
-    for (std::size_t i = 0; i < pipes_.size(); ++i) {
+  int start(std::vector<std::string> words, std::vector<std::string> variables) {
+    kj::AutoCloseFd exec_error;
+    std::array<kj::AutoCloseFd, 3> write_ends;
+    for (std::size_t i = 0; i < write_ends.size(); ++i) {
       std::array<int, 2> ends{};
       if (::pipe2(ends.data(), O_CLOEXEC) != 0) return errno;
-      pipes_[i] = kj::AutoCloseFd{ends[0]};
+      (i < pipes_.size() ? pipes_[i] : exec_error) = kj::AutoCloseFd{ends[0]};
       write_ends[i] = kj::AutoCloseFd{ends[1]};
     }
-    std::vector<char*> arguments(words.size() + 1, nullptr);
-    std::ranges::transform(words, arguments.begin(), [](std::string& word) { return word.data(); });
-    posix_spawn_file_actions_t files;
-    ::posix_spawn_file_actions_init(&files);
-    ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    ::posix_spawn_file_actions_adddup2(&files, write_ends[0].get(), STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&files, write_ends[1].get(), STDERR_FILENO);
-    const auto mask = ::umask(0077);  // A copy on a mounted disk is as private as the backup.
-    pid_t child = 0;
-    const int error = ::posix_spawnp(&child, "rclone", &files, nullptr, arguments.data(), environ);
-    ::umask(mask);
-    ::posix_spawn_file_actions_destroy(&files);
-    if (error == 0) pid_ = child;
+    const auto arguments = exec_array(words);
+    const auto environment = exec_array(variables, environ);
+    const auto parent = ::getpid();
+    const auto child = ::fork();
+    if (child < 0) return errno;
+    if (child == 0) {
+      // Other threads may have held locks at the fork, so the child only makes system calls.
+      ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+      if (::getppid() != parent) ::_exit(1);
+      ::umask(0077);  // A copy on a mounted disk is as private as the backup.
+      if (const int input = ::open("/dev/null", O_RDONLY | O_CLOEXEC); input >= 0)
+        ::dup2(input, STDIN_FILENO);
+      ::dup2(write_ends[0].get(), STDOUT_FILENO);
+      ::dup2(write_ends[1].get(), STDERR_FILENO);
+      ::execvpe("rclone", arguments.data(), environment.data());
+      const int error = errno;
+      std::ignore = ::write(write_ends[2].get(), &error, sizeof error);
+      ::_exit(1);
+    }
+    pid_ = child;
+    write_ends[2] = nullptr;
+    int error = 0;
+    while (::read(exec_error.get(), &error, sizeof error) < 0 && errno == EINTR) {
+    }
     return error;
   }
 
@@ -169,8 +215,17 @@ std::string rclone_target_problem(const std::string& target) {
 }
 
 rclone_directory::rclone_directory(std::string target, std::chrono::milliseconds timeout)
-    : target_(std::move(target)), deadline_(std::chrono::steady_clock::now() + timeout) {
+    : target_(std::move(target)), timeout_(timeout),
+      deadline_(std::chrono::steady_clock::now() + timeout) {
   TROUPE_CHECK(rclone_target_problem(target_).empty(), "the command has checked the target");
+}
+
+std::chrono::milliseconds rclone_directory::time_left() const {
+  return std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+}
+
+rclone_directory rclone_directory::for_cleanup() const {
+  return {target_, std::min<std::chrono::milliseconds>(timeout_, std::chrono::minutes{1})};
 }
 
 std::string rclone_directory::path_of(const std::string& name) const {
@@ -187,6 +242,8 @@ result<std::vector<std::string>> rclone_directory::list() const {
     if (!line.empty()) names.emplace_back(line);
   return names;
 }
+
+std::optional<failure> rclone_directory::create() const { return run({"mkdir"}, {target_}); }
 
 std::optional<failure> rclone_directory::upload(const std::filesystem::path& file,
                                                 const std::string& name) const {
@@ -220,11 +277,12 @@ std::optional<failure> rclone_directory::run(std::vector<std::string> command,
                                              const std::vector<std::string>& paths,
                                              const sink& take, int harmless_code) const {
   const auto subject = "`rclone " + command.front() + "`";
+  auto variables = rclone_variables(command.front());
   command.insert(command.begin(), "rclone");
   command.insert(command.end(), {"--ask-password=false", "--progress=false", "--"});
   command.insert(command.end(), paths.begin(), paths.end());
   rclone_process process;
-  if (const int error = process.start(std::move(command)); error != 0) {
+  if (const int error = process.start(std::move(command), std::move(variables)); error != 0) {
     return failure{error == ENOENT
                        ? "rclone is not in PATH; install it, as with `apt install rclone`"
                        : std::string{"cannot start rclone: "} + std::strerror(error)};

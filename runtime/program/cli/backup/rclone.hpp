@@ -26,11 +26,18 @@ public:
   /// @param timeout bounds all calls together.
   rclone_directory(std::string target, std::chrono::milliseconds timeout);
 
+  /// Returns the time after which every call fails.
+  [[nodiscard]] std::chrono::milliseconds time_left() const;
+  /// Returns the same directory with a new, short timeout, to clean up after a failure.
+  [[nodiscard]] rclone_directory for_cleanup() const;
+
   /// Returns the file's name as rclone takes it.
   [[nodiscard]] std::string path_of(const std::string& name) const;
 
   /// Returns the names of the files. A missing directory has none.
   [[nodiscard]] result<std::vector<std::string>> list() const;
+  /// Creates the directory, and its bucket. No other call creates a bucket.
+  [[nodiscard]] std::optional<failure> create() const;
   [[nodiscard]] std::optional<failure> upload(const std::filesystem::path& file,
                                               const std::string& name) const;
   /// Some remotes return no bytes for a missing file, instead of an error.
@@ -46,6 +53,7 @@ private:
                                            const sink& take = {}, int harmless_code = 0) const;
 
   std::string target_;
+  std::chrono::milliseconds timeout_;
   std::chrono::steady_clock::time_point deadline_;
 };
 

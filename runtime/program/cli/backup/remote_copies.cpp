@@ -1,9 +1,14 @@
 #include "runtime/program/cli/backup/remote_copies.hpp"
 
 #include <fnmatch.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 
 #include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <fstream>
+#include <functional>
 #include <ostream>
 #include <random>
 #include <set>
@@ -13,6 +18,7 @@
 
 #include <troupe/base/history_origin.hpp>
 #include <troupe/commands/printer.hpp>
+#include <troupe/commands/times.hpp>
 
 #include "runtime/base/internal/numbers.hpp"
 #include "runtime/program/cli/backup/download.hpp"
@@ -22,6 +28,8 @@ namespace {
 
 constexpr std::size_t copy_id_digits = 16;
 constexpr std::size_t copy_source_offset = std::string_view{"troupe-20270101T030000Z-"}.size();
+constexpr std::size_t copy_name_size =
+    copy_source_offset + 2 * copy_id_digits + std::string_view{"-.backup"}.size();
 
 std::string copy_name(const offline::backup_info& info) {
   const auto& [time, ensemble] = info.source.stamp;
@@ -50,15 +58,49 @@ std::string zxid_in_copy_name(const std::string& name) {
   return name.substr(copy_source_offset + copy_id_digits + 1, copy_id_digits);
 }
 
+/// Returns the temporary name of an upload that ends within `time_left`. This function and the next
+/// take the more cautious of two clocks, so that one wrong clock costs no running upload.
+std::string upload_name(const offline::backup_info& info, const std::string& owner,
+                        std::chrono::milliseconds time_left) {
+  const auto now_ms = std::max(wall_clock_ms(), info.source.stamp.time.ms);
+  const auto deadline_s = static_cast<std::uint64_t>(now_ms / 1000 + time_left.count() / 1000);
+  return copy_name(info) + '.' + owner + '-' + internal::hex_number(deadline_s) + ".partial";
+}
+
+/// Whether the process that began the upload `name` can no longer finish it. `oldest_kept` is the
+/// zxid of the oldest copy that stays.
+bool is_abandoned_upload(const std::string& name, const offline::backup_info& newest,
+                         const std::string& owner, const std::string& oldest_kept) {
+  constexpr std::int64_t max_clock_skew_s = 3600;
+  constexpr std::int64_t day_ms = 86'400'000;
+  const auto saved_ms = newest.source.stamp.time.ms;
+  const auto now_ms = saved_ms > 0 ? std::min(wall_clock_ms(), saved_ms) : wall_clock_ms();
+  const auto begin = copy_name_size + 1;
+  const auto tag = name.substr(begin, name.find('.', begin) - begin);
+  const auto dash = tag.find('-');
+  if (dash == std::string::npos) {
+    // Release 0.7 records no owner and no deadline.
+    return zxid_in_copy_name(name) < oldest_kept ||
+           (zxid_in_copy_name(name) < zxid_in_copy_name(copy_name(newest)) &&
+            name < "troupe-" + file_name_time(now_ms - day_ms));
+  }
+  const auto deadline_s = internal::parse_number<std::int64_t>(tag.substr(dash + 1), 16);
+  return tag.substr(0, dash) == owner ||
+         (deadline_s && *deadline_s < now_ms / 1000 - max_clock_skew_s);
+}
+
 struct pruning_plan {
   bool has_newest = false;  ///< The listing has the new copy, or a later one that has replaced it.
+  bool has_copy = false;    ///< The listing has a finished copy from this source.
   std::vector<std::string> expired;    ///< The oldest first.
-  std::vector<std::string> abandoned;  ///< Unfinished uploads that are older than all kept copies.
+  std::vector<std::string> abandoned;  ///< Unfinished uploads from this source, the oldest first.
+  std::size_t other_uploads = 0;       ///< The number of unfinished uploads that stay.
   std::size_t foreign = 0;             ///< The number of copies from other sources.
 };
 
-pruning_plan plan_pruning(const std::vector<std::string>& names, const std::string& newest,
-                          std::size_t keep) {
+pruning_plan plan_pruning(const std::vector<std::string>& names, const offline::backup_info& info,
+                          const std::string& owner, std::size_t keep) {
+  const auto newest = copy_name(info);
   pruning_plan plan;
   std::set<std::pair<std::string, std::string>> older;
   for (const auto& name : names) {
@@ -70,15 +112,19 @@ pruning_plan plan_pruning(const std::vector<std::string>& names, const std::stri
     else
       older.emplace(zxid_in_copy_name(name), name);
   }
+  plan.has_copy = plan.has_newest || !older.empty();
   while (older.size() >= keep)
     plan.expired.push_back(older.extract(older.begin()).value().second);
   const auto oldest_kept = older.empty() ? zxid_in_copy_name(newest) : older.begin()->first;
   for (const auto& name : names) {
-    if (is_copy_name(name, ".*.partial") &&
-        source_in_copy_name(name) == source_in_copy_name(newest) &&
-        zxid_in_copy_name(name) < oldest_kept)
+    if (!is_copy_name(name, ".*.partial")) continue;
+    if (source_in_copy_name(name) == source_in_copy_name(newest) &&
+        is_abandoned_upload(name, info, owner, oldest_kept))
       plan.abandoned.push_back(name);
+    else
+      ++plan.other_uploads;
   }
+  std::ranges::sort(plan.abandoned);
   return plan;
 }
 
@@ -120,26 +166,61 @@ bool has_vanished(const rclone_directory& remote, const std::string& name) {
   return names && std::ranges::count(*names, name) == 0;
 }
 
+/// Makes room for an upload. `prune_copies` reports a file that cannot be deleted.
+void delete_abandoned_uploads(const rclone_directory& remote, const pruning_plan& plan) {
+  // After a failed renaming, an upload can be the only good copy.
+  for (std::size_t i = plan.has_copy ? 0 : 1; i < plan.abandoned.size(); ++i)
+    std::ignore = remote.remove(plan.abandoned[i]);
+}
+
 }  // namespace
 
+std::string upload_owner(int descriptor) {
+  std::string boot_id;
+  std::ifstream{"/proc/sys/kernel/random/boot_id"} >> boot_id;
+  struct ::stat directory{};
+  // Some file systems have no locks, so this repeats the call that `lock_directory` may ignore.
+  const bool is_exclusive = !boot_id.empty() && ::fstat(descriptor, &directory) == 0 &&
+                            ::flock(descriptor, LOCK_EX | LOCK_NB) == 0;
+  const auto identity = is_exclusive ? boot_id + ' ' + std::to_string(directory.st_dev) + ' ' +
+                                           std::to_string(directory.st_ino)
+                                     : std::to_string(std::random_device{}());
+  return internal::hex_number(std::hash<std::string>{}(identity), copy_id_digits);
+}
+
 result<std::string> store_copy(const rclone_directory& remote, const std::filesystem::path& file,
-                               const offline::backup_info& info) {
+                               const offline::backup_info& info, const std::string& owner,
+                               std::size_t keep) {
   const auto name = copy_name(info);
-  const auto partial = name + '.' + internal::hex_number(std::random_device{}()) + ".partial";
-  if (auto bad = remote.upload(file, partial)) return *bad;
-  if (auto bad = compare_copy(remote, partial, file)) {
-    std::ignore = remote.remove(partial);  // If this fails too, a later pruning deletes the file.
+  const auto names = remote.list();
+  if (!names) return names.error();
+  // A renaming first deletes the file that has the name, which may be the only good copy.
+  if (std::ranges::count(*names, name) > 0 && !compare_copy(remote, name, file)) return name;
+  // A key need not allow this. If the bucket stays missing, the upload reports that.
+  if (names->empty()) std::ignore = remote.create();
+  const auto plan = plan_pruning(*names, info, owner, keep);
+  delete_abandoned_uploads(remote, plan);
+
+  const auto partial = upload_name(info, owner, remote.time_left());
+  auto bad = remote.upload(file, partial);
+  if (!bad) bad = compare_copy(remote, partial, file);
+  if (bad) {
+    std::ignore = remote.for_cleanup().remove(partial);  // Otherwise the next copy deletes it.
+    if (plan.other_uploads > 0) {
+      bad->message += ". Unfinished uploads (*.partial) of other commands stay in the target: " +
+                      std::to_string(plan.other_uploads) + "; delete those that no longer run";
+    }
     return *bad;
   }
-  if (auto bad = remote.rename(partial, name)) return *bad;
+  if (auto unnamed = remote.rename(partial, name)) return *unnamed;
   return name;
 }
 
 result<std::size_t> prune_copies(const rclone_directory& remote, const offline::backup_info& newest,
-                                 std::size_t keep, std::ostream& err) {
+                                 const std::string& owner, std::size_t keep, std::ostream& err) {
   const auto names = remote.list();
   if (!names) return names.error();
-  const auto plan = plan_pruning(*names, copy_name(newest), keep);
+  const auto plan = plan_pruning(*names, newest, owner, keep);
   if (!plan.has_newest)
     return failure{"the remote does not list the new copy; check that it keeps what it receives"};
   if (plan.foreign > 0) {

@@ -39,6 +39,7 @@ struct rotate_request {
   std::string copy_to;  ///< Empty without a copy.
   std::int64_t copy_timeout_ms = std::int64_t{30} * 60'000;
   bool copy_only = false;
+  std::string owner;  ///< Marks the upload; set once the directory is locked.
 };
 
 fs::path free_backup_name(const fs::path& directory) {
@@ -119,11 +120,11 @@ std::optional<failure> copy_backup(const rotate_request& request, const fs::path
                                    std::ostream& err) {
   const rclone_directory remote{request.copy_to,
                                 std::chrono::milliseconds{request.copy_timeout_ms}};
-  const auto name = store_copy(remote, file, info);
+  const auto name = store_copy(remote, file, info, request.owner, request.keep);
   if (!name)
     return failure{"cannot copy the backup to " + request.copy_to + ": " + name.error().message};
   summary["copy"] = remote.path_of(*name);
-  const auto deleted = prune_copies(remote, info, request.keep, err);
+  const auto deleted = prune_copies(remote, info, request.owner, request.keep, err);
   if (!deleted)
     return failure{"cannot apply --keep to " + request.copy_to + ": " + deleted.error().message};
   summary["deleted_copies"] = *deleted;
@@ -159,8 +160,9 @@ int copy_newest_backup(const rotate_request& request, workplace& at) {
   return finish_rotation(request, file, info, std::move(summary), at);
 }
 
-int rotate_backups(const rotate_request& request, workplace& at) {
+int rotate_backups(rotate_request request, workplace& at) {
   const auto lock = security::lock_directory(request.directory);
+  request.owner = upload_owner(lock.get());
   if (request.copy_only) return copy_newest_backup(request, at);
   const auto file = free_backup_name(fs::absolute(request.directory));
   offline::pending_file output{file, harmless(file.string())};
