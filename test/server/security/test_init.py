@@ -5,6 +5,7 @@ import fcntl
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -267,7 +268,9 @@ class Init(unittest.TestCase):
         troupe(voter, "sync", "/")
         self.init(f"{voter},{observer}", "--observers", observer)
         self.assertIn("peers.members", troupe(voter, "reload", code=1))
-        troupe(voter, "member", "add", 2, f"{observer}:2888")
+        added = run_troupe("--server", f"{voter}:2190", "member", "add", 2, f"{observer}:2888",
+                           variables={"TROUPE_SECURITY_DIR": self.site / "admin"})
+        self.assertNotIn("promote", added.stderr)
         self.init(None, "--rotate", "peer-secret")
         self.assertIn("next_secret_file", troupe(voter, "reload"))
         self.assertIn("Both peer secrets", self.init().stdout)
@@ -283,6 +286,43 @@ class Init(unittest.TestCase):
             is_refused = any("secret differs" in line for line in outdated.stderr)
             outdated.terminate()
         self.assertTrue(is_refused)
+
+    def test_a_rehearsed_promotion_stops_the_old_voter(self):
+        self.isolate()
+        voter, observer = "127.0.0.1", "127.0.0.2"
+        login = {"TROUPE_SECURITY_DIR": self.site / "admin"}
+        self.init(f"{voter},{observer}", "--observers", observer)
+        members = [self.start(self.site / host) for host in (voter, observer)]
+        run_troupe("--timeout", "60", "--server", f"{observer}:2190", "create", "/a",
+                   variables=login)
+        for member in reversed(members):
+            member.terminate()
+            member.wait()
+        promoted = self.init(observer, "--observers", "none", "--survivor", observer, "--json")
+        run_troupe(*shlex.split(json.loads(promoted.stdout)["next"][0])[1:])
+        self.start(self.site / observer)
+        run_troupe("--timeout", "60", "get", "/a", variables=login)
+        self.start(self.site / voter).wait(60)
+        self.assertIn("supersedes", (self.site / voter / "data/superseded").read_text())
+
+    def test_a_restore_describes_its_backup(self):
+        backup = next((servers.ROOT / "test/frozen/release-0.7.0/copies").glob("*.backup"))
+        info = json.loads(run_troupe("--json", "backup", "verify", backup).stdout)
+        expected = {"bytes": backup.stat().st_size, "time": info["time"]}
+        described = json.loads(self.init("127.0.0.1", "--restore", backup, "--json").stdout)
+        self.assertEqual(described["backup"], expected)
+
+        self.isolate()
+        shutil.rmtree(self.site)
+        self.init("127.0.0.1")
+        self.start(self.site / "127.0.0.1")
+        backup = self.home / "new.backup"
+        info = json.loads(run_troupe("--json", "--timeout", "60", "backup", "save", backup,
+                                     variables={"TROUPE_SECURITY_DIR": self.site / "admin"}).stdout)
+        text = self.init("127.0.0.2", "--restore", backup).stdout
+        self.assertIn(f"{backup.stat().st_size} bytes, from ensemble {info['ensemble']}, "
+                      f"as of {info['time']}", text)
+        self.assertIn(f"--supersede {info['ensemble']}", text)
 
     def test_moved_members_are_closed_from_their_first_start(self):
         self.isolate()

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/commands/times.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/program/cli/backup/backup_input.hpp"
@@ -60,6 +61,8 @@ std::optional<site_restore> requested_restore(const site_request& request,
     const auto id = info.source.stamp.ensemble;
     if (id != 0 && id != trial_ensemble) restore.ensemble = ensemble_id_text(id);
     restore.source_epoch = info.last.epoch();
+    restore.backup_time_ms = info.source.stamp.time.ms;
+    restore.backup_bytes = std::filesystem::file_size(input.path());
   } else if (!restore.run_missed && restore.min_epoch == 0) {
     return std::nullopt;
   } else {
@@ -106,8 +109,26 @@ void add_copy_target(const std::filesystem::path& directory, const std::string& 
                           shell_quote(remotes) + "`");
 }
 
-void print_site(const std::filesystem::path& directory, const site_plan& plan,
-                const site_steps& steps, standalone_workplace& at) {
+/// Lets the operator notice a wrong backup, which has no file name if it comes from a pipe.
+void describe_site_backup(const site_restore& restore, nlohmann::ordered_json& object,
+                          std::string& text) {
+  auto& backup = object["backup"];
+  text += "The backup to restore has " + std::to_string(restore.backup_bytes) + " bytes";
+  backup["bytes"] = restore.backup_bytes;
+  if (!restore.ensemble.empty()) {
+    text += ", from ensemble " + restore.ensemble;
+    backup["ensemble"] = restore.ensemble;
+  }
+  if (restore.backup_time_ms > 0) {
+    text += ", as of " + utc_text(restore.backup_time_ms);
+    backup["time"] = utc_text(restore.backup_time_ms);
+  }
+  text += ".\n";
+}
+
+void print_site(const std::filesystem::path& directory, const site_change& change,
+                const site_plan& plan, standalone_workplace& at) {
+  const auto steps = steps_after_init(directory, change, plan);
   const auto& layout = plan.layout;
   std::string text = (plan.earlier.members.empty() ? "Created " : "Updated ") + directory.string() +
                      "; the certificates are valid until " + plan.expires + ".\n";
@@ -120,10 +141,12 @@ void print_site(const std::filesystem::path& directory, const site_plan& plan,
   }
   text += "  " + (directory / "admin").string() + ": the administrator's login\n";
   text += "  " + (directory / "troupe.yaml").string() + ": the options of all members\n";
-  const nlohmann::ordered_json object{{"directory", std::filesystem::absolute(directory).string()},
-                                      {"members", members},
-                                      {"expires", plan.expires},
-                                      {"next", steps.commands}};
+  nlohmann::ordered_json object{{"directory", std::filesystem::absolute(directory).string()},
+                                {"members", members},
+                                {"expires", plan.expires},
+                                {"next", steps.commands}};
+  if (change.restore && change.restore->survivor.empty())
+    describe_site_backup(*change.restore, object, text);
   at.show.record(object.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace),
                  text + steps.text);
   for (const auto& warning : plan.warnings)
@@ -144,7 +167,7 @@ int init_site(const site_request& request, standalone_workplace& at) {
       replace_file(directory, file);
     for (const auto& name : plan.obsolete)
       std::filesystem::remove(directory / name);
-    print_site(directory, plan, steps_after_init(directory, change, plan), at);
+    print_site(directory, change, plan, at);
     return exit_ok;
   } catch (const std::invalid_argument& problem) {
     at.err << "troupe init: " << problem.what() << '\n';

@@ -29,8 +29,10 @@ struct site_restore {
   std::string survivor = {};  ///< The host whose data is the source; empty for a backup.
   std::string ensemble = {};  ///< The id of the backup's ensemble, if it has one.
   bool run_missed = false;
-  std::uint32_t min_epoch = 0;     ///< The operator's choice, or 0.
-  std::uint32_t source_epoch = 0;  ///< That of the backup; 0 for a survivor.
+  std::uint32_t min_epoch = 0;      ///< The operator's choice, or 0.
+  std::uint32_t source_epoch = 0;   ///< That of the backup; 0 for a survivor.
+  std::int64_t backup_time_ms = 0;  ///< 0 if the backup records none, and for a survivor.
+  std::uint64_t backup_bytes = 0;   ///< 0 for a survivor.
 };
 
 /// A field without a value stands for that of the previous call.

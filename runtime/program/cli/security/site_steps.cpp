@@ -2,7 +2,11 @@
 
 #include <utility>
 
+#include <troupe/base/history_origin.hpp>
+#include <troupe/sdk/ensemble_file.hpp>
+
 #include "runtime/program/cli/shell_quote.hpp"
+#include "runtime/server/offline/machine_ports.hpp"
 
 namespace troupe::cli::security {
 namespace {
@@ -86,13 +90,23 @@ private:
     note("\nIf the addresses have changed, tell the clients: see docs/operate/disaster.md.");
   }
 
+  /// Makes the former members stop when they reach the founder. install.sh chooses the same id.
+  [[nodiscard]] std::string supersede_option(const site_restore& order) const {
+    const auto data = offline::system_machine().directory(directory_ / plan_.founder / "data");
+    const auto tag = sdk::read_ensemble_file(*data);
+    const auto id =
+        tag && *tag && (*tag)->id != trial_ensemble ? ensemble_id_text((*tag)->id) : order.ensemble;
+    return id.empty() ? "" : " --supersede " + id;
+  }
+
   void restore_in_place(const site_restore& order) {
     heading("Replace the data");
     const auto& founder = plan_.founder;
     command("troupe backup restore " +
             (order.survivor.empty() ? file(founder, site_backup) + " --replace"
                                     : "--from-data-dir " + file(founder, "data")) +
-            " --config " + file(founder, "troupe.yaml") + plan_.restore_options);
+            " --config " + file(founder, "troupe.yaml") + plan_.restore_options +
+            supersede_option(order));
     for (const auto& [id, host] : members_)
       if (host != founder && std::filesystem::exists(directory_ / host / "data"))
         command("mv -T --backup=numbered " + file(host, "data") + ' ' + file(host, "data.old"));

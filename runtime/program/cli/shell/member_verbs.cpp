@@ -156,8 +156,8 @@ void add_member(workplace& at, const member_arguments& arguments) {
   change_members(at, current,
                  "server." + id + "=" + arguments.address + ":observer;" +
                      arguments.client_address);
-  at.err << "troupe: server " << id << " is an observer. Start it with an empty data directory, "
-         << "then run `troupe member promote " << id << "`\n";
+  at.err << "troupe: server " << id
+         << " is an observer, which does not vote. Start it with an empty data directory\n";
 }
 
 void promote_member(workplace& at, const member_arguments& arguments) {
