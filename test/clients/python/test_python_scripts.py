@@ -94,6 +94,30 @@ class Scripts(PythonCase):
             print(run.json())
             """), ("[] work\n2\n3\n", ""))
 
+    def test_run_serves_the_runs_that_the_background_worker_waits_for(self) -> None:
+        for processes in (False, True):
+            with self.subTest(processes=processes):
+                self.assertEqual(self.execute(f"""
+                    job = client.job("nested-{processes}".lower()).define(max_attempts=1)
+
+                    @job.worker(slots=2, processes={processes})
+                    def work(task):
+                        if task.key == "child":
+                            return 7
+                        task.progress("began")
+                        while not any(worker["draining"] for worker
+                                      in client.recipe("tasks").list_workers()["workers"]):
+                            task.cancelled.wait(0.05)
+                        return job.start(key="child").json(timeout={DEADLINE_S})
+
+                    parent = job.start(key="parent")
+                    threading.Thread(target=lambda: (parent.wait(), work.stop())).start()
+                    while not parent.status().progress:
+                        threading.Event().wait(0.05)
+                    work.run()
+                    print(parent.json())
+                    """), ("7\n", ""))
+
     def test_the_exit_does_not_wait_for_a_function_that_has_outlived_its_timeout(self) -> None:
         self.client.recipe("tasks").define_job(job={
             "name": "hang", "cancel_grace_ms": 3_600_000,

@@ -48,7 +48,8 @@ class JobWorker(Worker):
         super().__init__(*arguments, jobs=[job], **options)
         functools.update_wrapper(self, function, updated=())
         self._standby = scheduler.standbys().add(
-            job, function, lambda: Worker(*arguments, jobs=[job], **options)._core)
+            job, function,
+            lambda: Worker(*arguments, jobs=[job], **options)._core._sharing_slots_with(self._core))
         if self._standby.is_in_script:
             atexit.register(lambda: run(scheduler.standbys().finish()))
 
@@ -57,8 +58,9 @@ class JobWorker(Worker):
 
         It replaces the background worker that a wait has started.
         """
-        run(self._standby.finish())
+        self._standby.stop()  # Its tasks may wait for runs that only this worker can execute.
         super().run()
+        run(self._standby.finish())
 
     def stop(self) -> None:
         """Makes the worker finish its assigned tasks, and `run` return. It is signal-safe."""

@@ -32,12 +32,14 @@ class JobWorker(Worker):
         super().__init__(*arguments, jobs=[job], **options)
         functools.update_wrapper(self, function, updated=())
         self._standby = scheduler.standbys().add(
-            job, function, lambda: Worker(*arguments, jobs=[job], **options))
+            job, function,
+            lambda: Worker(*arguments, jobs=[job], **options)._sharing_slots_with(self))
 
     async def run(self) -> None:
         """Executes tasks until `stop`. It replaces the background worker that a wait started."""
-        await self._standby.finish()
+        self._standby.stop()  # Its tasks may wait for runs that only this worker can execute.
         await super().run()
+        await self._standby.finish()
 
     def stop(self) -> None:
         """Makes the worker finish its assigned tasks, and `run` return."""

@@ -236,6 +236,11 @@ class Worker:
         if self._uses_processes and (self._prepared is None or self._prepared.origin.is_inherited):
             self._prepared = Processes(self._sessions.port, self._run_child, self.stop)
 
+    def _sharing_slots_with(self, other: "Worker") -> "Worker":
+        """Returns this worker. It and `other` together then keep to `other`'s number of slots."""
+        self._slots = other._slots
+        return self
+
     def _abandon_hung_functions(self) -> None:
         """Lets `run` return while a function has outlived its timeout. A process is killed then."""
         self._abandons_hung = not self._uses_processes
