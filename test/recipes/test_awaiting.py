@@ -119,6 +119,25 @@ class Awaiting(unittest.TestCase):
         self.call("register", worker="u", slots=1, jobs=["inner"])
         wait_until(lambda: not finding(), "the end of the finding", 40, 0.2)
 
+    def test_a_team_cannot_claim_that_another_teams_task_waits(self) -> None:
+        def finding() -> str:
+            findings = self.admin.page("/health").json["ensemble_findings"]
+            return next((found["message"] for found in findings if found["name"] == FINDING), "")
+
+        tasks = {}
+        for team in ("ann", "bob"):
+            self.start_runs(f"{team}-outer", "1")
+            self.call("register", worker=f"{team}-w", slots=1, jobs=[f"{team}-*"])
+            [tasks[team]] = self.report_all("running", f"{team}-w")
+            self.start_runs(f"{team}-inner", "1")
+        ann = self.access.api(self.access.add_user(
+            "ann", "read /troupe/tasks/jobs", "read,write /troupe/tasks/workers/ann-*"))
+        self.call("await_runs", ann, waiter="w", reset=True,
+                  add=[awaited(f"{team}-inner", "1", waiting_task=tasks[team]) for team in tasks])
+        message = wait_until(finding, "the finding", 40, 0.2)
+        self.assertIn("ann-outer", message)
+        self.assertNotIn("bob", message)
+
 
 if __name__ == "__main__":
     main()

@@ -236,7 +236,7 @@ std::vector<handler_wait> waiter_sets::handler_waits(std::size_t limit) const {
   for (const auto& key : of_handlers_) {
     for (const auto& task : by_run_.at(key)->second.waiting_tasks) {
       if (waits.size() == limit) return waits;
-      waits.push_back({task, {key.first.job, key.first.run}});
+      waits.push_back({task, {key.first.job, key.first.run}, sets_.at(key.second).caller});
     }
   }
   return waits;

@@ -5,6 +5,7 @@
 
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/rights.hpp"
 #include "decisions/workers/roster.hpp"
 
 namespace scheduler {
@@ -16,6 +17,15 @@ struct worker_waits {
   std::set<std::pair<std::string, std::string>> runs;
 };
 
+bool may_speak_for(book& with, const troupe::identities& caller, const std::string& job,
+                   const std::string& worker) try {
+  demand_right(with.tree(), with.paths(), caller, right::to_look, {"jobs", job});
+  demand_right(with.tree(), with.paths(), caller, right::of_own_worker, {"workers", worker});
+  return true;
+} catch (const troupe::decision_refused&) {
+  return false;
+}
+
 /// Returns the workers all of whose tasks wait for runs.
 std::map<std::string, worker_waits> waiting_workers(book& with,
                                                     const std::vector<handler_wait>& waits) {
@@ -26,6 +36,7 @@ std::map<std::string, worker_waits> waiting_workers(book& with,
       continue;
     const auto* const task = with.task(*name);
     if (task == nullptr || task->state != task_state::running || task->attempts.empty()) continue;
+    if (!may_speak_for(with, wait.caller, name->job, task->attempts.back().worker)) continue;
     auto& worker = found[task->attempts.back().worker];
     worker.tasks.insert(wait.task);
     worker.jobs.insert(name->job);

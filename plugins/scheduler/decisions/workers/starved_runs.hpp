@@ -13,6 +13,7 @@ namespace scheduler {
 struct handler_wait {
   std::string task;  ///< JOB.RUN.TASK, as the client has sent it.
   run_name run;
+  troupe::identities caller = {};  ///< The wait counts only if it may act as the task's worker.
 };
 
 struct starvation {
