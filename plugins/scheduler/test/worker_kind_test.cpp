@@ -73,6 +73,53 @@ TEST_CASE("a lower load does not attract a task to the wrong kind of worker", "[
   CHECK(f.record(begun::name("payload")).attempts.back().worker == "handler");
 }
 
+TEST_CASE("a job's own worker goes before handlers without jobs", "[worker_kind]") {
+  std::vector<task_definition> tasks{task("a"), task("b"), task("c")};
+  const std::string key = GENERATE("none", "costs", "spread");
+  for (auto& each : tasks) {
+    if (key == "costs") each.needs.costs = {{"zone-a", 5}};
+    if (key == "spread") each.needs.spread = "zone";
+  }
+  mixed_run f{tasks};
+  // More of them than a batch looks at, and all with a lower load.
+  for (unsigned i = 1; i <= 20; ++i)
+    f.worker("general" + std::to_string(i), i, "slots: 9\nlabels: zone-a\nfeatures: no-commands");
+  f.worker("own", 21, "slots: 2\nload: 50\nlabels: zone-a\njobs: j\nfeatures: no-commands");
+  REQUIRE(f.assign_all() == 3);
+  CHECK(std::ranges::count_if(tasks, [&](const task_definition& each) {
+          return f.record(begun::name(each.name)).attempts.back().worker == "own";
+        }) == 2);
+}
+
+TEST_CASE("a labelled command goes to a handler only if no shell is free", "[worker_kind]") {
+  mixed_run f{std::vector{command_task("sent", {"gpu"})}};
+  const std::string jobs = GENERATE("", "\njobs: j");
+  for (unsigned i = 1; i <= 20; ++i)
+    f.worker("handler" + std::to_string(i), i,
+             "slots: 1\nlabels: gpu\nfeatures: no-commands" + jobs);
+  const int slots = GENERATE(0, 1);
+  f.worker("shell", 21,
+           "load: 50\nlabels: gpu\nfeatures: only-commands\nslots: " + std::to_string(slots));
+  REQUIRE(f.assign_all() == 1);
+  CHECK((f.record(begun::name("sent")).attempts.back().worker == "shell") == (slots == 1));
+}
+
+TEST_CASE("costs and spread go before a job's own worker", "[worker_kind]") {
+  std::vector<task_definition> tasks{task("a"), task("b")};
+  const bool has_costs = GENERATE(false, true);
+  for (auto& each : tasks) {
+    if (has_costs) each.needs.costs = {{"zone-a", 1}, {"zone-b", 2}};
+    if (!has_costs) each.needs.spread = "zone";
+  }
+  mixed_run f{tasks};
+  f.worker("general", 1, "slots: 9\nlabels: zone-a\nfeatures: no-commands");
+  f.worker("own", 2, "slots: 9\nlabels: zone-b\njobs: j\nfeatures: no-commands");
+  REQUIRE(f.assign_all() == 2);
+  CHECK(std::ranges::count_if(tasks, [&](const task_definition& each) {
+          return f.record(begun::name(each.name)).attempts.back().worker == "own";
+        }) == (has_costs ? 0 : 1));
+}
+
 TEST_CASE("commands at the head of a queue do not block a handler's task", "[worker_kind]") {
   std::vector<task_definition> tasks;
   tasks.reserve(301);

@@ -5,9 +5,6 @@
 
 namespace scheduler {
 
-namespace {
-
-/// How many of a group each zone has.
 std::map<std::string_view, std::int64_t> count_by_zone(const std::vector<open_worker>& workers,
                                                        const std::string& over,
                                                        const std::string& group) {
@@ -18,8 +15,6 @@ std::map<std::string_view, std::int64_t> count_by_zone(const std::vector<open_wo
     }
   return counts;
 }
-
-}  // namespace
 
 std::string_view zone_of(const open_worker& worker, const std::string& over) {
   const auto prefix = over + "-";

@@ -7,6 +7,7 @@
 
 #include <troupe/base/check.hpp>
 
+#include "core/assignment/fallback.hpp"
 #include "core/assignment/spreading.hpp"
 #include "core/runs/job_inputs.hpp"
 
@@ -60,6 +61,8 @@ void worker_index::set_listed(const indexed_worker& worker, bool listed) {
   rank(all_);
   if (can_execute(worker.kind, worker_kind::shell)) rank(shells_);
   if (can_execute(worker.kind, worker_kind::handler)) rank(handlers_);
+  if (can_execute(worker.kind, worker_kind::handler) && !is_general_handler(worker))
+    rank(specific_handlers_);
   for (const auto& label : worker.labels) {
     const auto entry = by_label_.try_emplace(label).first;
     rank(entry->second);
@@ -137,12 +140,26 @@ closest_worker worker_index::closest(const open_task& task, std::size_t enough_s
 
 void worker_index::add_fitting(const open_task& task, const ranking& workers, std::size_t count,
                                id_set& ids) {
-  for (const auto* worker : workers) {
-    if (count == 0 || worker->slots == 0) break;
-    if (compare(task, *worker) != obstacle::none) continue;
-    ids.insert(worker->id);
-    --count;
-  }
+  bool has_fallback = false;
+  const auto add = [&](const ranking& walked, const ranking& required) {
+    auto missing = count;
+    for (const auto* worker : walked) {
+      if (missing == 0 || worker->slots == 0) break;
+      if (&walked != &required && !required.contains(worker)) continue;
+      if (compare(task, *worker) != obstacle::none) continue;
+      ids.insert(worker->id);
+      if (is_fallback(task, *worker)) has_fallback = true;
+      --missing;
+    }
+  };
+  add(workers, workers);
+  if (!has_fallback) return;
+  // The workers that go before a fallback may have a higher load.
+  const auto& preferred = task.needs->kind == worker_kind::any ? shells_ : specific_handlers_;
+  if (preferred.size() < workers.size())
+    add(preferred, workers);
+  else
+    add(workers, preferred);
 }
 
 worker_index::zone_counts worker_index::tasks_by_zone(const open_task& task) const {
@@ -165,10 +182,13 @@ void worker_index::add_emptiest_zones(const open_task& task, std::size_t count, 
   auto counts = tasks_by_zone(task);
   // A zone's next worker is needed only after those before it have got a task each.
   std::multimap<std::int64_t, const open_worker*> best;
-  for (const auto* worker : candidates_for(task)) {
-    if (compare(task, *worker) != obstacle::none) continue;
-    best.emplace(counts[zone_of(*worker, task.needs->spread)]++, worker);
-    if (best.size() > count) best.erase(std::prev(best.end()));
+  for (const bool takes_fallbacks : {false, true}) {
+    for (const auto* worker : candidates_for(task)) {
+      if (is_fallback(task, *worker) != takes_fallbacks) continue;
+      if (compare(task, *worker) != obstacle::none) continue;
+      best.emplace(counts[zone_of(*worker, task.needs->spread)]++, worker);
+      if (best.size() > count) best.erase(std::prev(best.end()));
+    }
   }
   for (const auto& [tasks, worker] : best)
     ids.insert(worker->id);

@@ -80,6 +80,7 @@ private:
   std::map<std::string, indexed_worker> workers_;
   ranking all_;
   ranking shells_, handlers_;  ///< A worker of the kind `any` is in both.
+  ranking specific_handlers_;  ///< `handlers_` without the general handlers.
   std::map<std::string, ranking> by_label_;
   worker_totals totals_;
 };

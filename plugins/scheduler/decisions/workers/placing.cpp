@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "core/assignment/fallback.hpp"
 #include "core/assignment/min_cost_flow.hpp"
 #include "core/assignment/precedence.hpp"
 #include "core/assignment/spreading.hpp"
@@ -172,6 +173,10 @@ assignment place(book& with, const std::vector<candidate>& chosen,
                  const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
   auto given = best_places(with, chosen, tasks, workers);
   take_turns(with, chosen, tasks, workers, given);
+  const auto cost = [&](std::size_t task, std::size_t worker) {
+    return cost_of(*tasks[task].needs, near_whom(with, chosen[task].which->name), workers[worker]);
+  };
+  leave_fallbacks(tasks, workers, cost, given);
   return given;
 }
 

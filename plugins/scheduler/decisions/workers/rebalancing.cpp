@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <utility>
 #include <vector>
 
+#include "core/assignment/fallback.hpp"
 #include "core/runs/attempt.hpp"
 #include "core/runs/stalls.hpp"
 #include "decisions/tasks/life.hpp"
@@ -128,12 +130,15 @@ private:
     return record != nullptr && record->paused;
   }
 
-  /// Returns the least loaded worker that has room for the task, or null.
+  /// Returns the least loaded worker that has room for the task, or null. Fallbacks come last.
   open_worker* free_worker(const open_task& task, const std::string& from) {
+    const auto rank = [&](const open_worker& to) {
+      return std::pair{is_fallback(task, to), to.load};
+    };
     open_worker* best = nullptr;
     for (auto& to : workers_) {
       if (to.id == from || obstacle_to(task, to) != obstacle::none) continue;
-      if (best == nullptr || to.load < best->load) best = &to;
+      if (best == nullptr || rank(to) < rank(*best)) best = &to;
     }
     return best;
   }
