@@ -24,6 +24,9 @@ sections:
       action: Give the handler's blocking calls a timeout. A restart of the process frees the slot.
     scheduler_handler_returned:
       meaning: A hung actor of a pool has ended, and the pool offers its slot again.
+    scheduler_pool_takes_all_jobs:
+      meaning: A pool of actors without `jobs` has got the tasks of a second job.
+      action: Set the pool's `jobs`. The pattern `*` takes all jobs on purpose.
     scheduler_retry_overlaps:
       meaning: A pool starts a task's retry although the actor of an earlier attempt is still hung.
     scheduler_load_unknown:

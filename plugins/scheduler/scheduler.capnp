@@ -363,6 +363,7 @@ struct TaskDetails {
   waitForChildren @21 :Bool $Recipe.addedIn(8);
   cronEnvironment @22 :Bool $Recipe.addedIn(8);
   started @23 :Bool $Recipe.addedIn(8);  # A worker has reported the start of the last attempt.
+  resultMasked @24 :Bool $Recipe.addedIn(8);  # The result has *** in place of a secret's value.
 }
 
 struct EvictionRecord {

@@ -1,6 +1,7 @@
 #include "codec/result_fields.hpp"
 
 #include "codec/amounts.hpp"
+#include "core/runs/masked_result.hpp"
 
 namespace scheduler {
 namespace {
@@ -135,6 +136,7 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   to.setWaitForChildren(task.definition.wait_for_children);
   to.setCronEnvironment(task.definition.cron_environment);
   to.setStarted(!record.attempts.empty() && record.attempts.back().started != 0);
+  to.setResultMasked(has_masked_result(record));
 }
 
 void put_fields(const job_status& job, wire::JobFacts::Builder to) {

@@ -19,14 +19,13 @@
 #include <kj/async-unix.h>
 
 #include <troupe/client/recipe.hpp>
-#include <troupe/client/token.hpp>
 #include <troupe/client/unfiltered_network.hpp>
 #include <troupe/commands/connecting.hpp>
 #include <troupe/commands/reconnector.hpp>
 #include <troupe/commands/shutdown_signals.hpp>
 #include <troupe/config/diagnostic.hpp>
 
-#include "commands/hidden_variable.hpp"
+#include "commands/task_environment.hpp"
 #include "commands/task_names.hpp"
 #include "commands/worker_output.hpp"
 #include "core/znodes/text.hpp"
@@ -64,11 +63,11 @@ void require_name(const std::string& option, const std::string& word) {
                           " is not a name; write 1 to 64 of the characters a-z, A-Z, 0-9, _ and -");
 }
 
-/// The host's name and the process id, so that workers do not collide.
-std::string default_worker_name() {
+/// The prefix, the host's name and the process id, so that workers do not collide.
+std::string default_worker_name(const std::string& prefix = {}) {
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
-  auto name = std::string{host.data()}.substr(0, 48);
+  auto name = (prefix + std::string{host.data()}.substr(0, 48)).substr(0, 56);
   std::replace_if(
       name.begin(), name.end(), [](char c) { return !scheduler::is_name({&c, 1}); }, '-');
   return name + "-" + std::to_string(::getpid());
@@ -197,9 +196,24 @@ std::vector<std::string> allowed_env_of(const worker_options& options) {
   return names;
 }
 
-/// Makes the first connection. An unreachable server is reported as it is by every other command,
-/// unless `--max-outage` asks the worker to wait longer.
-std::string find_worker_mount(const workers::worker_settings& settings, const std::string& chosen) {
+/// A team owns only the names that begin with its own. Returns the default name with the user's in
+/// front if the user needs that, and otherwise the default name.
+std::string permitted_worker_name(client::blocking_session& session, const std::string& mount) {
+  const auto is_denied = [&](const std::string& name) {
+    const read_op read{get_data_op{mount + "/workers/" + name}};
+    return session.run(read).why.what == client::fault::no_auth;
+  };
+  auto plain = default_worker_name();
+  if (!is_denied(plain)) return plain;
+  for (const auto& [scheme, id] : session.identities())
+    if (auto name = default_worker_name(id + "-"); scheme == "user" && !is_denied(name))
+      return name;
+  return plain;
+}
+
+/// Makes the first connection, and sets the mount and the default name. An unreachable server is
+/// reported as it is by every other command, unless `--max-outage` asks the worker to wait longer.
+void complete_from_server(workers::worker_settings& settings, const worker_options& options) {
   using clock = std::chrono::steady_clock;
   const auto& connection = settings.connection;
   const auto started = clock::now();
@@ -215,8 +229,9 @@ std::string find_worker_mount(const workers::worker_settings& settings, const st
                         (settings.max_outage ? "" : ". To wait for it, pass --max-outage TIME"));
   }
   const auto mounts = session.call([](client::session& one) { return one.mounts(); });
-  session.close();
-  return scheduler_mount(chosen, mounts);
+  const auto closing = kj::defer([&session] { session.close(); });
+  settings.mount = scheduler_mount(options.mount, mounts);
+  if (options.name.empty()) settings.name = permitted_worker_name(session, settings.mount);
 }
 
 kj::Promise<void> handle_signals(shutdown_signals& signals, kj::UnixEventPort::FdObserver& observer,
@@ -242,11 +257,10 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   settings.max_outage = outage_limit(options.max_outage_s);
   settings.kill_after = static_cast<scheduler::duration>(options.kill_after_s * 1000);
   settings.takeover_key = workers::random_takeover_key();
-  const hidden_variable token{client::token_variable}, token_file{client::token_file_variable};
-  const hidden_variable login{"TROUPE_AUTH"};
-  // A task whose assignment has no fire time must not inherit one.
-  const hidden_variable fire_time{"TROUPE_FIRE_TIME"}, date{"TROUPE_DATE"};
-  settings.mount = find_worker_mount(settings, options.mount);
+  const task_environment environment{settings.connection};
+  for (const auto& warning : environment.warnings())
+    at.err << "troupe: warning: " << warning << '\n';
+  complete_from_server(settings, options);
   background_log log{at.show, at.err};  // It outlives `signals`, so a signal can end its last wait.
   shutdown_signals signals{"running tasks finish first"};
   const client::quiet_lookups quiet;
@@ -262,13 +276,13 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
     code = exit_failure;
     fault.fulfiller->fulfill();
   };
-  workers::process_launcher launcher{{options.program, settings.name,
-                                      static_cast<int>(settings.kill_after),
-                                      [&log](const std::string& line) { log.error(line); },
-                                      on_fault, log_directory, secrets_directory, allowed_env},
-                                     io.unixEventPort,
-                                     timer,
-                                     signals.blocked()};
+  workers::process_launcher launcher{
+      {options.program, settings.name, static_cast<int>(settings.kill_after),
+       [&log](const std::string& line) { log.error(line); }, on_fault, log_directory,
+       secrets_directory, allowed_env, environment.replacements()},
+      io.unixEventPort,
+      timer,
+      signals.blocked()};
   worker_output output{settings, options.shell, log};
   workers::worker worker{settings, {*network, timer, std::random_device{}()}, launcher, output};
   const auto draining = fault.promise.then([&worker] { worker.drain(); }).eagerlyEvaluate(nullptr);
@@ -317,9 +331,8 @@ workers::worker_settings checked_settings(const worker_options& options) {
     throw usage_error("troupe: worker", "write either --shell, to run each task's `command`, or "
                                         "-- PROGRAM, to run one program for every task");
   if (!options.shell) require_executable(options.program.front());
-  const auto name = options.name.empty() ? default_worker_name() : options.name;
-  require_name("--name", name);
-  return {{}, {}, name, record_of(options)};
+  if (!options.name.empty()) require_name("--name", options.name);
+  return {{}, {}, options.name, record_of(options)};
 }
 
 }  // namespace
@@ -350,7 +363,8 @@ void add_worker_verb(command_host& host) {
       .add_option("--job,--jobs", options->jobs,
                   "Run only tasks of this job; the name may end in *")
       ->type_name("NAME");
-  command.add_option("--name", options->name, "The worker's name (default: HOST-PID)");
+  command.add_option("--name", options->name,
+                     "The worker's name (default: HOST-PID, or for a team TEAM-HOST-PID)");
   command
       .add_option("--kill-after", options->kill_after_s,
                   "The time from SIGTERM to SIGKILL for a stopped command (default: 10s)")

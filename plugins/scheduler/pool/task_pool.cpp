@@ -17,6 +17,7 @@
 
 #include "pool/conversions.hpp"
 #include "pool/hung_log.hpp"
+#include "pool/job_notices.hpp"
 #include "pool/load_reader.hpp"
 #include "pool/shared_outbox.hpp"
 #include "worker/core/attempt_table.hpp"
@@ -265,15 +266,8 @@ private:
   void prepare_command(attempts::attempt_id id, const ::scheduler::task_name& name,
                        const attempts::task_inputs& inputs, bool has_labels) {
     if (inputs.was_started) return table_.prepared(id, inputs);
-    const auto* const reason = has_labels ? unused_command : returned_command;
-    if (std::exchange(last_notice_, name.job + reason) != name.job + reason) {
-      sdk::log::warning("scheduler_command_unused",
-                        {{"worker", pool_.worker},
-                         {"task", ::scheduler::entry_of(name)},
-                         {"reason", reason},
-                         {"do", has_labels ? "remove the task's command, or change its labels"
-                                           : "set the pool's `jobs`, or upgrade the servers"}});
-    }
+    notices_.command_unused(pool_.worker, name, has_labels ? unused_command : returned_command,
+                            has_labels);
     if (has_labels) return table_.prepared(id, inputs);
     table_.decline(id, returned_command);
   }
@@ -295,6 +289,7 @@ private:
 
   void start_attempt(attempts::attempt_id id) {
     const auto& entry = table_.assignment(id);
+    if (pool_.jobs.empty()) notices_.got_job(pool_.worker, entry.task.job);
     const auto secrets = attempts::read_secrets(pool_.secrets_dir, entry.secrets);
     if (!secrets) {
       // `advance` is the caller, and is not re-entrant.
@@ -480,7 +475,7 @@ private:
   ::scheduler::worker_record offer_;  ///< The table's part of the newest registration.
   bool is_offer_due_ = false;         ///< The scheduler has not acknowledged `offer_`.
   bool is_key_refused_ = false;       ///< The leader does not know takeover keys.
-  std::string last_notice_;  ///< The job and the reason of the last warning about a command.
+  job_notices notices_;
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "core/runs/job_inputs.hpp"
+#include "core/runs/masked_result.hpp"
 
 namespace scheduler::worker {
 namespace {
@@ -127,8 +128,9 @@ private:
       auto record = record_from<task_record>(path, bytes);
       for (std::uint32_t i = 0; record.expanded && i < record.items; ++i)
         unread_.push_back(name + "~" + std::to_string(i));
-      if (!record.expanded && record.state == task_state::succeeded)
-        inputs_.upstream[name] = std::move(record.result);
+      if (record.expanded || record.state != task_state::succeeded) return;
+      if (has_masked_result(record)) inputs_.masked_upstream.insert(name);
+      inputs_.upstream[name] = std::move(record.result);
     });
   }
 

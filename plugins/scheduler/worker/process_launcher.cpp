@@ -215,6 +215,9 @@ private:
     all.insert(directory_.variables().begin(), directory_.variables().end());
     all.insert(secrets_.begin(), secrets_.end());
     all.insert(task.env.begin(), task.env.end());
+    all.insert(settings.default_env.begin(), settings.default_env.end());
+    if (!inputs.masked_upstream.empty())  // No unfinished line precedes the remark.
+      add_to_logs(log_remark(masked_upstream_warning(inputs.masked_upstream)).substr(1));
     // A job must not change where and how the worker's own program runs.
     const bool is_like_cron = inputs.cron_environment && settings.program.empty();
     if (is_like_cron) add_cron_variables(all);

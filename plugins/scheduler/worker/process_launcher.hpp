@@ -30,6 +30,7 @@ struct process_settings {
   std::string secrets_directory = {};
   /// The only names of `env` and `secrets` that a task may give to `program`.
   std::vector<std::string> allowed_env = {};
+  variables default_env = {};  ///< A task's `env` and `secrets` override these.
 };
 
 /// Passes a task's data as environment variables and files, never as part of a command line.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"sync/atomic"
+
+	"troupe.example/troupe/internal/temporary"
 )
 
 var tokenPattern = regexp.MustCompile(`^[!-~]+$`)
@@ -21,7 +23,7 @@ func (l *login) configure(o Options) error {
 	if o.Token != "" && o.TokenFile != "" || o.User != "" && o.Token+o.TokenFile != "" {
 		return newError(ErrBadRequest, "set only one of Token, TokenFile and User")
 	}
-	if o.Token+o.TokenFile+o.User == "" {
+	if o.Token+o.TokenFile+o.User == "" && !temporary.HasForeignToken(o.Servers) {
 		o.Token, o.TokenFile = os.Getenv("TROUPE_AUTH_TOKEN"), os.Getenv("TROUPE_AUTH_TOKEN_FILE")
 	}
 	header := ""

@@ -41,6 +41,8 @@ type Task struct {
 	masking     string // How far masking may change the result. Empty below feature level 5.
 	commandNote string
 
+	hasReadMasked atomic.Bool // The log has warned of a masked upstream result.
+
 	parameters     []byte
 	parametersErr  error
 	unsentProgress atomic.Pointer[[]byte]
@@ -79,8 +81,13 @@ func (t *Task) Progress(value []byte) {
 // Describe reads a task of the same run, such as an upstream one for its Result.
 // A FannedOut task has no Result; describe each of its Items as TASK~0, TASK~1 and so on.
 func (t *Task) Describe(ctx context.Context, task string) (api.TasksDescribeTaskResult, error) {
-	return t.worker.calls(t.worker).DescribeTask(ctx,
+	details, err := t.worker.calls(t.worker).DescribeTask(ctx,
 		api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: task})
+	if details.ResultMasked && task != t.Task && !t.hasReadMasked.Swap(true) {
+		fmt.Fprintf(t, "[troupe: warning: the result of task %s has *** in place of a secret's value; "+
+			"if this task needs that text, move the value from `secrets` to `env`]\n", task)
+	}
+	return details, err
 }
 
 // Write never waits for the network. Output that the log cannot hold replaces older output.
@@ -161,6 +168,7 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		t.releaseSlot()
 		return err
 	}
+	w.noteJob(t.Job)
 	w.unreported.Add(1)
 	defer w.unreported.Add(-1)
 	outcome, isGraceOver := t.execute(ctx, time.Duration(details.WorkerGraceMs)*time.Millisecond)

@@ -24,7 +24,7 @@ type WorkerOptions struct {
 	// SecretsDir has one file for each secret. Without it, the worker takes no task with secrets.
 	SecretsDir string
 
-	// NamePrefix replaces the host in the worker's unique name. A team passes its own name.
+	// NamePrefix begins the worker's unique name; by default the host, or a team's name.
 	NamePrefix string
 
 	// Resources are the amounts that the worker's tasks share.
@@ -64,12 +64,13 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 		options.SecretsDir = directory
 	}
 	options.Slots = orDefault(options.Slots, 1)
-	if options.NamePrefix == "" {
-		options.NamePrefix = hostName()
+	prefix := options.NamePrefix
+	if prefix == "" {
+		prefix = hostName()
 	}
 	// A lost session would keep the worker's name, and get new tasks, until it expires.
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
-		name:  fmt.Sprintf("%s-%d-%.6s", options.NamePrefix, os.Getpid(), randomID()),
+		name:  uniqueWorkerName(prefix),
 		turns: taskTurns{holders: map[string]*Task{}},
 		slots: make(chan struct{}, options.Slots), inbox: map[attemptKey]*Task{}}
 	var cancel context.CancelFunc
@@ -116,6 +117,7 @@ type worker struct {
 	unreported atomic.Int64 // The attempts whose handler runs, or whose outcome is not yet reported.
 
 	lastWarning atomic.Value // The job and the note of the last warning about a command.
+	jobs        jobCheck
 
 	// The replies to polls and reports arrive in any order. If an outdated one lists an ended attempt,
 	// the scheduler refuses the second start.
@@ -275,16 +277,8 @@ func (w *worker) withdraw(key attemptKey) {
 // store a record as it is. The features therefore take effect as soon as the servers are upgraded.
 func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool) error {
 	options, features := w.options, "env"
-	var resources []api.TasksAmount
-	for name, amount := range options.Resources {
-		resources = append(resources, api.TasksAmount{Name: name, Amount: api.Ptr(amount)})
-	}
-	// A server checks settings more strictly than a record. They lack the features, so the worker
-	// takes no task yet.
 	if w.session.Load() == nil {
-		if err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Draining: api.Ptr(true),
-			Slots: api.Ptr(int64(options.Slots)), Labels: options.Labels, Jobs: options.Jobs,
-			Resources: resources}); err != nil {
+		if err := w.claimName(ctx, tasks); err != nil {
 			return err
 		}
 	}

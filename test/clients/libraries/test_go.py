@@ -116,6 +116,7 @@ class Manual(PythonCase):
         (self.project / "main_test.go").write_text(temporary.example("go"))
         run("go", "test", "-c", "-vet=off", "-o", "tests", ".", cwd=self.project)
         self.assertIn("--- PASS: TestCreate", run("./tests", "-test.v", cwd=self.project,
+                                                  TROUPE_AUTH_TOKEN="of-another-server",
                                                   TROUPE_PROGRAM=servers.troupe_program()))
         for program, error in temporary.START_ERRORS.items():
             output = run("./tests", cwd=self.project, code=1, TROUPE_PROGRAM=program)

@@ -46,7 +46,8 @@ class Package(unittest.TestCase):
             return subprocess.run(
                 ["java", *servers.JVM_FLAGS, f"-Djava.io.tmpdir={project}", "-cp",
                  f"{installed('java')}/lib/*", "LockTest.java"], cwd=project, check=False,
-                env=environment({"TROUPE_PROGRAM": program}), text=True, stdout=subprocess.PIPE,
+                env=environment({"TROUPE_PROGRAM": program, "TROUPE_AUTH_TOKEN": "of-another"}),
+                text=True, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, timeout=BUILD_DEADLINE_S).stdout
 
         for program, error in temporary.START_ERRORS.items():

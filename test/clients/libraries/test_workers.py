@@ -20,6 +20,9 @@ class Workers(ScenarioCase):
             (folder / name).write_bytes(content.encode())
         return folder
 
+    def define(self, job, *tasks):
+        self.cluster.call("tasks", "define_job", job={"name": job, "tasks": tasks})
+
     def test_log(self):
         self.play(self.log)
 
@@ -63,6 +66,50 @@ class Workers(ScenarioCase):
             summary = self.cluster.call("tasks", "describe_run", job=client.name, run=run)
             self.assertRegex(summary["tasks"][0]["attempts"][0]["worker"], r"^team-\d+-\w+$")
             worker.finish()
+
+        self.play(scenario)
+
+    def test_a_teams_worker_needs_no_prefix(self):
+        def scenario(client):
+            team = f"team-of-{client.name}"
+            client.connect_securely(token=self.cluster.access.add_user(
+                team, f"read,write /troupe/tasks/workers/{team}-*",
+                f"read /troupe/tasks/jobs/{client.name}")).result()
+            self.define(client.name, {"name": "only", "labels": [client.name]})
+            worker = client.send("work", label=client.name, secrets_dir="", default_name=True)
+            run = client.start_run()
+            worker.next("task")
+            summary = self.cluster.call("tasks", "describe_run", job=client.name, run=run)
+            self.assertRegex(summary["tasks"][0]["attempts"][0]["worker"], rf"^{team}-\d+-\w+$")
+            worker.finish()
+
+        self.play(scenario)
+
+    def test_a_refused_name_recommends_a_prefix(self):
+        def scenario(client):
+            client.connect_securely(token=self.cluster.access.add_user(
+                f"user-of-{client.name}", "read,write /troupe/tasks/workers/other-*")).result()
+            worker = client.send("work", label="any", secrets_dir="", default_name=True)
+            error = worker.next("error")
+            self.assertEqual(error["code"], "no_auth")
+            self.assertRegex(error["message"], "(?i)name_?prefix that the user owns")
+
+        self.play(scenario)
+
+    def test_the_log_warns_of_a_masked_upstream_result(self):
+        def scenario(client):
+            client.connect_securely().result()
+            worker = client.work(secrets_dir=self.secrets_dir(NAME="app"))
+            labels = {"labels": [client.name]}
+            self.define(client.name, {"name": "up", "secrets": ["NAME"], **labels},
+                        {"name": "only", "depends_on": ["up"], "payload": "read up", **labels})
+            for result, read in (("as app", "as ***"), ("as ***", "as ***")):
+                run = client.start_run()
+                worker.next("task")
+                worker.finish(result)
+                self.assertEqual(client.outcome(run), (1, read))
+                warning = "warning: the result of task up has ***"
+                self.assertEqual(warning in client.task_log(run, 1), result != read)
 
         self.play(scenario)
 

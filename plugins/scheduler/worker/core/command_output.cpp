@@ -5,6 +5,8 @@
 
 #include <troupe/base/text.hpp>
 
+#include "core/runs/masked_result.hpp"
+
 namespace scheduler::worker {
 namespace {
 
@@ -55,8 +57,16 @@ std::string account_for_masking(report_text& report, masking result, masking all
     return log_remark(report.body);
   }
   if (result == masking::none) return {};
-  report.note = "masked a secret in the result";
+  report.note = masked_result_note;
   return log_remark(report.note);
+}
+
+std::string masked_upstream_warning(const std::set<std::string>& tasks) {
+  const auto others = tasks.size() - 1;
+  return "warning: the result of task " + *tasks.begin() +
+         (others == 0 ? "" : " (and of " + std::to_string(others) + " more)") +
+         " has *** in place of a secret's value; if this task needs that text, move the value from "
+         "`secrets` to `env`";
 }
 
 void command_output::add_stdout(std::string_view bytes) {

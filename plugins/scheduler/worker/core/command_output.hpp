@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -44,6 +45,9 @@ report_text failure_report(std::string error_class, std::string message);
 /// are masked, or its result beyond `allowed`. Returns a text for the attempt's log, or "".
 std::string account_for_masking(report_text& report, masking result, masking allowed,
                                 bool has_masked_items);
+
+/// Returns the remark for a task that depends on these masked results. There is at least one.
+std::string masked_upstream_warning(const std::set<std::string>& tasks);
 
 /// Returns a remark of the worker as a line of an attempt's log.
 std::string log_remark(const std::string& remark);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ struct task_inputs {
   masking result_masking = masking::any, stdout_masking = masking::any;
   bool wait_for_children = false, cron_environment = false;
   std::string key = {}, tenant = {};  ///< Of the run.
+  /// The names in `upstream` whose results have `***` in place of a secret.
+  std::set<std::string> masked_upstream = {};
 };
 
 /// What the scheduler returns as a task's details: all inputs but the upstream results.

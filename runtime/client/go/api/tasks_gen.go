@@ -297,6 +297,8 @@ type TasksTaskDetails struct {
 	// Why the task is in that state.
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
+	// The result has *** in place of a secret's value.
+	ResultMasked bool `json:"result_masked"`
 	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
 	// is empty before release 0.8.0 and below level 5, where `stdout_masking`, `wait_for_children`,
 	// `cron_environment` and `started` are unset too.
@@ -714,6 +716,8 @@ type TasksDescribeTaskResult struct {
 	// Why the task is in that state.
 	Reason string `json:"reason"`
 	Result []byte `json:"result"`
+	// The result has *** in place of a secret's value.
+	ResultMasked bool `json:"result_masked"`
 	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
 	// is empty before release 0.8.0 and below level 5, where `stdout_masking`, `wait_for_children`,
 	// `cron_environment` and `started` are unset too.

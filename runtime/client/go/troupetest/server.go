@@ -6,8 +6,11 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
+
+	"troupe.example/troupe/internal/temporary"
 )
 
 const startTimeout = time.Minute
@@ -52,5 +55,8 @@ func Start(t testing.TB, settings ...string) Server {
 		t.Fatalf("%s run --temporary did not start:\n%s", program, &log)
 	}
 	t.Cleanup(stop)
+	if !strings.Contains(strings.Join(settings, " "), "tokens_file") {
+		t.Cleanup(temporary.Started(server.HTTP))
+	}
 	return server
 }

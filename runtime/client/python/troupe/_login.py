@@ -13,6 +13,15 @@ from ._tls import File
 
 MAX_TOKEN_FILE_BYTES = 4096
 
+#: The token variables that each running TemporaryServer, by its address, cannot know.
+foreign_tokens: dict[str, tuple[str | None, str | None]] = {}
+
+
+def token_variables() -> tuple[str | None, str | None]:
+    """Returns the environment's token and token file. At most one of them is set."""
+    token = os.environ.get("TROUPE_AUTH_TOKEN") or None
+    return token, None if token else os.environ.get("TROUPE_AUTH_TOKEN_FILE") or None
+
 
 class CleartextTokenWarning(UserWarning):
     """A token is sent to another machine without TLS."""
@@ -45,13 +54,13 @@ class Login:
     """Without any argument, the token comes from TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE."""
 
     def __init__(self, auth: tuple[str, str] | None, token: str | None,
-                 token_file: File | None) -> None:
+                 token_file: File | None, urls: Sequence[str] = ()) -> None:
         given = sum(value is not None for value in (auth, token, token_file))
         if given > 1:
             raise ValueError("pass either auth or token or token_file")
-        if given == 0:
-            token = os.environ.get("TROUPE_AUTH_TOKEN") or None
-            token_file = None if token else os.environ.get("TROUPE_AUTH_TOKEN_FILE") or None
+        addresses = (url.removeprefix("http://") for url in urls)
+        if given == 0 and token_variables() not in map(foreign_tokens.get, addresses):
+            token, token_file = token_variables()
         self._file = token_file
         self._has_token = bool(token or token_file or (auth and auth[1].startswith("troupe_")))
         self.header: str | None = None

@@ -57,7 +57,39 @@ class TaskLog:
             return self._written - len(data), bytes(data)
 
 
-_current_log: contextvars.ContextVar[TaskLog | None] = contextvars.ContextVar("log", default=None)
+class _Capture:
+    """Copies one task's output to its log, and masks what goes on to the process's own streams."""
+
+    def __init__(self, task_log: TaskLog) -> None:
+        self._log = task_log
+        self._mutex = PerProcess(threading.RLock)  # Other threads can share the task's context.
+        self._streams: dict[_Tee, MaskedStream] = {}
+        self._has_ended = False
+
+    def write(self, tee: "_Tee", text: str) -> int:
+        self._log.write(text)
+        if not self._log._mask.values:
+            return tee.original.write(text)
+        with self._mutex():
+            if tee not in self._streams:
+                self._streams[tee] = MaskedStream(self._log._mask)
+            self._pass_on(tee, text)
+        return len(text)
+
+    def end(self) -> None:
+        """Writes the text that was held back as the possible start of a secret."""
+        with self._mutex():
+            self._has_ended = True
+            for tee in list(self._streams):
+                with contextlib.suppress(OSError, ValueError):  # A closed stream fails no task.
+                    self._pass_on(tee, "")
+
+    def _pass_on(self, tee: "_Tee", text: str) -> None:
+        masked = self._streams[tee].feed(text.encode(errors="surrogatepass"), self._has_ended)
+        tee.original.write(masked.decode(errors="surrogatepass"))
+
+
+_capture: contextvars.ContextVar[_Capture | None] = contextvars.ContextVar("log", default=None)
 
 
 class _Tee:
@@ -67,8 +99,8 @@ class _Tee:
         self.original = stream
 
     def write(self, text: str) -> int:
-        if (task_log := _current_log.get()) is not None:
-            task_log.write(text)
+        if (capture := _capture.get()) is not None:
+            return capture.write(self, text)
         return self.original.write(text)
 
     def writelines(self, lines: Iterable[str]) -> None:
@@ -160,7 +192,8 @@ class LogSender:
 @contextlib.contextmanager
 def capturing(task_log: TaskLog) -> Iterator[None]:
     """Logs the output and the exception of this thread or asyncio task."""
-    token = _current_log.set(task_log)
+    capture = _Capture(task_log)
+    token = _capture.set(capture)
     try:
         with _standard_streams:
             yield
@@ -172,4 +205,5 @@ def capturing(task_log: TaskLog) -> Iterator[None]:
         task_log.write("".join(traceback.format_exception(type(error), error, frames)))
         raise
     finally:
-        _current_log.reset(token)
+        _capture.reset(token)
+        capture.end()

@@ -6,6 +6,8 @@ import subprocess
 import tempfile
 import threading
 
+from ._login import foreign_tokens, token_variables
+
 __all__ = ["TemporaryServer"]
 
 _START_TIMEOUT = 60
@@ -38,6 +40,8 @@ class TemporaryServer:
         self.http: str = addresses["http"]
         self.zookeeper: str = addresses["zookeeper"]
         self.native: str = addresses["native"]
+        if not any("tokens_file" in setting for setting in settings):
+            foreign_tokens[self.http] = token_variables()
 
     def _read_line(self) -> bytes:
         assert self._process.stdout is not None
@@ -51,6 +55,7 @@ class TemporaryServer:
 
     def close(self) -> None:
         """Ends the server, which loses all its data."""
+        foreign_tokens.pop(getattr(self, "http", ""), None)  # A failed start has no address.
         self._process.kill()
         self._process.wait()
 

@@ -32,9 +32,9 @@ def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | 
         raise ValueError("timeout and session_timeout must be positive numbers of seconds")
     if max_outage is not None and not max_outage >= 0:
         raise ValueError("max_outage must be zero or more seconds, or None for no limit")
-    urls = servers.split(",") if isinstance(servers, str) else servers
+    urls = servers.split(",") if isinstance(servers, str) else list(servers)
     context = new_context(*tls) if any(value is not None for value in tls) else None
-    login = Login(auth, token, token_file)
+    login = Login(auth, token, token_file, urls)
     transport = Transport(port, urls, login, timeout, context)
     login.warn_if_exposed(transport.connections.members)
     return transport, Limits(session_timeout, max_outage)

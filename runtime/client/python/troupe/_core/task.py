@@ -63,6 +63,7 @@ class Task:
         self._assignment = assignment
         self._details: Json = {}  # From `describe_task`. Empty if the worker may not read them.
         self._progress = b""
+        self._has_read_masked = False
 
     async def parameters(self) -> bytes:
         """Returns the parameters of the run."""
@@ -93,7 +94,7 @@ class Task:
         if is_fanned_out(details):
             log.warning("%s is fanned out, so its own result is empty; call `results_of`",
                         self._title(task))
-        return checked_result(details, self._title(task))
+        return self._result_in(details, task)
 
     async def results_of(self, task: str) -> list[bytes]:
         """Reads one result for each item of an upstream task, or its only one if it has no fan-out.
@@ -102,8 +103,16 @@ class Task:
         """
         details = await self._describe(task)
         if not is_fanned_out(details):
-            return [checked_result(details, self._title(task))]
+            return [self._result_in(details, task)]
         return [await self.result_of(f"{task}~{index}") for index in range(details["items"])]
+
+    def _result_in(self, details: Json, task: str) -> bytes:
+        if details.get("result_masked") and not self._has_read_masked:
+            self._has_read_masked = True
+            self.log.write(f"[troupe: warning: the result of task {task} has *** in place of a "
+                           "secret's value; if this task needs that text, move the value from "
+                           "`secrets` to `env`]\n")
+        return checked_result(details, self._title(task))
 
     def _set_details(self, details: Json) -> None:
         self._details = details

@@ -203,6 +203,7 @@ class Attempt:
             sender.start(returned)
 
         self.has_work, began = True, time.monotonic()
+        self._registration.jobs.note(self.task.job)
         try:
             self.task.secrets = {name: read_secret(self._registration.secrets_dir, name)
                                  for name in self._secret_names}

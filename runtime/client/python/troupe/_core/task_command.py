@@ -1,8 +1,10 @@
-"""Decides what a worker does with a task that has a `command`, which its function does not run."""
+"""Notices the tasks that a worker's function was probably not written for."""
 
+import threading
 from collections.abc import Awaitable, Callable
 
 from .._errors import Error
+from .._fork import PerProcess
 from .._log import log
 from .._values import Json
 
@@ -23,6 +25,24 @@ async def definition_of(call: Callable[..., Awaitable[Json]], job: str, run: str
         return {}
     return next((defined for defined in (found.get("definition") or {}).get("tasks", ())
                  if defined["name"] == task.partition("~")[0]), {})
+
+
+class JobCheck:
+    """Warns once when a worker without `jobs` gets a second job."""
+
+    def __init__(self, names_jobs: bool) -> None:
+        self._mutex = PerProcess(threading.Lock)
+        self._is_silent = names_jobs
+        self._first = ""
+
+    def note(self, job: str) -> None:
+        with self._mutex():
+            self._first = self._first or job
+            if self._is_silent or job == self._first:
+                return
+            self._is_silent = True
+        log.warning('a worker without `jobs` runs one function for the jobs %s and %s; set its '
+                    '`jobs`, or take all jobs on purpose with jobs=["*"]', self._first, job)
 
 
 class CommandCheck:

@@ -14,11 +14,17 @@ from .._log import log
 from .._values import Json
 from .components import Component, name_of
 from .session import RenewedSession, Session, Sessions
-from .task_command import CommandCheck
+from .task_command import CommandCheck, JobCheck
+from .transport import Request
 from .worker_load import Load, LoadMeter
 from .worker_slots import Offer
 
 SESSION_CHECK_S = 0.25
+PREFIX = r"[A-Za-z0-9_-]{1,40}"
+
+
+def _unique_name(prefix: str) -> str:
+    return f"{prefix}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
 
 
 class Registration:
@@ -32,6 +38,7 @@ class Registration:
         self.origin = Origin()
         self.secrets_dir = secrets_dir
         self.commands = CommandCheck(self.call, bool(settings["labels"]))
+        self.jobs = JobCheck(names_jobs="jobs" in settings)
         self._sessions = sessions
         self._is_draining = False  # As the scheduler knows it.
         # A lost session would keep the name, and get new tasks, until it expires.
@@ -39,7 +46,8 @@ class Registration:
         self._component = component
         self._settings = settings
         host = re.sub(r"[^A-Za-z0-9]", "-", socket.gethostname())[:40]
-        self._name = f"{name_prefix or host}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
+        self._name = _unique_name(name_prefix or host)
+        self._has_own_prefix = bool(name_prefix)
         self._closed = self.port.event()
         self.load = LoadMeter(self.port, load, self._closed)
         self._sent_load: int | None = None  # None if the last registration has failed.
@@ -56,10 +64,8 @@ class Registration:
         session = await self._own()
         sent, self.offer = self.offer, offer()
         if (session, is_draining) != (self.session, self._is_draining):
-            # A server checks settings more strictly than a record. They lack the features, so the
-            # worker takes no task yet.
             if self.session is None:
-                await self.call_in(session, "register", **self._settings, draining=True)
+                await self._claim_name(session)
             await self._register(session, is_draining)
             self.session, self._is_draining = session, is_draining
         elif self.has_new_load or self.offer != sent:
@@ -73,6 +79,33 @@ class Registration:
                     log.warning("the worker goes on, but cannot update its load or slots: %s",
                                 error)
         return session
+
+    async def _claim_name(self, session: Session) -> None:
+        """A team owns only the names that begin with its own, so that is the second choice."""
+        async def claim() -> None:
+            # A server checks settings more strictly than a record. They lack the features, so the
+            # worker takes no task yet.
+            await self.call_in(session, "register", **self._settings, draining=True)
+
+        if self._has_own_prefix:
+            return await claim()
+        try:
+            try:
+                await claim()
+            except NoAuth:
+                if not (user := await self._user()):
+                    raise
+                self._name = _unique_name(user)
+                await claim()
+        except NoAuth as error:
+            error.args = (f"{error}, or pass a name_prefix that the user owns",)
+            raise
+
+    async def _user(self) -> str:
+        """Returns "" unless the client has a user whose name can begin that of a worker."""
+        reply = await self._sessions._transport.send(Request("GET", "/v1/identity", is_write=False))
+        return next((str(each["id"]) for each in reply.json()["identities"]
+                     if each["scheme"] == "user" and re.fullmatch(PREFIX, each["id"])), "")
 
     def _warn_if_blocked(self) -> None:
         session = self.session

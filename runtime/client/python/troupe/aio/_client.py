@@ -203,7 +203,7 @@ class Client(client.Client):
         CancelledError when `task.cancelled` is set. Only a worker with a `secrets_dir` takes tasks
         that have secrets.
 
-        `name_prefix` replaces the host in the worker's unique name. A team passes its own name.
+        `name_prefix` begins the worker's unique name; by default the host, or a team's name.
 
         `resources` are the amounts that the worker's tasks share. The scheduler prefers workers
         with a low `load`: a number, or a function that is called every second. A function that

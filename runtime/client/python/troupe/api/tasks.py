@@ -420,6 +420,7 @@ class TaskDetails:
         level 5.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
+    result_masked: The result has *** in place of a secret's value.
     result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
         else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
         `wait_for_children`, `cron_environment` and `started` are unset too.
@@ -446,6 +447,7 @@ class TaskDetails:
     progress: bytes
     reason: str
     result: bytes
+    result_masked: bool = False
     result_use: str = ""
     started: bool = False
     state: str
@@ -809,6 +811,7 @@ class DescribeTaskResult:
         level 5.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
+    result_masked: The result has *** in place of a secret's value.
     result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
         else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
         `wait_for_children`, `cron_environment` and `started` are unset too.
@@ -835,6 +838,7 @@ class DescribeTaskResult:
     progress: bytes
     reason: str
     result: bytes
+    result_masked: bool = False
     result_use: str = ""
     started: bool = False
     state: str

@@ -16,7 +16,7 @@ HAND_WRITTEN = {"read_znode", "write_znode", "delete_znode", "watch", "open_sess
 RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json", "JsonNode",
                   "List", "Literal", "Long", "None", "Route", "Sequence", "String", "True"}
 COMMAND_FIELDS = {"cron_environment", "result_use", "started", "stdout_masking",
-                  "wait_for_children"}
+                  "wait_for_children", "result_masked"}
 # Fields that shipped result types have gained, with one set for each release that added any.
 # Programs that construct such a type, as tests do, need not give them.
 ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"details"}, {"brief"}],

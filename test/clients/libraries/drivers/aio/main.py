@@ -218,12 +218,13 @@ class Command:
                                                stop=self.stopping, **delay, **options)
 
     async def work(self, secrets_dir, label="", job="", load_file="", concurrency=1, effects="",
-                   json=False):
+                   json=False, default_name=False):
         async def load():
             return float(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
 
         @(self.client.job(job) if job else self.client).worker(
-            labels=[label] if label else [], secrets_dir=secrets_dir or None, name_prefix="team",
+            labels=[label] if label else [], secrets_dir=secrets_dir or None,
+            name_prefix="" if default_name else "team",
             resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
         async def worker(task):
             self.attempt = task
@@ -234,6 +235,8 @@ class Command:
             data = (task.payload or await task.parameters()).decode()
             if data.startswith("await "):
                 return await self._await_in_handler(data)
+            if data.startswith("read "):
+                return await task.result_of(data.split()[1])
             is_deaf = data.startswith("deaf") and task.attempt == 1
             result = await self._handle("task", is_deaf, data=data,
                                         attempt=task.attempt, env=task.env, secrets=task.secrets,

@@ -91,6 +91,9 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 func (c *command) work(ctx context.Context, client *troupe.Client) error {
 	options := troupe.WorkerOptions{SecretsDir: c.SecretsDir, NamePrefix: "team",
 		Resources: map[string]int64{"vans": 3}, LoadFunc: c.readLoad, Slots: c.Concurrency}
+	if c.DefaultName {
+		options.NamePrefix = ""
+	}
 	if c.Job != "" {
 		return client.Job(c.Job).Work(ctx, options, c.handleTask)
 	}
@@ -132,6 +135,10 @@ func (c *command) handleTask(ctx context.Context, task *troupe.Task) ([]byte, er
 			c.emit("cancelled", fields{})
 		}
 		return result, err
+	}
+	if words := strings.Fields(data); len(words) == 2 && words[0] == "read" {
+		upstream, err := task.Describe(ctx, words[1])
+		return upstream.Result, err
 	}
 	var input any
 	if c.JSON {

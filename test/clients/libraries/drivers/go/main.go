@@ -31,6 +31,7 @@ type command struct {
 	Counter, Message            string
 	Concurrency, Prefetch       int
 	SecretsDir                  string `json:"secrets_dir"`
+	DefaultName                 bool   `json:"default_name"`
 	LoadFile                    string `json:"load_file"`
 	Port, Count, Permits        int64
 	WaitMs                      int64 `json:"wait_ms"`

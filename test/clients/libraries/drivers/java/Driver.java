@@ -355,6 +355,7 @@ public final class Driver {
       String data =
           started.text().isEmpty() ? new String(started.parameters(), UTF_8) : started.text();
       if (data.startsWith("await ")) return awaitInHandler(data);
+      if (data.startsWith("read ")) return started.resultOf(data.split(" ")[1]);
       if (data.startsWith("deaf") && assignment.attempt() == 1) {
         sockets.put(data, new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
       }
@@ -371,7 +372,8 @@ public final class Driver {
     };
     var worker = command.has("job") ? client.job(text("job")).worker(handler)
         : client.worker(handler).labels(text("label"));
-    worker.namePrefix("team").resources(Map.of("vans", 3));
+    if (!command.has("default_name")) worker.namePrefix("team");
+    worker.resources(Map.of("vans", 3));
     worker.slots(command.path("concurrency").asInt(1));
     if (command.has("load_file")) {
       worker.load(() -> Double.parseDouble(Files.readString(Path.of(text("load_file")))));

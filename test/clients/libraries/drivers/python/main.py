@@ -213,12 +213,13 @@ class Command:
                                          stop=self.stopping, **delay, **options)
 
     def work(self, secrets_dir, label="", job="", load_file="", concurrency=1, effects="",
-             json=False):
+             json=False, default_name=False):
         def load():
             return float(pathlib.Path(load_file).read_bytes())
 
         @(self.client.job(job) if job else self.client).worker(
-            labels=[label] if label else [], secrets_dir=secrets_dir or None, name_prefix="team",
+            labels=[label] if label else [], secrets_dir=secrets_dir or None,
+            name_prefix="" if default_name else "team",
             resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
         def worker(task):
             self.attempt = task
@@ -228,6 +229,8 @@ class Command:
             data = (task.payload or task.parameters()).decode()
             if data.startswith("await "):
                 return self._await_in_handler(data)
+            if data.startswith("read "):
+                return task.result_of(data.split()[1])
             is_deaf = data.startswith("deaf") and task.attempt == 1
             cancelled = threading.Event() if is_deaf else task.cancelled
             result = self._handle(cancelled, "task", data=data,

@@ -165,6 +165,7 @@ final class Attempt implements Runnable {
       reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
       if (task.isCancelled || !readSecrets()) return false;
+      worker.noteJob(assignment.job());
       log = new TaskLog(task.secrets);
       task.log = new PrintStream(log, true, UTF_8);
       synchronized (this) { // `cancel` must not interrupt the thread before its start.

@@ -21,7 +21,7 @@ public final class Options {
   boolean waitsForServer;
   SSLContext tls;
   /** Supplies the Authorization header, or null. It is asked again after a rejection. */
-  Supplier<String> login = Options::bearerFromEnvironment;
+  private Supplier<String> login; // If it is null, the environment supplies the token.
 
   /** Without credentials, TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE supplies the token. */
   public Options() {}
@@ -113,6 +113,13 @@ public final class Options {
   static Duration positive(String name, Duration value) {
     if (value.toMillis() > 0) return value;
     throw new IllegalArgumentException(name + " must be at least 1 ms, not " + value);
+  }
+
+  /** Returns the source of the header Authorization, which gives null for no credentials. */
+  Supplier<String> loginFor(List<String> urls) {
+    if (login != null) return login;
+    return TemporaryServer.WITHOUT_TOKENS.containsAll(urls) ? () -> null
+        : Options::bearerFromEnvironment;
   }
 
   private static String bearerFromEnvironment() {

@@ -7,6 +7,7 @@ import java.io.PrintStream;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -23,6 +24,7 @@ public final class Task {
   volatile List<byte[]> items = List.of();
   volatile Secrets secrets = Secrets.NONE;
   volatile PrintStream log; // It is set before the handler starts.
+  private final AtomicBoolean hasReadMasked = new AtomicBoolean();
   private final Worker worker;
   private final Tasks.Assignment assignment;
 
@@ -94,7 +96,7 @@ public final class Task {
       Transport.LOG.log(WARNING,
           titleOf(task) + " is fanned out, so its own result is empty; call `resultsOf`");
     }
-    return TaskResults.checkedResult(details, titleOf(task));
+    return resultIn(details, task);
   }
 
   /**
@@ -104,7 +106,7 @@ public final class Task {
   public List<byte[]> resultsOf(String task) {
     var details = describe(task);
     if (!TaskResults.isFannedOut(details)) {
-      return List.of(TaskResults.checkedResult(details, titleOf(task)));
+      return List.of(resultIn(details, task));
     }
     return LongStream.range(0, details.items()).mapToObj(i -> resultOf(task + "~" + i)).toList();
   }
@@ -123,6 +125,15 @@ public final class Task {
 
   private Tasks.DescribeTaskResult details() {
     return details != null ? details : describe(assignment.task());
+  }
+
+  private byte[] resultIn(Tasks.DescribeTaskResult upstream, String task) {
+    if (upstream.resultMasked() && !hasReadMasked.getAndSet(true)) {
+      log.println("[troupe: warning: the result of task " + task + " has *** in place of a "
+          + "secret's value; if this task needs that text, move the value from `secrets` to "
+          + "`env`]");
+    }
+    return TaskResults.checkedResult(upstream, titleOf(task));
   }
 
   private String titleOf(String task) {

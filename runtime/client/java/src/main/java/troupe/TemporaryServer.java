@@ -8,12 +8,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /** A server for an application's tests, which runs as {@code troupe run --temporary}. */
 public final class TemporaryServer implements AutoCloseable {
   private static final long START_TIMEOUT_SECONDS = 60;
+  /** The URLs of the running servers that cannot know the environment's token. */
+  static final Set<String> WITHOUT_TOKENS = ConcurrentHashMap.newKeySet();
 
   private final Process process;
   private final JsonNode addresses;
@@ -45,7 +49,11 @@ public final class TemporaryServer implements AutoCloseable {
         throw new IOException(program + " run --temporary did not start:\n"
             + new String(Files.readAllBytes(log), StandardCharsets.UTF_8));
       }
-      return new TemporaryServer(process, addresses);
+      var server = new TemporaryServer(process, addresses);
+      if (!String.join(" ", settings).contains("tokens_file")) {
+        WITHOUT_TOKENS.add("http://" + server.http());
+      }
+      return server;
     } finally {
       Files.delete(log);
     }
@@ -93,6 +101,7 @@ public final class TemporaryServer implements AutoCloseable {
   /** Ends the server, which loses all its data. */
   @Override
   public void close() {
+    WITHOUT_TOKENS.remove("http://" + http());
     process.destroyForcibly().onExit().join();
   }
 }

@@ -79,7 +79,7 @@ final class Transport {
   Transport(String servers, Options options) {
     List<String> urls = options.urls(servers);
     timeout = options.timeout;
-    login = options.login;
+    login = options.loginFor(urls);
     authorization = login.get();
     members = new Members(urls, options.tlsFor(urls), threads,
         timeout.dividedBy(Math.min(urls.size(), MEMBERS_PER_TIMEOUT)));

@@ -6,12 +6,16 @@ import static java.util.stream.Collectors.joining;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
+import troupe.api.Server;
 import troupe.api.Tasks;
 
 /**
@@ -36,6 +40,9 @@ public final class Worker extends Loop {
   final Inbox inbox = new Inbox(this);
   private final Sessions.Renewed sessions;
   private final Signal ended = new Signal();
+  private final AtomicReference<String> firstJob = new AtomicReference<>();
+  private final AtomicBoolean hasSeveralJobs = new AtomicBoolean();
+  private boolean hasOwnPrefix;
   private String component; // If it is null, the client finds the scheduler.
   private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
   private List<Tasks.Amount> resources = List.of();
@@ -112,9 +119,10 @@ public final class Worker extends Loop {
     return this;
   }
 
-  /** Sets the beginning of the worker's unique name. A team passes its own name. */
+  /** Sets the beginning of the worker's unique name; by default "java", or a team's name. */
   public Worker namePrefix(String prefix) {
     name = uniqueName(prefix);
+    hasOwnPrefix = true;
     return this;
   }
 
@@ -217,18 +225,55 @@ public final class Worker extends Loop {
     if (session != null && session != current) session.startClosing();
     long value = load.value();
     sentLoad = -1;
+    if (session == null) claimName(current);
     callIn(current, tasks -> {
-      // A server checks settings more strictly than a record. They lack the features, so the worker
-      // takes no task yet.
-      if (session == null) {
-        tasks.register(new Tasks.RegisterParams().worker(name).slots(slots.count).labels(labels)
-            .jobs(jobs).resources(resources).draining(true));
-      }
       tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining, value)));
       return null;
     });
     session = current;
     sentLoad = value;
+  }
+
+  /** A team owns only the names that begin with its own, so that is the second choice. */
+  private void claimName(Session current) {
+    try {
+      registerSettings(current);
+    } catch (TroupeException.NoAuth refusal) {
+      if (hasOwnPrefix) throw refusal;
+      var user = new Server(current).identity().identities().stream()
+          .filter(each -> each.scheme().equals("user") && each.id().matches("[\\w-]{1,40}"))
+          .findFirst();
+      try {
+        name = uniqueName(user.orElseThrow(() -> refusal).id());
+        registerSettings(current);
+      } catch (TroupeException.NoAuth last) {
+        var problem = new HashMap<>(last.problem());
+        problem.put("detail", problem.get("detail") + ", or set a namePrefix that the user owns");
+        throw TroupeException.of(problem);
+      }
+    }
+  }
+
+  /**
+   * A server checks settings more strictly than a record. They lack the features, so the worker
+   * takes no task yet.
+   */
+  private void registerSettings(Session current) {
+    callIn(current, tasks -> {
+      tasks.register(new Tasks.RegisterParams().worker(name).slots(slots.count).labels(labels)
+          .jobs(jobs).resources(resources).draining(true));
+      return null;
+    });
+  }
+
+  /** Warns once when a worker without jobs gets a second job. */
+  void noteJob(String job) {
+    if (jobs != null && !jobs.isEmpty()) return;
+    firstJob.compareAndSet(null, job);
+    if (job.equals(firstJob.get()) || hasSeveralJobs.getAndSet(true)) return;
+    Transport.LOG.log(WARNING, "a worker without jobs runs one handler for the jobs "
+        + firstJob.get() + " and " + job
+        + "; set its jobs, or take all jobs on purpose with \"*\"");
   }
 
   /**

@@ -341,6 +341,7 @@ public final class Tasks {
    *   below level 5.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
+   * @param resultMasked The result has *** in place of a secret's value.
    * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
    *   and else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
    *   `wait_for_children`, `cron_environment` and `started` are unset too.
@@ -354,15 +355,15 @@ public final class Tasks {
   public record TaskDetails(long attempt, String command, boolean cronEnvironment,
       List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
       byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
-      byte[] progress, String reason, byte[] result, String resultUse, boolean started,
-      String state, String stdoutMasking, String tenant, boolean waitForChildren,
+      byte[] progress, String reason, byte[] result, boolean resultMasked, String resultUse,
+      boolean started, String state, String stdoutMasking, String tenant, boolean waitForChildren,
       long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
       this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
           workerGraceMs, workerKind);
     }
     /** Leaves the components of later releases empty. */
@@ -371,8 +372,8 @@ public final class Tasks {
         String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
         byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
       this(attempt, command, false, dependsOn, error, errorClasses, fannedOut, item, items, key,
-          masking, parameters, payload, progress, reason, result, "", false, state, "", tenant,
-          false, workerGraceMs, workerKind);
+          masking, parameters, payload, progress, reason, result, false, "", false, state, "",
+          tenant, false, workerGraceMs, workerKind);
     }
   }
 
@@ -950,6 +951,7 @@ public final class Tasks {
    *   below level 5.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
+   * @param resultMasked The result has *** in place of a secret's value.
    * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
    *   and else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
    *   `wait_for_children`, `cron_environment` and `started` are unset too.
@@ -963,15 +965,15 @@ public final class Tasks {
   public record DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
       List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
       byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
-      byte[] progress, String reason, byte[] result, String resultUse, boolean started,
-      String state, String stdoutMasking, String tenant, boolean waitForChildren,
+      byte[] progress, String reason, byte[] result, boolean resultMasked, String resultUse,
+      boolean started, String state, String stdoutMasking, String tenant, boolean waitForChildren,
       long workerGraceMs, String workerKind) {
     /** Leaves the components of later releases empty. */
     public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
         byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
         byte[] result, String state, long workerGraceMs) {
       this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", "",
-          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
           workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
@@ -979,7 +981,7 @@ public final class Tasks {
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs) {
       this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
           workerGraceMs, "");
     }
     /** Leaves the components of later releases empty. */
@@ -987,7 +989,7 @@ public final class Tasks {
         byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
         String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
       this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, "", false, state, "", "", false,
+          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
           workerGraceMs, workerKind);
     }
     /** Leaves the components of later releases empty. */
@@ -996,8 +998,8 @@ public final class Tasks {
         String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
         byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
       this(attempt, command, false, dependsOn, error, errorClasses, fannedOut, item, items, key,
-          masking, parameters, payload, progress, reason, result, "", false, state, "", tenant,
-          false, workerGraceMs, workerKind);
+          masking, parameters, payload, progress, reason, result, false, "", false, state, "",
+          tenant, false, workerGraceMs, workerKind);
     }
   }
 

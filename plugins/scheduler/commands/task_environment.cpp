@@ -1,0 +1,93 @@
+#include "commands/task_environment.hpp"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include <troupe/client/token.hpp>
+#include <troupe/config/diagnostic.hpp>
+
+namespace troupe::cli {
+namespace {
+
+/// Returns "" for an unset variable.
+std::string inherited_value(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+bool is_own_certificate(const std::filesystem::path& file, const tls::settings& own) {
+  std::error_code missing;
+  return file == own.certificate || std::filesystem::equivalent(file, own.certificate, missing);
+}
+
+}  // namespace
+
+task_environment::task_environment(const client::settings& connection) {
+  for (const auto* const name : {client::token_variable, client::token_file_variable})
+    hide(name);
+  hide("TROUPE_AUTH");
+  // A task whose assignment has no fire time must not inherit one.
+  hide("TROUPE_FIRE_TIME");
+  hide("TROUPE_DATE");
+  check_certificate_variable(connection.tls.value_or(tls::settings{}));
+  check_security_directory(connection);
+}
+
+task_environment::~task_environment() {
+  for (const auto& [name, value] : hidden_)
+    ::setenv(name.c_str(), value.c_str(), 1);
+}
+
+void task_environment::hide(const char* name) {
+  char* const text = std::getenv(name);
+  if (text == nullptr) return;
+  const auto size = (hidden_[name] = text).size();
+  ::unsetenv(name);
+  // /proc/PID/environ shows the original bytes to every process of the same user.
+  std::fill_n(text, size, '\0');
+}
+
+void task_environment::check_certificate_variable(const tls::settings& own) {
+  const auto certificate = inherited_value("TROUPE_TLS_CERTIFICATE");
+  if (certificate.empty() || is_own_certificate(certificate, own)) return;
+  const auto key = inherited_value("TROUPE_TLS_KEY");
+  warn_if_readable(key.empty() ? certificate : key);
+  for (const auto* const name :
+       {"TROUPE_TLS_CERTIFICATE", "TROUPE_TLS_KEY", "TROUPE_TLS_PASSWORD_FILE"})
+    hide(name);
+}
+
+void task_environment::check_security_directory(const client::settings& connection) {
+  const std::filesystem::path directory = inherited_value("TROUPE_SECURITY_DIR");
+  if (directory.empty()) return;
+  if (connection.tls && is_own_certificate(directory / "admin.pem", *connection.tls)) {
+    warnings_.push_back("this worker has the administrator's certificate " +
+                        config::quoted(connection.tls->certificate) +
+                        ", so every task can act as the administrator; give the worker a team's "
+                        "token, and unset TROUPE_SECURITY_DIR");
+    return;
+  }
+  warn_if_readable(directory / "admin-key.pem");
+  hide("TROUPE_SECURITY_DIR");
+  if (!connection.tls) return;
+  if (inherited_value("TROUPE_TLS_CA").empty())
+    replacements_["TROUPE_TLS_CA"] = std::filesystem::absolute(directory / "ca.pem");
+  std::string servers;
+  std::getline(std::ifstream{directory / "servers"}, servers);
+  servers.erase(std::min(servers.find('\r'), servers.size()));
+  if (inherited_value("TROUPE_SERVER").empty() && !servers.empty())
+    replacements_["TROUPE_SERVER"] = servers;
+}
+
+void task_environment::warn_if_readable(const std::string& key) {
+  if (::access(key.c_str(), R_OK) != 0) return;
+  warnings_.push_back("tasks can read the key " + config::quoted(key) +
+                      ", which is not this worker's, and log in with it; run the worker as a user "
+                      "that cannot read that file");
+}
+
+}  // namespace troupe::cli
