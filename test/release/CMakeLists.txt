@@ -84,6 +84,12 @@ if(TARGET plugin_scheduler)
       troupe_process_test("docs:${page}" docs/run_page.py 180
                           ARGUMENTS "${PROJECT_SOURCE_DIR}/${page}")
     endif()
+    # The guides of the recipes and libraries also work with a team's token.
+    file(STRINGS "${PROJECT_SOURCE_DIR}/${page}" servers REGEX "^<!-- test: server" LIMIT_COUNT 1)
+    if(servers AND page MATCHES "^docs/(recipes/|use/(asyncio|json-calls|long-running|python|shell))")
+      troupe_process_test("docs:team:${page}" docs/run_page.py 180
+                          ARGUMENTS --team "${PROJECT_SOURCE_DIR}/${page}")
+    endif()
   endforeach()
 endif()
 

@@ -22,6 +22,7 @@ from page import Example, ExampleError, first_missing, read_examples
 from support import isolation
 from support.servers import ROOT, troupe_program
 from support.skips import skip_suite
+from team import as_team
 
 PYTHON = "/usr/bin/python3"  # Debian's python3-kazoo belongs to this interpreter.
 TIMEOUT_S = 45
@@ -148,10 +149,13 @@ def require_dependencies(examples: list[Example]) -> None:
                 skip_suite(f"{word} is not installed")
 
 
-def run_examples(page: Path, examples: list[Example], program: Path, verbose: bool) -> None:
+def run_examples(page: Path, examples: list[Example], program: Path, verbose: bool,
+                 is_team: bool) -> None:
     isolation.adopt_orphans()
     with tempfile.TemporaryDirectory(prefix="troupe-docs-") as folder:
         runner = PageRunner(Path(folder), program)
+        if is_team:
+            examples = as_team(examples, Path(folder, "site"))
         try:
             for example in examples:
                 started = time.monotonic()
@@ -173,6 +177,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("page", type=Path, metavar="PAGE", help="a Markdown file")
     parser.add_argument("-v", "--verbose", action="store_true", help="print each block's output")
+    parser.add_argument("--team", action="store_true",
+                        help="use a member from `troupe init`, and a team's token")
     options = parser.parse_args()
     program = Path(troupe_program()).resolve()
     if not options.page.is_file():
@@ -182,6 +188,8 @@ def main() -> int:
         examples = read_examples(options.page.read_text("utf-8"))
         if not examples:
             raise ExampleError(1, "the page has no marked examples")
+        if options.team and all(example.action != "server" for example in examples):
+            raise ExampleError(1, "the page has no marker `server` that --team could replace")
         if not program.is_file():
             skip_suite(f"{program} is not built")
         require_dependencies(examples)
@@ -189,7 +197,7 @@ def main() -> int:
             isolation.enter_network_namespace()
         except OSError as error:
             skip_suite(f"cannot create a network namespace: {error.strerror}")
-        run_examples(options.page, examples, program, options.verbose)
+        run_examples(options.page, examples, program, options.verbose, options.team)
     except ExampleError as error:
         print(f"{options.page}:{error.line}: FAILED: {error}")
         return 1
