@@ -11,6 +11,7 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
@@ -79,6 +80,27 @@ void check_names(const std::string& name, const sdk::metric_labels& labels) {
     if (std::any_of(labels.begin(), one, [&](const auto& b) { return b.first == one->first; }))
       mistake(name, "the label " + one->first + " is given twice");
   }
+}
+
+/// Writes each byte of a control character as `\xNN`, because a label may have a client's text and
+/// reach a terminal. The serializer escapes line feeds itself.
+std::string printable_label(std::string_view value) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string shown;
+  while (!value.empty()) {
+    const auto [code, bytes] = decode_utf8(value);
+    const auto character = value.substr(0, std::max<std::size_t>(bytes, 1));
+    value.remove_prefix(character.size());
+    if (code == U'\n' || (code >= 0x20 && code < 0x7f) || code >= 0xa0) {
+      shown += character;
+      continue;
+    }
+    for (const char next : character) {
+      const unsigned byte = static_cast<unsigned char>(next);
+      shown += {'\\', 'x', digits[byte >> 4U], digits[byte & 0xfU]};
+    }
+  }
+  return shown;
 }
 
 }  // namespace
@@ -208,7 +230,7 @@ std::string metric_registry::text(const std::vector<sample>& more) const {
       for (const auto& [labels, one] : family.series) {
         auto& metric = shown.metric.emplace_back();
         for (const auto& [key, value] : labels)
-          metric.label.push_back({key, value});
+          metric.label.push_back({key, printable_label(value)});
         std::visit([&](const auto& it) { fill(metric, it); }, one);
       }
     }

@@ -128,6 +128,8 @@ class Responses(unittest.TestCase):
         chunked = OK + b"Transfer-Encoding: chunked\r\n\r\n"
         for data, words in ((b"SSH-2.0-OpenSSH\r\n", "invalid status line"),
                             (OK + b"Content-Length: -1\r\n\r\n", "invalid Content-Length"),
+                            (OK + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+                             "invalid Content-Length: '1, 2'"),
                             (chunked + b"-1\r\n", "invalid chunk size"),
                             (chunked + b"1\r\nab\r\n", "invalid end of a chunk"),
                             (OK + b"A: " + b"a" * 70_000, "more than 65536 bytes"),
@@ -137,6 +139,16 @@ class Responses(unittest.TestCase):
                             (b"HTTP/1.1 100\r\n\r\n" * 101, "more than 100 interim")):
             with self.subTest(data[:80]), self.assertRaisesRegex(http1.InvalidResponse, words):
                 parse(data)
+
+    def test_repeated_fields_count_together(self):
+        length = b"Content-Length: 2\r\n"
+        for fields, is_reusable in ((length, True), (b"Content-Length: 2, 2\r\n", True),
+                                    (b"Connection: keep-alive\r\nConnection: close\r\n", False),
+                                    (b"Connection: upgrade, Close\r\n", False),
+                                    (b"Connection: not-close\r\n", True)):
+            with self.subTest(fields):
+                parser = parse(OK + length + fields + b"\r\nab")
+                self.assertEqual((parser.body, parser.allows_reuse), (b"ab", is_reusable))
 
     def test_early_hints_are_skipped_and_the_response_to_head_has_no_body(self):
         parser = parse(b"HTTP/1.1 103 Early Hints\r\n\r\n" + OK + b"Content-Length: 5\r\n\r\n",

@@ -12,6 +12,8 @@ _LENGTH = re.compile(r"[0-9]{1,18}")
 _CHUNK_SIZE = re.compile(r"([0-9A-Fa-f]{1,15})[ \t]*(?:;.*)?")
 _END_OF_CHUNK = re.compile("")
 
+Fields = list[tuple[str, str]]  # In the order of the response, with names in lower case.
+
 
 def encode_request(method: str, target: str, body: bytes | None, headers: dict[str, str]) -> bytes:
     """Raises ValueError for a character that could end a line. The error quotes no header."""
@@ -96,23 +98,24 @@ class ResponseParser:
     def _parse(self, method: str) -> Generator[None, None, None]:
         """Like the following generators, it yields whenever it needs more input."""
         version, status, reason, fields = yield from self._read_final_head()
-        options = fields.get("connection", "").lower()
-        self._keeps_alive = "keep-alive" in options if version == "0" else "close" not in options
-        self.head = Head(status, reason, Headers(fields))
+        options = _elements(fields, "connection")
+        self._keeps_alive = "close" not in options and (version != "0" or "keep-alive" in options)
+        self.head = Head(status, reason, Headers(dict(reversed(fields))))
         if status in (204, 304) or method == "HEAD":
             pass
-        elif fields.get("transfer-encoding", "").lower() == "chunked":
+        elif _elements(fields, "transfer-encoding") == {"chunked"}:
             yield from self._copy_chunks()
-        elif "content-length" in fields:
+        elif lengths := _elements(fields, "content-length"):
+            # Different lengths leave the end of the body unknown, and fail to match.
             yield from self._copy(
-                int(_match(_LENGTH, fields["content-length"], "Content-Length")[0]))
+                int(_match(_LENGTH, ", ".join(sorted(lengths)), "Content-Length")[0]))
         else:
             self._ends_with_connection, self._keeps_alive = True, False
             while True:
                 yield from self._copy(1 << 30)
         self.is_complete = True
 
-    def _read_final_head(self) -> Generator[None, None, tuple[str, int, str, dict[str, str]]]:
+    def _read_final_head(self) -> Generator[None, None, tuple[str, int, str, Fields]]:
         """Skips interim responses. Returns the minor version, the status, its reason and fields."""
         for _ in range(MAX_HEADERS + 1):
             version, status, reason = _match(_STATUS_LINE, (yield from self._read_line()),
@@ -122,12 +125,12 @@ class ResponseParser:
                 return version, int(status), reason.strip(), fields
         raise InvalidResponse(f"the response has more than {MAX_HEADERS} interim responses")
 
-    def _read_fields(self) -> Generator[None, None, dict[str, str]]:
+    def _read_fields(self) -> Generator[None, None, Fields]:
         lines: list[str] = []
         for _ in range(MAX_HEADERS + 1):
             if not (line := (yield from self._read_line())):
-                fields = [each.partition(":") for each in reversed(lines)]
-                return {name.lower(): value.strip(" \t") for name, colon, value in fields if colon}
+                fields = [each.partition(":") for each in lines]
+                return [(name.lower(), text.strip(" \t")) for name, colon, text in fields if colon]
             if line[0] in " \t" and lines:  # It continues the last field.
                 lines[-1] += line
             else:
@@ -159,6 +162,12 @@ class ResponseParser:
             del self._input[:size]
             self.body += chunk
             size -= len(chunk)
+
+
+def _elements(fields: Fields, name: str) -> set[str]:
+    """Returns the comma-separated values of all fields with this name, in lower case."""
+    return {element.strip(" \t").lower()
+            for each, value in fields if each == name for element in value.split(",")}
 
 
 def _match(pattern: re.Pattern[str], text: str, what: str) -> re.Match[str]:
