@@ -101,8 +101,9 @@ void nack(sdk::txn& txn, const settings& options, Queues::NackParams::Reader par
   if (!held) refuse_stale(queue);
   // A long reason is cut, because a refusal would leave the message in flight.
   const std::string reason{troupe::utf8_prefix(sdk::view_of(params.getReason()), max_text_bytes)};
-  results.setDead(queue.give_back(
-      *std::move(held), reason.empty() ? "the consumer returned the message" : reason, delay_ms));
+  results.setDead(queue.give_back(*std::move(held),
+                                  reason.empty() ? "the consumer returned the message" : reason,
+                                  delay_ms, params.getPermanent()));
   in_flight.save();
 }
 

@@ -117,10 +117,12 @@ interface Queues {
   # `receipts` are returned, and the others take effect.
 
   nack @3 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
-           receipt :Text $Recipe.jsonRequired, delayMs :Int64, reason :Text)
+           receipt :Text $Recipe.jsonRequired, delayMs :Int64, reason :Text,
+           permanent :Bool $Recipe.addedIn(8))
        -> (dead :Bool) $Recipe.sessionless;
-  # Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, the message
-  # becomes a dead letter instead.
+  # Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
+  # `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0 ignores
+  # `permanent`.
 
   extend @4 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
              receipt :Text $Recipe.jsonRequired, visibilityMs :Int64) -> () $Recipe.sessionless;

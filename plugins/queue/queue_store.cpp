@@ -360,13 +360,14 @@ void queue_store::remove(state from, const message& found) {
   if (!found.timer.empty()) txn_.cancel_timer(found.timer);
 }
 
-bool queue_store::give_back(message held, std::string_view reason, std::int64_t delay_ms) {
+bool queue_store::give_back(message held, std::string_view reason, std::int64_t delay_ms,
+                            bool is_permanent) {
   if (!held.is_corrupt) held.reason = reason;
   if (is_loss(reason) && held.losses < 2) ++held.losses;
   held.token = 0;
   held.session = {};
   note({.failed = 1}, std::exchange(held.delivery, {}).consumer);
-  if (held.is_corrupt ||
+  if (is_permanent || held.is_corrupt ||
       (options_.max_deliveries != 0 && held.deliveries >= options_.max_deliveries)) {
     bury(std::move(held));
     return true;

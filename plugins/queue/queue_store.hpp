@@ -104,7 +104,8 @@ public:
   /// A message without a znode becomes ready, or delayed until it is due.
   void schedule(message due);
   /// For a message whose delivery has failed. Returns true if it has become a dead letter.
-  bool give_back(message held, std::string_view reason, std::int64_t delay_ms = 0);
+  bool give_back(message held, std::string_view reason, std::int64_t delay_ms = 0,
+                 bool is_permanent = false);
   /// For a message whose delivery does not count.
   void release(message held);
   void bury(message failed);

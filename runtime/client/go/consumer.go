@@ -10,6 +10,8 @@ import (
 	"troupe.example/troupe/api"
 )
 
+const maxMessageDelay = 10 * 365 * 24 * time.Hour // The server's limit.
+
 // consumer carries out the steps of holdings. The goroutine of Consume starts the handlers. Three
 // others take, acknowledge and extend messages, so that neither a handler nor a waiting take delays
 // an ack or an extension.
@@ -133,13 +135,38 @@ func (c *consumer) handle(ctx context.Context, d *delivery) {
 		return
 	}
 	c.change(func(*holdings) { d.needsExtension = false })
-	c.client.options.Logf("troupe: the handler of message %s has failed: %v", d.ID, failure)
+	c.reportFailure(d, failure)
+}
+
+func (c *consumer) reportFailure(d *delivery, failure error) {
+	logf, later := c.client.options.Logf, retryLaterError{}
+	isFinal := isPermanent(failure)
+	isPostponed := !isFinal && errors.As(failure, &later)
 	nack := api.QueuesNackParams{Queue: c.Name, Receipt: d.Receipt, Reason: errorText(failure),
 		DelayMs: api.Ptr(delayAfter(c.RetryDelay, d.Deliveries).Milliseconds())}
+	if isPostponed {
+		nack.DelayMs = api.Ptr(millisecondsUp(shorter(later.delay, maxMessageDelay)))
+	} else {
+		logf("troupe: the handler of message %s has failed: %v", d.ID, failure)
+	}
+	if isFinal {
+		nack.Permanent = api.Ptr(true)
+	}
 	c.report([]*delivery{d}, func(ctx context.Context) ([]string, error) {
-		_, err := c.calls(c.own).Nack(ctx, nack)
-		if errors.Is(err, ErrFenced) {
+		result, err := c.calls(c.own).Nack(ctx, nack)
+		if nack.Permanent != nil && isUnsupported(err) {
+			nack.Permanent = nil
+			result, err = c.calls(c.own).Nack(ctx, nack)
+		}
+		switch {
+		case errors.Is(err, ErrFenced):
 			return []string{d.Receipt}, nil
+		case err == nil && isFinal && !result.Dead:
+			logf("troupe: message %s is delivered again, because a permanent failure needs release 0.8.0 "+
+				"on all members", d.ID)
+		case err == nil && isPostponed && result.Dead:
+			logf("troupe: message %s is a dead letter in spite of RetryLater, because it has reached the "+
+				"queue's max_deliveries", d.ID)
 		}
 		return nil, err
 	})

@@ -62,7 +62,8 @@ func (q *Queue) PutMessages(ctx context.Context, messages ...api.QueuesNewMessag
 
 // Consume calls handler for each message, also across outages, and keeps the message hidden
 // meanwhile. A nil result acknowledges the message, and an error or a panic redelivers it. With a
-// Concurrency of 1, the handler runs in the calling goroutine.
+// Concurrency of 1, the handler runs in the calling goroutine. RetryLater sets the delay of one
+// redelivery, and Permanent makes a dead letter.
 //
 // The end of ctx drains: prefetched messages go back to the queue, the running handlers finish,
 // their outcomes are reported, and Consume returns nil. A handler's context ends only if the

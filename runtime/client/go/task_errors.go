@@ -1,6 +1,7 @@
 package troupe
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -21,12 +22,18 @@ type permanentError struct{ error }
 func (e permanentError) Unwrap() error { return e.error }
 
 // Permanent marks a handler's error, so that its task fails without a retry. The error keeps its text
-// and its class, and may be wrapped further. Permanent(nil) is nil.
+// and its class, and may be wrapped further. Permanent(nil) is nil. In a queue's handler, it makes the
+// message a dead letter.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
 	}
 	return permanentError{err}
+}
+
+func isPermanent(err error) bool {
+	var classified *TaskError
+	return errors.As(err, &classified) && classified.Permanent || errors.As(err, &permanentError{})
 }
 
 type retryLaterError struct{ delay time.Duration }
@@ -37,5 +44,6 @@ func (e retryLaterError) Error() string {
 
 // RetryLater returns an error with which a handler repeats its task after delay. That uses no attempt,
 // but counts towards the task's total_timeout. The error may be wrapped. Below feature level 7, it is
-// an ordinary failure of the class "RetryLater".
+// an ordinary failure of the class "RetryLater". In a queue's handler, it delays the message, and the
+// delivery counts.
 func RetryLater(delay time.Duration) error { return retryLaterError{longer(delay, 0)} }

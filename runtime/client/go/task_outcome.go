@@ -74,10 +74,9 @@ func (t *Task) success(result []byte) api.TasksReport {
 func (t *Task) failure(err error) api.TasksReport {
 	classified, class := &TaskError{}, "error"
 	errors.As(err, &classified)
-	isPermanent := classified.Permanent || errors.As(err, &permanentError{})
 	masked := errors.New(t.mask.applyToText(err.Error()))
-	report := api.TasksReport{State: "failed", Retry: api.Ptr(!isPermanent), Output: []byte(errorText(masked))}
-	if later := (retryLaterError{}); !isPermanent && errors.As(err, &later) {
+	report := api.TasksReport{State: "failed", Retry: api.Ptr(!isPermanent(err)), Output: []byte(errorText(masked))}
+	if later := (retryLaterError{}); !isPermanent(err) && errors.As(err, &later) {
 		report.RetryAfterMs, class = api.Ptr(millisecondsUp(later.delay)), "RetryLater"
 	}
 	report.ErrorClass = t.mask.applyToText(orDefault(classified.Class, class))

@@ -237,6 +237,58 @@ class Consumers(ConsumerCase):
         self.play(scenario)
 
 
+class HandlerErrors(ConsumerCase):
+    """The errors with which a task's handler decides about a retry also work for messages."""
+
+    options = {"queues.max_deliveries": "2"}
+
+    def fail_once(self, driver, name, **mark):
+        """Returns the consumer, which would get the message at once after an ordinary failure."""
+        self.client.queue(name).put("a")
+        consumer = self.consume(driver, name, retry_delay_ms=0)
+        self.expect_started(consumer, "a")
+        consumer.finish("no luck", **mark)
+        return consumer
+
+    def test_retry_later_sets_the_delay(self):
+        def scenario(driver, name):
+            consumer = self.fail_once(driver, name, retry_after_ms=600_000)
+            self.wait_for_counts(name, delayed=1)
+            consumer.stop()
+            self.assertRegex(self.sent(driver), rb'"delay_ms": ?600000\b')
+        self.play(scenario)
+
+    def test_retry_later_uses_a_delivery(self):
+        def scenario(driver, name):
+            consumer = self.fail_once(driver, name, retry_after_ms=0)
+            self.assertEqual(consumer.next("message")["deliveries"], 2)
+            consumer.finish(retry_after_ms=0)
+            self.wait_for_counts(name, dead=1)
+            consumer.stop()
+            self.assertIn("a dead letter in spite of RetryLater", driver.log_tail())
+        self.play(scenario)
+
+    def test_a_permanent_error_makes_a_dead_letter(self):
+        def scenario(driver, name):
+            consumer = self.fail_once(driver, name, permanent=True)
+            self.wait_for_counts(name, dead=1)
+            consumer.stop()
+            [letter] = self.client.queue(name).peek(dead=True)
+            self.assertEqual(letter.deliveries, 1)
+            self.assertIn("no luck", letter.reason)
+        self.play(scenario)
+
+    def test_an_older_member_delivers_a_permanent_failure_again(self):
+        def scenario(driver, name):
+            driver.proxy.rewrites = {b'"permanent"': b'"permanenz"'}
+            consumer = self.fail_once(driver, name, permanent=True)
+            self.assertEqual(consumer.next("message")["deliveries"], 2)
+            consumer.finish()
+            consumer.stop()
+            self.assertIn("a permanent failure needs release 0.8.0", driver.log_tail())
+        self.play(scenario)
+
+
 class DuringAnUpgrade(ConsumerCase):
     """The leader refuses acks inside a take with the same code as one of release 0.3.0."""
 

@@ -286,6 +286,7 @@ class Cancellation(AioCase):
             b'"receipt"', self.slow.queue(self.name).take(visibility=600)))
         await self.slow.close()
         await self.wait_for_messages(ready=1)
+        self.assertEqual((await self.client.queue(self.name).take()).deliveries, 1)
 
     async def test_a_consumer_returns_an_unfinished_message(self):
         async def handle(_):

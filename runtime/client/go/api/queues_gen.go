@@ -71,8 +71,9 @@ func (c Queues) List(ctx context.Context, p QueuesListParams) (QueuesListResult,
 	return Send[QueuesListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
-// Nack: Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, the
-// message becomes a dead letter instead.
+// Nack: Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
+// with `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0
+// ignores `permanent`.
 func (c Queues) Nack(ctx context.Context, p QueuesNackParams) (QueuesNackResult, error) {
 	return Send[QueuesNackResult](ctx, c.Caller, c.route("nack", false), p)
 }
@@ -256,10 +257,11 @@ type QueuesStats struct {
 }
 
 type QueuesNackParams struct {
-	DelayMs *int64 `json:"delay_ms,omitempty"`
-	Queue   string `json:"queue"`
-	Reason  string `json:"reason,omitempty"`
-	Receipt string `json:"receipt"`
+	DelayMs   *int64 `json:"delay_ms,omitempty"`
+	Permanent *bool  `json:"permanent,omitempty"`
+	Queue     string `json:"queue"`
+	Reason    string `json:"reason,omitempty"`
+	Receipt   string `json:"receipt"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }

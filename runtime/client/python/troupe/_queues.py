@@ -79,6 +79,8 @@ class Queue:
         `concurrency` handlers run at once, and up to `prefetch` more messages wait for them. The
         visibility timeouts of all these messages are extended.
 
+        RetryLater sets the delay of one redelivery, and PermanentError makes a dead letter.
+
         With a `concurrency` of 1, the handler runs in the calling thread.
         """
         run(self._core.consume(lambda message: handler(Message(message)), visibility=visibility,

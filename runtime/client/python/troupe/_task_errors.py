@@ -1,4 +1,4 @@
-"""The exceptions with which a worker's function decides about its task's next attempt."""
+"""The exceptions with which a handler decides about the next attempt of its task or message."""
 
 import datetime
 import math
@@ -8,6 +8,7 @@ class RetryLater(Exception):
     """Repeats the task after this many seconds, and uses none of its `max_attempts`.
 
     The wait counts towards `total_timeout`. Below feature level 7, it is an ordinary failure.
+    In a queue's handler, it delays the message, and the delivery counts.
     """
 
     def __init__(self, seconds: float | datetime.timedelta, message: str = "") -> None:
@@ -29,4 +30,5 @@ class PermanentError(Exception):
     """Fails the task without another attempt. Raise it with a message, or derive a class from it.
 
     `PermanentError(error)` marks another exception, whose class and message the task then shows.
+    In a queue's handler, it makes the message a dead letter.
     """

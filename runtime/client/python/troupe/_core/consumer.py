@@ -1,6 +1,5 @@
 """The loops of `Queue.consume`."""
 
-import contextlib
 import inspect
 import threading
 import traceback
@@ -11,18 +10,20 @@ from .._errors import Closed, Error, Fenced, Stopped
 from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
+from .._task_errors import PermanentError, RetryLater
 from .._values import Json
 from .calls import POLL_S, UNSUPPORTED, Calls, milliseconds
 from .holdings import (MAX_STALL_S, Delivery, Extension, Holdings, Phase, Release, Request,
                        Settings, Take, Turn)
 from .idling import idling
-from .messages import MAX_BATCH, Message
+from .messages import MAX_BATCH, Message, release
 from .port import Event, Result, Work
 from .runner import Runner
 from .session import Session, Sessions, now
 
 CHECK_S = 0.25  # A stop and the loss of a session wake no loop.
 ABORT_WAIT_S = 3.0  # How long an interrupted consumer waits for its calls and handlers.
+MAX_DELAY_S = 10 * 365 * 86_400  # The server's limit.
 
 
 def _receipts(deliveries: list[Delivery]) -> list[str]:
@@ -182,12 +183,10 @@ class Consumer:
             finally:
                 delivery.needs_extension = False
         except Exception as error:
-            log.exception("the handler of message %s failed", message.id)
+            if message._settled or not isinstance(error, RetryLater):
+                log.exception("the handler of message %s failed", message.id)
             if not message._settled:
-                reason = "".join(traceback.format_exception_only(type(error), error)).strip()
-                delay = self._settings.delay_after(message.deliveries)
-                await port.shielded(self._runner.retry(
-                    lambda: message.nack(delay=delay, reason=reason), Intent.FINISH))
+                await port.shielded(self._report_failure(message, error))
             return False
         except BaseException:
             self._advance(Phase.ABORTING)
@@ -204,6 +203,23 @@ class Consumer:
             await self._return_interrupted(message)
             return False
         return True
+
+    async def _report_failure(self, message: Message, error: Exception) -> None:
+        reason = "".join(traceback.format_exception_only(type(error), error)).strip()
+        delay = self._settings.delay_after(message.deliveries)
+        if isinstance(error, RetryLater):
+            delay = min(error.seconds, MAX_DELAY_S)
+            if await self._runner.retry(lambda: message.nack(delay=delay, reason=reason),
+                                        Intent.FINISH):
+                log.warning("message %s is a dead letter in spite of RetryLater, because it has "
+                            "reached the queue's max_deliveries", message.id)
+        elif not isinstance(error, PermanentError):
+            await self._runner.retry(lambda: message.nack(delay=delay, reason=reason),
+                                     Intent.FINISH)
+        elif not await self._runner.retry(lambda: message._fail_permanently(delay, reason),
+                                          Intent.FINISH):
+            log.warning("message %s is delivered again, because a permanent failure needs release "
+                        "0.8.0 on all members", message.id)
 
     async def _return_interrupted(self, message: Message) -> None:
         if not self._runner.is_inherited:
@@ -327,11 +343,8 @@ class Consumer:
             log.warning("%s returns %d prefetched messages, because no handler has ended for %d s",
                         self._runner.subject, len(deliveries), MAX_STALL_S)
         try:
-            if await self._call_if_supported(await self._sessions.shared(), "release",
-                                             receipts=_receipts(deliveries)) is None:
-                for delivery in deliveries:
-                    with contextlib.suppress(Fenced):
-                        await delivery.message.nack(reason="the consumer was stopped")
+            await release(self._call, [delivery.message for delivery in deliveries],
+                          "the consumer was stopped")
         except Error as error:
             log.warning("%s cannot return %d prefetched messages, so their deliveries count: %s",
                         self._runner.subject, len(deliveries), error)

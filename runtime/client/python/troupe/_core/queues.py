@@ -11,11 +11,12 @@ from .._fork import Origin
 from .._hints import hinted
 from .._log import log
 from .._values import Json
+from .arguments import check_visibility, warn
 from .calls import Calls, batch, milliseconds, polls
 from .components import Component
 from .consumer import Consumer
 from .holdings import Settings
-from .messages import MAX_BATCH, Message
+from .messages import MAX_BATCH, Message, release
 from .port import Event
 from .runner import Runner, is_set
 from .session import Session, Sessions
@@ -70,6 +71,9 @@ class Queue:
                        delay: float = 0, ttl: float | None = None, group: str = "",
                        dedup_ids: Iterable[str] | None = None) -> list[str]:
         """Adds up to 500 messages atomically, and returns their ids."""
+        if ttl == 0:
+            warn("with ttl=0, the message never expires; to drop it unless a consumer waits, pass "
+                 "a short time such as 0.1")
         options = {"priority": priority, "delay_ms": milliseconds(delay),
                    "ttl_ms": milliseconds(ttl), "group": group}
         messages = [message | options for message in batch(items, dedup_ids)]
@@ -95,6 +99,7 @@ class Queue:
                         visibility: float | None = None,
                         release_with_session: bool = False) -> list[Message]:
         """Like `take`, but returns up to `count` messages as soon as one is ready."""
+        check_visibility(visibility)
         request = {"max": count, "visibility_ms": milliseconds(visibility),
                    "release_with_session": release_with_session}
         for wait_ms in polls(wait):
@@ -130,13 +135,14 @@ class Queue:
             self._port.spawn(self._port.clean_up(self._return(entries, Origin())), "troupe-queue")
 
     async def _return(self, entries: list[Unclaimed], origin: Origin) -> None:
-        """Waits first, because the server counts a returned message as a failed delivery."""
+        """Waits first, so that takes which are always cancelled early still get messages."""
         await self._port.wait(self._sessions.closed, HANDOVER_S)
-        for entry in entries:
-            if entry in self._unclaimed and not origin.is_inherited:
-                self._unclaimed.remove(entry)
-                with contextlib.suppress(Error):  # The visibility timeout has the same effect.
-                    await entry.message.nack(reason="the take was cancelled")
+        left = [entry for entry in entries if entry in self._unclaimed]
+        if not left or origin.is_inherited:
+            return
+        self._unclaimed[:] = [entry for entry in self._unclaimed if entry not in left]
+        with contextlib.suppress(Error):  # The visibility timeout returns the messages too.
+            await release(self._call, [entry.message for entry in left], "the take was cancelled")
 
     async def consume(self, handler: Callable[[Message], object], *, visibility: float = 30,
                       retry_delay: float | None = None, stop: Event | None = None,
@@ -147,6 +153,8 @@ class Queue:
         by default, the delay starts at one second and doubles up to five minutes. Up to
         `concurrency` handlers run at once, and up to `prefetch` more messages wait for them. The
         visibility timeouts of all these messages are extended.
+
+        RetryLater sets the delay of one redelivery, and PermanentError makes a dead letter.
         """
         settings = Settings(visibility, retry_delay, concurrency, prefetch)
         with Runner(self._sessions, f"the consumer of the queue {self.name}",

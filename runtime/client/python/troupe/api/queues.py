@@ -96,16 +96,18 @@ class Queues(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "list", ListResult, {"after": after})
 
     @_api.method
-    def nack(self, *, delay_ms: int | None = None, queue: str, reason: str | None = None,
-             receipt: str, wait_ms: int | None = None) -> _api.Request[NackResult]:
-        """Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, the
-        message becomes a dead letter instead.
+    def nack(self, *, delay_ms: int | None = None, permanent: bool | None = None, queue: str,
+             reason: str | None = None, receipt: str,
+             wait_ms: int | None = None) -> _api.Request[NackResult]:
+        """Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
+        with `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0
+        ignores `permanent`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "nack", NackResult, {
-            "delay_ms": delay_ms, "queue": queue, "reason": reason, "receipt": receipt,
-            "wait_ms": wait_ms})
+            "delay_ms": delay_ms, "permanent": permanent, "queue": queue, "reason": reason,
+            "receipt": receipt, "wait_ms": wait_ms})
 
     @_api.method
     def peek(self, *, after: str | None = None, dead: bool | None = None, max: int | None = None,

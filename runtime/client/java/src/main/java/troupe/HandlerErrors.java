@@ -41,7 +41,8 @@ final class HandlerErrors {
         .getBytes(UTF_8));
   }
 
-  private static <T> Optional<T> find(Throwable error, Class<T> type) {
+  /** Returns the exception itself, or its nearest cause, if it has this type. */
+  static <T> Optional<T> find(Throwable error, Class<T> type) {
     return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)
         .filter(type::isInstance).map(type::cast).findFirst();
   }

@@ -2,7 +2,7 @@ package troupe;
 
 /**
  * A handler throws this or a subclass, also as the cause of another exception, to fail its task
- * without a retry.
+ * without a retry. In a queue's handler, it makes the message a dead letter.
  */
 @SuppressWarnings("serial")
 public class PermanentException extends RuntimeException {

@@ -23,6 +23,7 @@ public final class QueueConsumer extends Loop {
   private static final long POLL_MS = 1000; // A drain waits for the poll, which may get a message.
   private static final int MAX_REASON_CHARS = 1000;
   private static final long MAX_BACKOFF_S = 240; // The jitter adds up to a quarter.
+  private static final Duration MAX_DELAY = Duration.ofDays(10 * 365); // The server's limit.
   private static final Duration CHECK = Duration.ofMillis(250); // A stop wakes no thread.
   private static final Duration ABORT_WAIT = Duration.ofSeconds(3);
 
@@ -44,7 +45,8 @@ public final class QueueConsumer extends Loop {
   public interface Handler {
     /**
      * A return acknowledges the message, unless the thread's interrupt status is set. After an
-     * exception, the queue delivers the message again.
+     * exception, the queue delivers the message again. {@link RetryLater} sets the delay of that,
+     * and {@link PermanentException} makes a dead letter instead.
      */
     void handle(Message message) throws Exception;
   }
@@ -226,10 +228,23 @@ public final class QueueConsumer extends Loop {
 
   private void nack(Delivery delivery, Exception error) {
     change(() -> holdings.stopExtending(delivery));
-    Transport.LOG.log(WARNING, "the handler of message " + delivery.message.id() + " failed",
-        error);
-    long delayMs = delayMsAfter(delivery.message.deliveries());
-    report(() -> receipts.nack(sessions, List.of(delivery), delayMs, shorten(error.toString())));
+    String name = "message " + delivery.message.id();
+    boolean isPermanent = HandlerErrors.find(error, PermanentException.class).isPresent();
+    var later = HandlerErrors.find(error, RetryLater.class).filter(any -> !isPermanent);
+    if (later.isEmpty()) Transport.LOG.log(WARNING, "the handler of " + name + " failed", error);
+    long delayMs = later.map(each -> Deadline.millisUp(Deadline.min(each.delay(), MAX_DELAY)))
+        .orElseGet(() -> delayMsAfter(delivery.message.deliveries()));
+    report(() -> Receipts.oneByOne(List.of(delivery), receipt -> {
+      boolean isDead =
+          receipts.nack(sessions, receipt, delayMs, shorten(error.toString()), isPermanent);
+      if (isPermanent && !isDead) {
+        Transport.LOG.log(WARNING, name + " is delivered again, because a permanent failure needs "
+            + "release 0.8.0 on all members");
+      } else if (later.isPresent() && isDead) {
+        Transport.LOG.log(WARNING, name + " is a dead letter in spite of RetryLater, because it "
+            + "has reached the queue's max_deliveries");
+      }
+    }));
   }
 
   private long delayMsAfter(long deliveries) {

@@ -33,10 +33,20 @@ record Receipts(String component, String queue) {
         .ack(new Queues.AckParams().queue(queue).receipts(of(deliveries))).stale());
   }
 
-  /** Returns the stale deliveries. */
-  List<Delivery> nack(Caller caller, List<Delivery> deliveries, long delayMs, String reason) {
-    return oneByOne(deliveries, receipt -> new Queues(caller, component).nack(
-        new Queues.NackParams().queue(queue).receipt(receipt).delayMs(delayMs).reason(reason)));
+  /**
+   * Returns whether the message has become a dead letter. A server before release 0.8.0 ignores
+   * {@code isPermanent}.
+   */
+  boolean nack(Caller caller, String receipt, long delayMs, String reason, boolean isPermanent) {
+    var params =
+        new Queues.NackParams().queue(queue).receipt(receipt).delayMs(delayMs).reason(reason);
+    try {
+      return new Queues(caller, component).nack(isPermanent ? params.permanent(true) : params)
+          .dead();
+    } catch (TroupeException error) {
+      if (!isPermanent || !isUnsupported(error)) throw error;
+      return nack(caller, receipt, delayMs, reason, false);
+    }
   }
 
   void release(Caller caller, List<Delivery> deliveries) {
@@ -45,7 +55,7 @@ record Receipts(String component, String queue) {
           .release(new Queues.ReleaseParams().queue(queue).receipts(of(deliveries)));
     } catch (TroupeException error) {
       if (!isUnsupported(error)) throw error;
-      nack(caller, deliveries, 0, "the consumer was stopped");
+      oneByOne(deliveries, receipt -> nack(caller, receipt, 0, "the consumer was stopped", false));
     }
   }
 
@@ -64,7 +74,8 @@ record Receipts(String component, String queue) {
         .receipt(receipt).visibilityMs(visibility.toMillis())));
   }
 
-  private static List<Delivery> oneByOne(List<Delivery> deliveries, Consumer<String> call) {
+  /** Returns the stale deliveries. */
+  static List<Delivery> oneByOne(List<Delivery> deliveries, Consumer<String> call) {
     var stale = new ArrayList<Delivery>();
     for (Delivery delivery : deliveries) {
       try {

@@ -82,8 +82,9 @@ public final class Queues {
   }
 
   /**
-   * Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, the
-   * message becomes a dead letter instead.
+   * Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
+   * `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0 ignores
+   * `permanent`.
    */
   public NackResult nack(NackParams params) {
     return route("nack", false).send(caller, params, NackResult.class);
@@ -273,11 +274,13 @@ public final class Queues {
 
   public static final class NackParams {
     private Long delayMs;
+    private Boolean permanent;
     private String queue;
     private String reason;
     private String receipt;
     private Long waitMs;
     public NackParams delayMs(long value) { delayMs = value; return this; }
+    public NackParams permanent(boolean value) { permanent = value; return this; }
     /** Required. */
     public NackParams queue(String value) { queue = value; return this; }
     public NackParams reason(String value) { reason = value; return this; }
