@@ -79,11 +79,13 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:access_file shell/test_access_file.py 120 TIER long)
   troupe_process_test(clients:tokens native/test_tokens.py 120
                       ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
+  troupe_process_test(clients:option_warnings shell/test_option_warnings.py 120)
   troupe_process_test(clients:unknown_outcomes http/test_unknown_outcomes.py 120)
   troupe_process_test(clients:python_aio python/test_python_aio.py 180 TIER long
                       SPLIT default test_znodes_and_errors test_a_granted_acquire_leaves_no_lock
                             test_a_consumer_acknowledges_a_finished_message)
   troupe_process_test(clients:python_aio_http python/test_python_aio_http.py 60)
+  troupe_process_test(clients:python_arguments python/test_python_arguments.py 60)
   troupe_process_test(clients:python_awaited_runs python/test_python_awaited_runs.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)
   troupe_process_test(clients:python_deadlines python/test_python_deadlines.py 60)
@@ -106,6 +108,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
+                            HandlerErrors
                             LockCycles ThinLinks test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long

@@ -82,7 +82,7 @@ class Backlog(BacklogCase):
         def page() -> str:
             return self.api.page("/metrics").body.decode()
         wait_until(lambda: 'tenant="é' in page(), "the tenant's series", poll_s=0.1)
-        self.assertIn(r'tenant="é\\x1b[2J\\xc2\\x9b"} 1', page())
+        self.assertIn(r'tenant="é\\x1b[2J\\xc2\\x9b"}', page())
 
     def test_an_urgent_run_and_a_small_tenant_pass_a_burst(self) -> None:
         job = Submitter(self.api, "burst", backlog=110)

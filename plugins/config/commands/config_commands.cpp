@@ -52,6 +52,9 @@ int set_value(recipe_client& client, const arguments& given) {
 }
 
 int get_value(recipe_client& client, const arguments& given) {
+  if (given.revision != 0 && !(given.subscriber.empty() && given.labels.empty()))
+    client.at.err << "troupe: warning: --revision selects the value, so --subscriber and --label "
+                     "have no effect\n";
   const auto results = client.call("get", {{"key", given.key},
                                            {"revision", given.revision},
                                            {"subscriber", given.subscriber},

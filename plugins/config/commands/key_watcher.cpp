@@ -137,7 +137,7 @@ void add_watch_options(cli::command_spec& command, watch_options& options) {
   command.add_option("--label", options.labels, "A label of the subscriber; may be repeated")
       ->needs(subscriber);
   command.add_option("-n,--count", options.count,
-                     "Exit after this many values, counting the current one");
+                     "Exit after this many values, counting the current one (0: no limit)");
   cli::add_max_outage(command, options.max_outage_s);
   command.example("config watch app/db_url -- ./reload.sh");
 }

@@ -22,7 +22,8 @@ struct arguments {
   std::vector<std::string> tags, exclude, command;
   std::optional<std::int64_t> weight, load, canary_percent;
   std::uint64_t count = 0;
-  double ttl_s = 0, interval_s = 5, max_outage_s = cli::unlimited_outage;
+  double ttl_s = 0, max_outage_s = cli::unlimited_outage;
+  double interval_s = -1;  ///< Negative if the option is missing.
   bool undo = false;
 };
 
@@ -44,8 +45,8 @@ json_value registration_of(const arguments& given) {
                  {"zone", given.zone},
                  {"tags", given.tags},
                  {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
-                 {"check", given.check},
-                 {"interval_ms", cli::to_milliseconds(given.interval_s)}});
+                 {"check", given.check}});
+  if (given.interval_s >= 0) params["interval_ms"] = cli::to_milliseconds(given.interval_s);
   return params;
 }
 
@@ -199,7 +200,13 @@ int run_registered(recipe_client& client, const arguments& given) {
 int register_command(recipe_client& client, const arguments& given) {
   if (given.command.empty() == (given.ttl_s == 0))
     throw cli::usage_error{"give either a command after --, or --ttl"};
+  if (given.interval_s >= 0 && given.check.empty())
+    client.at.err << "troupe: warning: --interval has no effect without --check, so the instance's "
+                     "health is not checked; add a check, such as --check tcp\n";
   if (!given.command.empty()) return run_registered(client, given);
+  if (given.max_outage_s >= 0)
+    client.at.err << "troupe: warning: --max-outage has no effect with --ttl, because the command "
+                     "exits after the registration\n";
   const auto registered = client.call("register", registration_of(given));
   return client.print(registered, cli::harmless(registered.at("id").get<std::string>()) + "\n");
 }
@@ -395,7 +402,7 @@ void add_service_commands(cli::command_host& host) {
     auto [command, given] =
         for_service("watch", "Print a service's instances, and then their changes", watch_command);
     command.add_option("-n,--count", given.count,
-                       "Exit after this many updates, counting the first list");
+                       "Exit after this many updates, counting the first list (0: no limit)");
     cli::add_max_outage(command, given.max_outage_s);
     command.example("service watch web");
   }

@@ -149,6 +149,9 @@ std::string view_line(const json_value& view) {
 int print_views(recipe_client& client, const arguments& given) {
   // Without this, a mistyped name would look like a group without views.
   if (!given.follow) client.call("describe", {{"group", given.group}});
+  if (!given.follow && given.max_outage_s > 0)
+    client.at.err << "troupe: warning: --max-outage has no effect without --follow, so a lost "
+                     "session ends the command\n";
   json_value params{
       {"group", given.group}, {"after", given.after}, {"wait_ms", given.follow ? -1 : 0}};
   cli::reconnector sessions{client.at, given.follow ? given.max_outage_s : 0};

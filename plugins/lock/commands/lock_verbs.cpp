@@ -156,9 +156,14 @@ int lock(const lock_wish& wish, lock_calls& door, workplace& at) {
     at.err << "troupe: warning: --force has no effect without --revoke TOKEN; `troupe lock "
            << harmless(wish.path) << "` shows the holder's token\n";
   if (!wish.command.empty()) return hold(wish, door, at);
+  const bool has_claim_options =
+      wish.wait_s >= 0 || wish.kind != "exclusive" || !wish.owner.empty() || wish.data.is_given();
+  if (has_claim_options)
+    at.err << "troupe: warning: without `-- COMMAND`, the lock is only listed, so --kind, --wait, "
+              "--owner and --data have no effect\n";
   const bool is_verb = wish.path.ends_with("/list") || wish.path.ends_with("/ls");
   const int code = print_claims(wish, door, at, !is_verb);
-  if (code == exit_ok && ::isatty(STDERR_FILENO) != 0)
+  if (code == exit_ok && !has_claim_options && ::isatty(STDERR_FILENO) != 0)
     at.err << "troupe: no lock was acquired; to hold it while a command runs, add `-- COMMAND`\n";
   return code;
 }
@@ -321,7 +326,7 @@ void add_observe(command_spec& app, const take_job& take) {
   command.add_option("PATH", wish->path, "The election: a name below the mount, or a full path")
       ->required();
   add_mount(command, *wish);
-  command.add_option("-n,--count", wish->count, "Exit after this many events");
+  command.add_option("-n,--count", wish->count, "Exit after this many events (0: no limit)");
   add_max_outage(command, wish->max_outage_s);
   command.callback([take, wish] { take(at_door(wish, observe)); });
 }

@@ -25,7 +25,8 @@ struct arguments {
   std::string queue, receipt, group, dedup_id, reason;
   cli::value_source data;
   std::uint32_t priority = 100, count = 1;
-  double delay_s = 0, ttl_s = 0, wait_s = 0, visibility_s = 0;
+  double delay_s = 0, wait_s = 0;
+  double ttl_s = -1, visibility_s = -1;  ///< Negative if the option is missing.
   bool ack = false, dead = false, raw = false;
   consumer_options consumer;
 };
@@ -35,7 +36,7 @@ json_value new_message(const recipe_client& client, const arguments& given,
   auto message = cli::data_field(input.data, client.at);
   message.update({{"priority", given.priority},
                   {"delay_ms", cli::to_milliseconds(given.delay_s)},
-                  {"ttl_ms", cli::to_milliseconds(given.ttl_s)},
+                  {"ttl_ms", cli::to_milliseconds(std::max(given.ttl_s, 0.0))},
                   {"dedup_id", cli::id_of_line(given.dedup_id, input.line)},
                   {"group", given.group}});
   return message;
@@ -70,6 +71,9 @@ void put_batch(recipe_client& client, const arguments& given,
 }
 
 int put_messages(recipe_client& client, const arguments& given) {
+  if (given.ttl_s == 0)
+    client.at.err << "troupe: warning: with --ttl 0, the message never expires; to drop it unless "
+                     "a consumer waits, pass a short time such as 100ms\n";
   cli::send_batches(given.data, client.at.err,
                     [&](auto batch) { put_batch(client, given, batch); });
   return cli::exit_ok;
@@ -93,12 +97,20 @@ bool print_to_reader(recipe_client& client, const arguments& given, const json_v
   return state == cli::stdout_pipe::state::taken && !client.at.show.failed();
 }
 
+/// Returns the parameter `visibility_ms`, in which zero selects the mount's default.
+std::int64_t visibility_parameter(recipe_client& client, const arguments& given) {
+  if (given.visibility_s == 0)
+    client.at.err << "troupe: warning: --visibility 0 hides the message for the mount's default "
+                     "time; `troupe queue nack` returns a message at once\n";
+  return cli::to_milliseconds(std::max(given.visibility_s, 0.0));
+}
+
 json_value wait_for_messages(recipe_client& client, const arguments& given) {
   const cli::wait_notice notice{client.at.err, "a message in the queue " + given.queue};
   return client.call("take", {{"queue", given.queue},
                               {"max", given.count},
                               {"wait_ms", cli::to_milliseconds(given.wait_s)},
-                              {"visibility_ms", cli::to_milliseconds(given.visibility_s)}});
+                              {"visibility_ms", visibility_parameter(client, given)}});
 }
 
 std::string hint_if_missing(recipe_client& client, const std::string& queue) {
@@ -167,7 +179,7 @@ int extend_message(recipe_client& client, const arguments& given) {
   return client.print(
       client.call("extend", {{"queue", given.queue},
                              {"receipt", given.receipt},
-                             {"visibility_ms", cli::to_milliseconds(given.visibility_s)}}),
+                             {"visibility_ms", visibility_parameter(client, given)}}),
       "");
 }
 
@@ -267,7 +279,7 @@ void add_consume(const cli::recipe_commands& commands) {
                     "each time, from 1s to 5m)");
   cli::add_duration(command, "--time-limit", options.time_limit_s,
                     "Stop a command that runs longer, and count it as failed (default: no limit)");
-  command.add_option("-n,--count", options.count, "Exit after this many deliveries");
+  command.add_option("-n,--count", options.count, "Exit after this many deliveries (0: no limit)");
   cli::add_max_outage(command, options.max_outage_s);
   command.add_program("COMMAND", options.command, "The command to run, with the message on stdin")
       ->required();

@@ -8,6 +8,7 @@
 #include "codec/job_codec.hpp"
 #include "commands/apply_plan.hpp"
 #include "commands/crontab.hpp"
+#include "commands/ineffective_keys.hpp"
 #include "commands/json_output.hpp"
 #include "commands/script_warnings.hpp"
 #include "core/cron/portable_schedule.hpp"
@@ -54,9 +55,11 @@ std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
   return warnings;
 }
 
-/// Returns the warnings that do not concern the schedule.
+/// Returns the warnings that do not concern the fire times.
 std::vector<std::string> task_warnings(const scheduler::job_definition& job) {
-  auto warnings = size_warnings(job);
+  auto warnings = ineffective_key_warnings(job);
+  for (auto& warning : size_warnings(job))
+    warnings.push_back(std::move(warning));
   for (const auto& task : job.tasks)
     if (auto warning = script_warning(task.name, task.command))
       warnings.push_back(*std::move(warning));

@@ -17,8 +17,8 @@ using cli::recipe_client;
 
 struct arguments {
   std::string name, encoding, overflow = "error";
-  std::int64_t amount = 1, burst = 0;
-  std::optional<std::int64_t> min, max, expected;
+  std::int64_t amount = 1;
+  std::optional<std::int64_t> min, max, expected, burst;
   double wait_s = -1, period_s = 1;
 };
 
@@ -261,9 +261,12 @@ int counter_delete(recipe_client& client, const arguments& given) {
 }
 
 int limit_set(recipe_client& client, const arguments& given) {
+  if (given.burst == 0)
+    client.at.err << "troupe: warning: --burst 0 allows a burst of RATE tokens; for evenly spaced "
+                     "tokens, pass --burst 1\n";
   const auto params = named(given, {{"rate", given.amount},
                                     {"period_ms", cli::to_milliseconds(given.period_s)},
-                                    {"burst", given.burst}});
+                                    {"burst", given.burst.value_or(0)}});
   return client.print(client.call("set_rate_limit", params), "");
 }
 

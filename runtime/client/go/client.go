@@ -24,6 +24,8 @@ import (
 	"troupe.example/troupe/api"
 )
 
+const defaultSessionTimeout = 10 * time.Second
+
 const pollMs = 1000 // A long wait is a series of polls, so that a helper can stop between them.
 
 // Options configure a Client. Only Servers is required.
@@ -63,6 +65,7 @@ type Client struct {
 	components components
 	monitors   sync.Map      // A *runMonitor for each Job.Component.
 	runReads   chan struct{} // Limits the concurrent reads of all handles of runs.
+	warnings   sync.Map      // Its keys are the texts that warnOnce has logged.
 }
 
 // Connect opens a session. ctx limits only the connecting.
@@ -70,7 +73,7 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	if options.SessionTimeout < 0 || options.Timeout < 0 || options.MaxOutage < 0 {
 		return nil, newError(ErrBadRequest, "SessionTimeout, Timeout and MaxOutage must not be negative")
 	}
-	options.SessionTimeout = orDefault(options.SessionTimeout, 10*time.Second)
+	options.SessionTimeout = orDefault(options.SessionTimeout, defaultSessionTimeout)
 	if options.Logf == nil {
 		options.Logf = log.Printf
 	}
@@ -104,10 +107,22 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	return c, nil
 }
 
+// warnOnce reports an option that does not take effect, in a call that a program may repeat often.
+func (c *Client) warnOnce(text string) {
+	if _, isKnown := c.warnings.LoadOrStore(text, nil); !isKnown {
+		c.options.Logf("troupe: %s", text)
+	}
+}
+
 // open opens the first session. Even with WaitForServer, a wrong port is an error.
 func (c *Client) open(ctx context.Context) (permanent error) {
 	if err := c.retry(ctx, "the client", func() error {
-		_, err := c.shared.get(ctx)
+		session, err := c.shared.get(ctx)
+		if wanted := c.options.SessionTimeout; err == nil && wanted != defaultSessionTimeout &&
+			session.Timeout < wanted.Truncate(time.Millisecond) {
+			c.options.Logf("troupe: the server has granted a session timeout of %v instead of %v; "+
+				"raise timeout.max of its sessions", session.Timeout, wanted)
+		}
 		if err == nil || c.options.WaitForServer && !strings.Contains(err.Error(), wrongAddress) {
 			return err
 		}

@@ -2,6 +2,7 @@ package troupe
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -13,6 +14,8 @@ const (
 	definedMaxActive = 3000 // The scheduler's limit.
 	definedBacklog   = 100_000
 )
+
+const defaultMaxBackoffMs int64 = 60_000
 
 // JobOptions are the optional settings of a job with one task.
 type JobOptions struct {
@@ -36,8 +39,15 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 		options.MaxActive < 0 || options.Backlog != nil && *options.Backlog < 0 {
 		return newError(ErrBadRequest, "the options of job %s must not be negative", j.Name)
 	}
-	_, err := j.tasks().DefineJob(ctx,
-		api.TasksDefineJobParams{Job: options.definition(j.Name), ByProgram: api.Ptr(true)})
+	job := options.definition(j.Name)
+	for _, task := range job.Tasks {
+		limit := *orDefault(task.MaxBackoffMs, api.Ptr(defaultMaxBackoffMs))
+		if task.BackoffMs != nil && *task.BackoffMs > limit {
+			j.client.warnOnce(fmt.Sprintf("job %s has a backoff of %d ms, but its retries wait at most %d ms; "+
+				"raise the task's MaxBackoffMs in Customize", j.Name, *task.BackoffMs, limit))
+		}
+	}
+	_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
 	if isUnsupported(err) {
 		return newError(errUnimplemented, "job %s was not defined, because Define%s; upgrade them, or use "+
 			"`troupe tasks define` (%w)", j.Name, needsLevel7, err)

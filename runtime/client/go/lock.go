@@ -30,6 +30,15 @@ type LockOptions struct {
 	Permits, Count int64
 }
 
+func (o LockOptions) warnOfUnused(c *Client) {
+	if o.Permits == 0 && o.Count != 0 {
+		c.warnOnce("LockOptions.Count has no effect without Permits, so the claim is for the whole lock; " +
+			"set Permits to the semaphore's size")
+	} else if o.Permits != 0 && o.Kind != "" {
+		c.warnOnce("LockOptions.Kind has no effect with Permits, so the claim is for a semaphore's permits")
+	}
+}
+
 // Lock is a held lock, or the term of a leader. It has a session of its own, because closing that
 // is the only certain way to withdraw a claim whose outcome is unknown. If every call had
 // one attempt and succeeded, the session then serves the client's next lock.
@@ -55,6 +64,7 @@ type Lock struct {
 // ctx limits only the wait, and after an error the caller neither holds the lock nor waits for it.
 // Otherwise the caller must call Release, also after a loss.
 func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
+	options.warnOfUnused(c)
 	own, owner := c.newRenewedSession(true), randomID()
 	l := &Lock{revoked: make(chan struct{}), hasPermits: options.Permits != 0}
 	var last error

@@ -47,6 +47,10 @@ func (s *Service) Register(ctx context.Context, instance Instance) (*Registratio
 	if instance.TTLMs != nil {
 		return nil, newError(ErrBadRequest, "an instance with a TTL needs no session; use api.Services")
 	}
+	if instance.IntervalMs != nil && instance.Check == "" {
+		s.client.warnOnce("Instance.IntervalMs has no effect without Check, so the instance's health is not " +
+			`checked; add one, such as "tcp"`)
+	}
 	instance.Service = s.Name
 	r := &Registration{own: s.client.newRenewedSession(false), instance: instance,
 		services: api.Services{Component: s.Component}, done: make(chan struct{})}

@@ -66,6 +66,9 @@ int describe_of(const describe_request& request, const sdk::catalog& types,
     return exit_ok;
   }
   if (request.all_options) {
+    if (!request.type.empty())
+      around.err << "troupe describe: warning: --all-options covers all types, so TYPE has no "
+                    "effect\n";
     around.out << compose::all_options(with_example_mounts(types), around.preferred);
     return exit_ok;
   }

@@ -18,6 +18,7 @@
 #include "runtime/program/cli/default_servers.hpp"
 #include "runtime/program/cli/interrupt.hpp"
 #include "runtime/program/cli/native_feed.hpp"
+#include "runtime/program/commands/invocation.hpp"
 #include "runtime/server/compose/health/judge.hpp"
 
 namespace troupe::cli {
@@ -103,7 +104,11 @@ public:
       if (const auto awaited = waiting_for(client_.server_facts()); !awaited.empty())
         std::exchange(on_not_serving, {})(awaited);
     };
-    if (wait_for_connection(client_, wish, why, report_once)) return;
+    if (wait_for_connection(client_, wish, why, report_once)) {
+      const auto granted = client_.call([](client::session& open) { return open.timeout(); });
+      if (granted != wish.session_timeout) this_invocation().changed_timeout_ms = granted.count();
+      return;
+    }
     auto facts = client_.server_facts();
     const auto awaited = waiting_for(facts);
     // The handshake has a trial's whole status, also if this client gets no session.

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <iosfwd>
 #include <string_view>
 
@@ -12,6 +13,8 @@ inline constexpr std::chrono::seconds wait_notice_delay{1};
 
 struct invocation {
   std::atomic<bool> has_timeout_option = false;
+  /// The session timeout that the server has granted instead of the requested one, or else zero.
+  std::atomic<std::int64_t> changed_timeout_ms = 0;
   /// `troupe shell` reads its commands from stdin.
   std::atomic<bool> is_shell = false;
   std::atomic<bool> has_stdin_ended = false;

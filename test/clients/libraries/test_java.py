@@ -218,6 +218,15 @@ class Java(PythonCase):
         self.addCleanup(program.kill)
         self.assertEqual(self.line(program), "false true")
 
+    def test_options_without_effect_get_a_warning(self):
+        log = subprocess.run(
+            ["java", *servers.JVM_FLAGS, "-cp", self.classpath,
+             CASES.with_name("UnusedOptions.java"), self.url], env=environment({}), check=True,
+            capture_output=True, encoding="utf-8", timeout=BUILD_DEADLINE_S).stderr
+        for text in ("instead of 86400000 ms", "its retries wait at most",
+                     "intervalMs has no effect without check"):
+            self.assertEqual(log.count(text), 1, log)
+
     def test_cases(self):
         """One JVM runs all methods of Cases.java."""
         program = self.start("Cases")

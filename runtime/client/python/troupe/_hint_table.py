@@ -247,6 +247,7 @@ ARGUMENTS = {
         "retries max_retries retry": "pass `max_attempts`, which counts the first attempt too",
         "time_limit soft_time_limit job_timeout": "pass `timeout`",
         "retry_backoff default_retry_delay": "pass `backoff`",
+        "retry_backoff_max": "pass `max_backoff`",
         "concurrency": "pass `slots` to `job.worker`, or `max_active` for all workers together",
         "schedule cron": _SCHEDULE,
         "tasks depends_on command": _GRAPH,

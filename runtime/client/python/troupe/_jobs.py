@@ -81,17 +81,20 @@ class Job:
 
     def define(self, *, timeout: Duration | None = None, max_attempts: int | None = None,
                backoff: Duration | None = None, total_timeout: Duration | None = None,
-               max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG) -> "Job":
+               max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
+               max_backoff: Duration | None = None) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
-        before the first retry. Beyond `max_active` runs, up to `backlog` more can wait.
+        before the first retry. The bound doubles up to `max_backoff`, by default a minute. Beyond
+        `max_active` runs, up to `backlog` more can wait.
 
         It raises BadVersion instead of replacing a job that a file or an operator has defined.
         """
         run(self._core.define(timeout=timeout, max_attempts=max_attempts, backoff=backoff,
-                              total_timeout=total_timeout, max_active=max_active, backlog=backlog))
+                              total_timeout=total_timeout, max_active=max_active, backlog=backlog,
+                              max_backoff=max_backoff))
         return self
 
     def worker(self, *, slots: int = 1, processes: bool = False, labels: Sequence[str] = (),

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any, Literal
 
 from ._calls import Calls
+from ._core.arguments import warn
 from ._core.batch_limit import BatchLimit
 from ._core.calls import POLL_S, batch, milliseconds, polls
 from ._core.components import Component
@@ -349,6 +350,9 @@ class Topic:
     def configure(self, *, max_messages: int | None = None, max_bytes: int | None = None,
                   max_age: float | None = None) -> None:
         """Replaces the retention. A limit that is not given is the mount's."""
+        if 0 in (max_messages, max_bytes, max_age):
+            warn("a limit of 0 selects the mount's limit; it neither removes the limit nor deletes "
+                 "the messages")
         self._call("configure", max_messages=max_messages, max_bytes=max_bytes,
                    max_age_ms=milliseconds(max_age))
 

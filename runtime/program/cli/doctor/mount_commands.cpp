@@ -88,6 +88,9 @@ int require_stuck_handler(timers_request request, workplace& at) {
 }
 
 int show_recipe_timers(timers_request request, bool force, workplace& at) {
+  if (force && request.drop.empty())
+    at.err << "troupe: warning: --force has no effect without --drop HANDLER, so the timers are "
+              "only counted\n";
   const auto name = std::exchange(request.mount, mount_of_recipe(request.mount, at));
   if (request.mount.empty()) {
     at.err << "troupe: this server has no recipe named " << harmless(name)

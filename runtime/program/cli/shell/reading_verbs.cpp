@@ -52,6 +52,9 @@ void add_watch(command_spec& command, const shared_reading& wish) {
 
 /// What `-w` adds.
 int then_wait(const reading& wish, workplace& at) {
+  if (at.in_shell && wish.max_wait_s >= 0)
+    at.err << "troupe: warning: --max-wait has no effect in the shell, which prints the change "
+              "whenever it comes\n";
   if (!wish.watch || at.in_shell) return exit_ok;
   std::optional<milliseconds> limit;
   if (wish.max_wait_s >= 0) limit = milliseconds{to_milliseconds(wish.max_wait_s)};
@@ -91,6 +94,8 @@ int stat_of(const reading& wish, workplace& at) {
 }
 
 int list(const reading& wish, workplace& at) {
+  if (wish.recursive && (wish.stat || wish.watch))
+    at.err << "troupe: warning: -R ignores -s and -w; `troupe watch -r` watches a subtree\n";
   if (wish.recursive)
     return walk(at, wish.path, [&](const std::string& path, std::size_t) {
       at.show.descendant(path, 0);

@@ -151,7 +151,7 @@ void add_watch_verb(command_spec& app, const take_job& take) {
       "-r,--recursive", wish->recursive,
       "Watch the whole subtree and print the data; after a reconnect, resume if the server still "
       "keeps the missed changes");
-  command.add_option("-n,--count", wish->count, "Exit after this many changes");
+  command.add_option("-n,--count", wish->count, "Exit after this many changes (0: no limit)");
   auto* const contents = command.add_flag("--contents", wish->contents,
                                           "With -r: first print the subtree's current contents");
   command.add_option("--after", wish->after, "With -r: start after this transaction")

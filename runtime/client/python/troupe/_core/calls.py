@@ -2,9 +2,10 @@
 
 import math
 import time
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 
 from .._values import Json, encode_value
+from .arguments import check_wait, warn
 from .components import Component, name_of
 from .session import Session
 
@@ -46,6 +47,7 @@ def milliseconds(seconds: float | None) -> int:
 
 def polls(wait: float | None, max_poll: float = POLL_S) -> Iterator[int]:
     """Yields the `wait_ms` of at least one call, until `wait` seconds have passed."""
+    check_wait(wait)
     deadline = time.monotonic() + (math.inf if wait is None else wait)
     while True:
         yield milliseconds(min(max(deadline - time.monotonic(), 0), max_poll))
@@ -62,6 +64,9 @@ def _message_data(value: object) -> bytes:
 def batch(items: Iterable[object], dedup_ids: Iterable[str] | None) -> list[Json]:
     if isinstance(items, (bytes, str)):
         raise TypeError("expected a list of messages, not a single message")
+    if isinstance(items, Mapping):
+        warn("each key of the dict becomes a message, and its values are not sent; pass [the dict] "
+             "for one message, or its values()")
     if dedup_ids is None:
         return [{"data": _message_data(data)} for data in items]
     return [{"data": _message_data(data), "dedup_id": dedup_id}

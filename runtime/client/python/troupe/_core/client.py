@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from .._errors import NoNode, TlsError
 from .._lifecycle import INTERRUPTIONS, Limits
+from .._log import log
 from .._login import Login
 from .._tls import File, new_context
 from .._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
@@ -21,6 +22,8 @@ from .session import Sessions
 from .terms import Terms
 from .transport import JSON_CONTENT, Request, Response, Transport
 from .wrong_address import WRONG_ADDRESS
+
+DEFAULT_SESSION_TIMEOUT_S = 10
 
 
 def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | None,
@@ -56,7 +59,7 @@ class Client:
         runner = Runner(self._sessions, "the client", drains=False)
         while True:
             try:
-                await self._sessions.shared()
+                self._warn_of_short_timeout((await self._sessions.shared()).timeout)
                 return runner.succeeded()
             except INTERRUPTIONS as error:
                 if isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
@@ -65,6 +68,12 @@ class Client:
                     error.args = (f"{error}; to wait for a server, pass wait_for_server=True",)
                     raise
                 await runner.pause(runner.interrupted(error))
+
+    def _warn_of_short_timeout(self, granted: float) -> None:
+        requested = self._sessions.limits.session_timeout
+        if requested != DEFAULT_SESSION_TIMEOUT_S and granted < round(requested * 1000) / 1000:
+            log.warning("the server has granted a session timeout of %g s instead of %g s; raise "
+                        "timeout.max of its sessions", granted, requested)
 
     async def _finish_standbys(self) -> None:
         for scheduler in list(self._schedulers.values()):

@@ -8,6 +8,7 @@ import uuid
 
 from .._errors import Error
 from .._values import Json, encode_value
+from .arguments import warn
 
 Key = str | int | uuid.UUID
 Duration = float | datetime.timedelta
@@ -15,6 +16,7 @@ Duration = float | datetime.timedelta
 MAX_ACTIVE = 3000  # The server's limit.
 MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
 DEFAULT_BACKLOG = 100_000
+DEFAULT_MAX_BACKOFF_MS = 60_000
 LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
 
 _PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
@@ -99,6 +101,10 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
     """Every library must build the same job, or their programs would replace each other's."""
     task: Json = {f"{key}_ms": duration_ms(value, key)
                   for key, value in durations.items() if value is not None}
+    max_backoff_ms = task.get("max_backoff_ms", DEFAULT_MAX_BACKOFF_MS)
+    if task.get("backoff_ms", 0) > max_backoff_ms:
+        warn(f"job {name} has a backoff of {task['backoff_ms'] / 1000:g} s, but its retries wait "
+             f"at most {max_backoff_ms / 1000:g} s; raise max_backoff")
     if max_attempts is not None:
         task["max_attempts"] = max_attempts
     return {"name": name, "max_active": max_active, "backlog": backlog,

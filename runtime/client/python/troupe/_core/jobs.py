@@ -60,17 +60,20 @@ class Job:
 
     async def define(self, *, timeout: Duration | None = None, max_attempts: int | None = None,
                      backoff: Duration | None = None, total_timeout: Duration | None = None,
-                     max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG) -> "Job":
+                     max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
+                     max_backoff: Duration | None = None) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
-        before the first retry. Beyond `max_active` runs, up to `backlog` more can wait.
+        before the first retry. The bound doubles up to `max_backoff`, by default a minute. Beyond
+        `max_active` runs, up to `backlog` more can wait.
 
         It raises BadVersion instead of replacing a job that a file or an operator has defined.
         """
         job = definition(self.name, max_active, backlog, max_attempts,
-                         {"timeout": timeout, "backoff": backoff, "total_timeout": total_timeout})
+                         {"timeout": timeout, "backoff": backoff, "total_timeout": total_timeout,
+                          "max_backoff": max_backoff})
         try:
             await self._scheduler.sessions.call_repeatable(
                 await name_of(self._scheduler.component), "define_job",

@@ -15,6 +15,7 @@ from .._hints import hinted
 from .._log import log
 from .._signals import CHECK_INTERVAL_S
 from .._values import Json, to_bytes
+from .arguments import check_wait
 from .port import Event
 from .runner import Runner, is_set
 from .session import CLOSE_TIMEOUT_S, RenewedSession, Session, Sessions
@@ -44,6 +45,9 @@ class Claim:
     permits: int | None = None  # The size of a semaphore; None for a lock.
     count: int = 1
     shares_session: bool = False  # Other locks and the client's writes use the same session.
+
+    def __post_init__(self) -> None:
+        check_wait(self.timeout)
 
 
 async def _withdraw(session: Session, claim: Claim,

@@ -1,8 +1,6 @@
 """Services of the discovery recipe."""
 
-import inspect
 import threading
-import warnings
 from collections.abc import Collection
 
 from .._errors import Closed, Error, NoNode, Stopped
@@ -10,6 +8,7 @@ from .._fork import PerProcess, reset_in_children
 from .._log import log
 from .._picker import Instance, Picker, Strategy
 from .._values import Json
+from .arguments import warn
 from .calls import POLL_S, Calls, milliseconds
 from .components import Component, name_of
 from .registrations import InstanceKey, Registrations
@@ -17,6 +16,7 @@ from .runner import Runner
 from .session import Sessions
 
 PAGE_INSTANCES = 500
+DEFAULT_INTERVAL_S = 5
 
 
 def _instance_from(fields: Json) -> Instance:
@@ -49,14 +49,9 @@ def _strings(given: Collection[str]) -> list[str]:
 
 
 def _warn_of_unused_key(strategy: Strategy, key: str, canary_tag: str) -> None:
-    if not key or strategy == "hash" or canary_tag:
-        return
-    # The warning names the application's line, which is at another depth in each client.
-    level, frame = 1, inspect.currentframe()
-    while frame is not None and frame.f_globals.get("__name__", "").startswith("troupe."):
-        level, frame = level + 1, frame.f_back
-    warnings.warn(f"the strategy {strategy} ignores the key, so equal keys get different "
-                  'instances; call pick("hash", key=...)', stacklevel=level)
+    if key and strategy != "hash" and not canary_tag:
+        warn(f"the strategy {strategy} ignores the key, so equal keys get different instances; "
+             'call pick("hash", key=...)')
 
 
 class Balancer:
@@ -118,7 +113,10 @@ class Balancer:
         """Raises the error that has ended the updates, or starts them in this process."""
         if self._failure is not None:
             raise self._failure
-        if not self._is_followed and not self._closed:
+        if self._closed:
+            warn(f"the balancer of the service {self._name} is closed, so it uses a list that is "
+                 "no longer updated; keep it open while you pick")
+        elif not self._is_followed:
             self._port.spawn(self._follow(), "troupe-balancer")
             self._is_followed = True
 
@@ -162,13 +160,18 @@ class Service:
 
     async def register(self, address: str, port: int, *, instance_id: str = "", weight: int = 1,
                        zone: str = "", tags: Collection[str] = (), ttl: float | None = None,
-                       check: str = "", interval: float = 5) -> str:
+                       check: str = "", interval: float = DEFAULT_INTERVAL_S) -> str:
         """Adds or replaces an instance, and returns its id.
 
         It lasts until the client is closed, and returns whenever its id is vacant. With
         `ttl`, it lasts until heartbeats stop for so long. `check` is "tcp", "http:/PATH",
         "https:/PATH" or "ttl".
         """
+        if ttl == 0:
+            warn("with ttl=0, the instance never expires, and lasts until the client is closed")
+        if interval != DEFAULT_INTERVAL_S and not check:
+            warn("interval has no effect without check, so the instance's health is not checked; "
+                 'add one, such as check="tcp"')
         request = {"address": address, "port": port, "id": instance_id, "weight": weight,
                    "zone": zone, "tags": _strings(tags), "ttl_ms": milliseconds(ttl),
                    "check": check, "interval_ms": milliseconds(interval)}

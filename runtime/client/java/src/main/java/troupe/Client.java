@@ -42,7 +42,7 @@ public final class Client implements Caller, AutoCloseable {
     transport = new Transport(servers, options);
     sessions = new Sessions(transport, options.sessionTimeout);
     shared = sessions.new Renewed();
-    new Outage("the client").retry(shared::get, error -> {
+    Session first = new Outage("the client").retry(shared::get, error -> {
       if (error.getMessage().contains(WrongAddress.PREFIX)) throw error;
       if (options.waitsForServer) return;
       if (error.getClass() != TroupeException.Unavailable.class) throw error;
@@ -51,6 +51,13 @@ public final class Client implements Caller, AutoCloseable {
       advised.initCause(error);
       throw advised;
     });
+    long wantedMs = options.sessionTimeout.toMillis();
+    if (first.timeout.toMillis() < wantedMs
+        && !options.sessionTimeout.equals(Options.DEFAULT_SESSION_TIMEOUT)) {
+      Transport.LOG.log(System.Logger.Level.WARNING, "the server has granted a session timeout of "
+          + first.timeout.toMillis() + " ms instead of " + wantedMs
+          + " ms; raise timeout.max of its sessions");
+    }
   }
 
   /** Connects to the members' HTTP addresses, which are separated by commas. */

@@ -1,14 +1,18 @@
 package troupe;
 
+import static java.lang.System.Logger.Level.WARNING;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BiConsumer;
+import troupe.api.Codec;
 import troupe.api.Tasks;
 
 /** The optional settings of a job with one task, for {@link JobHandle#define}. */
 public final class JobOptions {
   // All libraries make the same definition, so programs in several languages can share a job.
   private static final String TASK_NAME = "main";
+  private static final long DEFAULT_MAX_BACKOFF_MS = 60_000;
   private int maxActive = 3000; // The scheduler's limit.
   private int backlog = 100_000;
   private Integer maxAttempts;
@@ -74,6 +78,17 @@ public final class JobOptions {
     if (backoff != null) task.backoffMs(Deadline.millisUp(backoff));
     var job = new Tasks.Job().name(name).tasks(List.of(task)).maxActive(maxActive).backlog(backlog);
     customizer.accept(job, task);
+    warnOfCappedBackoff(name, task);
     return job;
+  }
+
+  private static void warnOfCappedBackoff(String name, Tasks.Task task) {
+    record Fields(long backoffMs, Long maxBackoffMs) {}
+    Fields fields = Codec.decode(Codec.encode(task), Fields.class);
+    long limit = fields.maxBackoffMs() == null ? DEFAULT_MAX_BACKOFF_MS : fields.maxBackoffMs();
+    if (fields.backoffMs() <= limit) return;
+    Transport.LOG.log(WARNING, "job " + name + " has a backoff of " + fields.backoffMs()
+        + " ms, but its retries wait at most " + limit + " ms; raise the task's maxBackoffMs in "
+        + "customize");
   }
 }

@@ -16,7 +16,8 @@ import javax.net.ssl.SSLContext;
 
 /** The settings of {@link Client#connect(String, Options)}. Invalid ones throw at once. */
 public final class Options {
-  Duration sessionTimeout = Duration.ofSeconds(10);
+  static final Duration DEFAULT_SESSION_TIMEOUT = Duration.ofSeconds(10);
+  Duration sessionTimeout = DEFAULT_SESSION_TIMEOUT;
   Duration timeout = Duration.ofSeconds(10);
   boolean waitsForServer;
   SSLContext tls;

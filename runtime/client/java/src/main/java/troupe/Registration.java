@@ -25,12 +25,16 @@ public final class Registration implements AutoCloseable {
   private boolean isReplaced; // Another registration has the id.
 
   Registration(Sessions all, String component, Services.RegisterParams given) {
-    record Fields(String service, long ttlMs) {}
+    record Fields(String service, long ttlMs, long intervalMs, String check) {}
     byte[] json = Codec.encode(given);
     Fields fields = Codec.decode(json, Fields.class);
     if (fields.ttlMs() != 0) {
       throw new IllegalArgumentException("a Registration lasts as long as its client; for ttlMs, "
           + "call register and heartbeat of troupe.api.Services");
+    }
+    if (fields.intervalMs() != 0 && (fields.check() == null || fields.check().isEmpty())) {
+      Transport.LOG.log(WARNING, "intervalMs has no effect without check, so the instance's health "
+          + "is not checked; add one, such as \"tcp\"");
     }
     sessions = all.new Renewed();
     this.component = component;

@@ -29,7 +29,7 @@ public final class Session implements Caller {
   private final Transport transport;
   private final Opened opened;
   private final long mark; // Of SeenZxids, when the session was opened.
-  private final Duration timeout;
+  final Duration timeout; // As the server has granted it.
   /** The error that requests get after the end. Null before it. */
   private final AtomicReference<Map<String, Object>> reason = new AtomicReference<>();
   private final AtomicBoolean isClosing = new AtomicBoolean();
