@@ -21,4 +21,4 @@ troupe_add_plugin(
   dns
   SOURCES component.cpp dns_actor.cpp dns_message.cpp endpoints.cpp host_cache.cpp udp_server.cpp
   LIBRARIES PkgConfig::LDNS ${discovery_headers}
-  TESTS test/dns_test.cpp)
+  TESTS test/dns_test.cpp test/host_cache_test.cpp)

@@ -70,7 +70,7 @@ void dns_actor::on_exit() {
 
 void dns_actor::listen() {
   broadcast_.send(role::broadcast::attach{self<role::broadcast::listener>()});
-  hosts_ = kj::heap<host_cache>(ports_);
+  hosts_ = kj::heap<host_cache>(ports_.clock, ports_.network, ports_.kj_timer);
   tasks_ = kj::heap<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
   tasks_->add(kj::evalNow([this] {
                 return ports_.network.parseAddress(sdk::to_string(address_).c_str());

@@ -1,7 +1,9 @@
 #include "host_cache.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -13,7 +15,7 @@
 namespace dns {
 namespace {
 
-constexpr std::size_t max_hosts = 20'000, max_lookups_at_once = 8, max_host_addresses = 16;
+constexpr std::size_t max_lookups_at_once = 8;
 constexpr std::chrono::seconds address_lifetime{30}, failure_lifetime{5};
 /// Other datagrams wait meanwhile.
 constexpr auto max_lookup_wait = 200 * kj::MILLISECONDS;
@@ -28,50 +30,70 @@ std::vector<std::string> addresses_of(kj::NetworkAddress& found) {
     if (!ip_bytes(address).empty()) addresses.push_back(address);
   }
   std::ranges::sort(addresses);
-  addresses.resize(std::min(addresses.size(), max_host_addresses));
   return addresses;
 }
 
 }  // namespace
 
 kj::Promise<void> host_cache::refresh(const std::vector<endpoint>& endpoints) {
-  const auto now = ports_.clock.now();
-  if (hosts_.size() >= max_hosts) {
-    std::erase_if(hosts_, [&](const auto& entry) {
-      return !entry.second.is_pending && entry.second.expires_at <= now;
-    });
-  }
+  const auto now = clock_.now();
   bool has_new_name = false;
   for (const auto& instance : endpoints) {
     const auto& name = instance.address;
     // KJ would take the text behind a colon for a port, or for the path of a socket.
     if (name.find(':') != std::string::npos || !ip_bytes(name).empty()) continue;
     const bool is_new = !hosts_.contains(name);
-    if (is_new && hosts_.size() >= max_hosts) continue;
     has_new_name = has_new_name || is_new;
     auto& known = hosts_[name];
+    known.used_at = now;
     if ((is_new || known.expires_at <= now) && !std::exchange(known.is_pending, true))
       queued_.push_back(name);
   }
+  if (hosts_.size() >= eviction_size_) evict_unused(now);
   start_queued();
   if (!has_new_name) return kj::READY_NOW;
   auto idle = kj::newPromiseAndFulfiller<void>();
   std::erase_if(waiters_, [](auto& waiter) { return !waiter->isWaiting(); });
   waiters_.push_back(kj::mv(idle.fulfiller));
-  return idle.promise.exclusiveJoin(ports_.kj_timer.afterDelay(max_lookup_wait));
+  return idle.promise.exclusiveJoin(timer_.afterDelay(max_lookup_wait));
 }
 
 std::vector<endpoint> host_cache::resolve(const std::vector<endpoint>& endpoints) const {
-  std::vector<endpoint> resolved;
+  std::vector<std::vector<endpoint>> rounds(1);  // Round i has the i-th addresses.
+  std::set<const host*> seen;
   for (const auto& instance : endpoints) {
-    if (!ip_bytes(instance.address).empty()) {
-      resolved.push_back(instance);
-    } else if (const auto known = hosts_.find(instance.address); known != hosts_.end()) {
-      for (const auto& address : known->second.addresses)
-        resolved.push_back({address, instance.port, instance.weight});
+    const auto known = hosts_.find(instance.address);
+    if (known == hosts_.end()) {
+      if (!ip_bytes(instance.address).empty()) rounds.front().push_back(instance);
+    } else if (seen.insert(&known->second).second) {
+      std::array<std::size_t, 2> counts{};  // A response has only IPv4 or only IPv6 addresses.
+      for (const auto& address : known->second.addresses) {
+        const auto round = counts.at(address.find(':') == std::string::npos ? 0 : 1)++;
+        if (round == rounds.size()) rounds.emplace_back();
+        rounds[round].push_back({address, instance.port, instance.weight});
+      }
     }
   }
+  std::vector<endpoint> resolved;
+  for (const auto& round : rounds)
+    resolved.insert(resolved.end(), round.begin(), round.end());
   return resolved;
+}
+
+void host_cache::evict_unused(troupe::monotonic_time now) {
+  const auto is_unused = [now](const host& known) {
+    return now - known.used_at > address_lifetime;
+  };
+  for (auto& name : std::exchange(queued_, {})) {
+    if (is_unused(hosts_.at(name)))
+      hosts_.erase(name);
+    else
+      queued_.push_back(std::move(name));
+  }
+  std::erase_if(hosts_, [&](const auto& entry) {
+    return !entry.second.is_pending && is_unused(entry.second);
+  });
+  eviction_size_ = std::max(min_eviction_size, 2 * hosts_.size());
 }
 
 void host_cache::start_queued() {
@@ -79,7 +101,7 @@ void host_cache::start_queued() {
     ++running_;
     const auto name = queued_.front();
     auto* const entry = &hosts_.at(name);
-    entry->lookup = kj::evalNow([&] { return ports_.network.parseAddress(name.c_str()); })
+    entry->lookup = kj::evalNow([&] { return network_.parseAddress(name.c_str()); })
                         .then(
                             [this, entry](kj::Own<kj::NetworkAddress>&& found) {
                               entry->addresses = addresses_of(*found);
@@ -97,7 +119,7 @@ void host_cache::start_queued() {
 
 void host_cache::finish(host& looked_up, troupe::milliseconds lifetime) {
   looked_up.is_pending = false;
-  looked_up.expires_at = ports_.clock.now() + lifetime;
+  looked_up.expires_at = clock_.now() + lifetime;
   --running_;
   start_queued();
   if (running_ > 0) return;
