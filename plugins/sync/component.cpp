@@ -1,6 +1,7 @@
 #include "component.hpp"
 
 #include <array>
+#include <map>
 #include <memory>
 
 #include <troupe/base/znode_path.hpp>
@@ -70,8 +71,26 @@ void define_gauges(sdk::recipe& recipe) {
                  });
 }
 
+/// By the kind of object.
+using orphan_removers = std::map<std::string_view, orphan_remover>;
+
+/// Finds the deletions that were missed during a leader change, or under an older release. A step
+/// ends at the first change, to stay within a transaction's budget.
+void patrol_orphans(sdk::recipe& recipe, std::string_view kind, const orphan_remover& remove) {
+  recipe.patrol(std::chrono::minutes{1}, [kind, remove](sdk::txn& txn, const std::string& after) {
+    std::string last;
+    for (const auto& name : txn.children(txn.private_data() / kind, 100, after)) {
+      remove(txn, name);
+      last = name;
+      if (txn.has_changes()) break;
+    }
+    return last;
+  });
+}
+
 /// Follows what ZooKeeper clients and the ends of sessions do to the recipe's znodes.
-void follow_change(sdk::txn& txn, const settings& options, const sdk::change& change) {
+void follow_change(sdk::txn& txn, const settings& options, const orphan_removers& removers,
+                   const sdk::change& change) {
   const bool deleted = change.what == sdk::change::kind::deleted;
   if (!deleted && change.what != sdk::change::kind::created) return;
   if (change.path == txn.mount().path()) return;
@@ -80,6 +99,8 @@ void follow_change(sdk::txn& txn, const settings& options, const sdk::change& ch
   if (parent == txn.mount().path()) return;
   if (deleted && parent == (txn.mount() / counters_znode).path())
     return forget_deleted_counter(txn, name);
+  for (const auto& [kind, remove] : removers)
+    if (deleted && parent == (txn.mount() / kind).path()) return remove(txn, name);
   if (troupe::parent_path(parent) != (txn.mount() / double_barriers_znode).path()) return;
   double_barrier barrier{txn, options, sdk::znode{std::string{parent}}};
   if (deleted) return barrier.settle();
@@ -123,10 +144,19 @@ void define(sdk::recipe& recipe) {
                          {private_znodes::relative_data("rosters"), "double-barriers"}});
   serve_barriers(recipe, options);
   serve_counters(recipe, options);
-  serve_rate_limits(recipe, options);
+  const auto remove_barrier = [options](sdk::txn& txn, std::string_view name) {
+    double_barrier{txn, *options, listed_child(txn.mount() / double_barriers_znode, name)}
+        .erase_if_orphaned(min_idle);
+  };
+  const orphan_removers removers{{rate_limits_znode, serve_rate_limits(recipe, options)},
+                                 {double_barriers_znode, remove_barrier}};
+  for (const auto& [kind, remove] : removers)
+    patrol_orphans(recipe, kind, remove);
   // There is no catch-up, because each call of a double barrier settles it first.
   recipe.on_change(
-      [options](sdk::txn& txn, const sdk::change& change) { follow_change(txn, *options, change); },
+      [options, removers](sdk::txn& txn, const sdk::change& change) {
+        follow_change(txn, *options, removers, change);
+      },
       [](sdk::txn& /*txn*/) {});
   define_gauges(recipe);
   bound_objects(recipe, options);

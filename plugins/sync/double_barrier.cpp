@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
@@ -141,6 +142,15 @@ void double_barrier::erase() {
   if (!txn_.remove(root_) && !stored_ && !corrupt_ && !sdk::has_expired(txn_, root_))
     sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name() +
                                               "; `troupe barrier list` lists them");
+}
+
+void double_barrier::erase_if_orphaned(troupe::milliseconds keep_broken) {
+  if (txn_.find(root_) || !txn_.find(record_)) return;
+  settle();
+  if ((broken_ & 1U) != 0 &&
+      sdk::time_since_change(txn_, txn_.find(record_).value().stat) < keep_broken)
+    return;
+  if (txn_.remove_some(roster_)) txn_.remove_some(record_);
 }
 
 std::optional<troupe::reclaimable> double_barrier::measure_unused() {

@@ -49,6 +49,9 @@ public:
   std::optional<bool> leave(std::string_view member, std::int64_t generation);
   void withdraw(std::string_view member);
   void erase();
+  /// Removes the private znodes if a client has deleted the public one. After a broken generation
+  /// they stay for `keep_broken`, so that its members still learn the outcome.
+  void erase_if_orphaned(troupe::milliseconds keep_broken);
   /// Measures an empty barrier that `enter` has created, unless a ZooKeeper client has passed it.
   [[nodiscard]] std::optional<troupe::reclaimable> measure_unused();
 

@@ -1,6 +1,7 @@
 /// The handlers of the recipe, by the kind of object.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,7 +56,9 @@ void describe_each(const std::vector<std::string>& names, List entries, Describe
 /// Barriers, double barriers and latches.
 void serve_barriers(sdk::recipe& recipe, const shared_settings& options);
 void serve_counters(sdk::recipe& recipe, const shared_settings& options);
-void serve_rate_limits(sdk::recipe& recipe, const shared_settings& options);
+/// Removes the private znodes of an object if a client has deleted its public znode.
+using orphan_remover = std::function<void(sdk::txn&, std::string_view name)>;
+[[nodiscard]] orphan_remover serve_rate_limits(sdk::recipe& recipe, const shared_settings& options);
 
 /// Removes the stored encoding of a counter whose znode a client has deleted.
 void forget_deleted_counter(sdk::txn& txn, std::string_view name);

@@ -33,8 +33,10 @@ private:
 class bucket_store {
 public:
   bucket_store(sdk::txn& txn, std::string_view name)
-      : root(txn.mount() / rate_limits_znode / name),
-        record(txn.private_data() / rate_limits_znode / name), txn_(txn) {
+      : bucket_store(txn, txn.mount() / rate_limits_znode / name) {}
+  bucket_store(sdk::txn& txn, sdk::znode public_znode)
+      : root(std::move(public_znode)),
+        record(listed_child(txn.private_data() / rate_limits_znode, root.name())), txn_(txn) {
     is_corrupt =
         !load_record<api::StoredBucket>(txn, record, [&](api::StoredBucket::Reader stored) {
           const auto limit = stored.getLimit();
@@ -192,6 +194,13 @@ void get_rate_limit(sdk::txn& txn, Sync::GetRateLimitParams::Reader params,
   results.setAvailable(store.bucket.available());
 }
 
+/// Returns false if the record has more stray children than one transaction removes.
+bool remove_bucket(sdk::txn& txn, waiting_lines& lines, bucket_store& store) {
+  store.cancel_timer();
+  lines.erase(store.root.name());
+  return txn.remove_some(store.record);
+}
+
 void delete_rate_limit(sdk::txn& txn, waiting_lines& lines,
                        Sync::DeleteRateLimitParams::Reader params,
                        Sync::DeleteRateLimitResults::Builder /*results*/) {
@@ -199,9 +208,7 @@ void delete_rate_limit(sdk::txn& txn, waiting_lines& lines,
   require_delete(txn, store.root);
   if (!store.is_corrupt) store.require_exists(troupe::permission_delete);
   sdk::require_no_children(txn, store.root);
-  store.cancel_timer();
-  lines.erase(store.root.name());
-  if (!txn.remove_some(store.record)) return txn.run_again();
+  if (!remove_bucket(txn, lines, store)) return txn.run_again();
   txn.remove(store.root);
 }
 
@@ -220,7 +227,7 @@ void list_rate_limits(sdk::txn& txn, Sync::ListRateLimitsParams::Reader params,
 
 }  // namespace
 
-void serve_rate_limits(sdk::recipe& recipe, const shared_settings& options) {
+orphan_remover serve_rate_limits(sdk::recipe& recipe, const shared_settings& options) {
   using methods = Sync::Client;
   const auto lines = std::make_shared<waiting_lines>();
   recipe.serve(&methods::setRateLimitRequest, options, set_rate_limit);
@@ -236,6 +243,12 @@ void serve_rate_limits(sdk::recipe& recipe, const shared_settings& options) {
   recipe.on_timer(refill_timer, [lines](sdk::txn& txn, const std::string& name) {
     if (bucket_store store{txn, name}; store.exists) store.timer_fired(lines->of(txn, name));
   });
+  return [lines](sdk::txn& txn, std::string_view name) {
+    const auto root = listed_child(txn.mount() / rate_limits_znode, name);
+    if (txn.find(root)) return;
+    bucket_store store{txn, root};
+    remove_bucket(txn, *lines, store);
+  };
 }
 
 }  // namespace synchronization

@@ -461,5 +461,39 @@ TEST_CASE("a waiting acquire follows a change of the limit", "[simulation]") {
   CHECK(test.finish(second).error == error_code::no_node);
 }
 
+TEST_CASE("a rate limit goes with its znode, also during a leader change", "[simulation]") {
+  world test{1, ", max_objects: 1"};
+  const bool loses_leader = GENERATE(false, true);
+  test.set_rate(1, 1000);
+  test.finish(test.acquire(1000));
+  const auto waiting = test.acquire(1000, -1);
+  const auto leader = test.ensemble().leader().value();
+  REQUIRE(test.ensemble().client(leader).remove("/sync/rate-limits/x") == error_code::ok);
+  if (loses_leader) test.ensemble().crash(leader);
+  CHECK(test.finish(waiting).error == error_code::no_node);
+  const auto other = test.call(&methods::setRateLimitRequest, {}, [](auto params) {
+    params.setName("y");
+    params.getLimit().setRate(1);
+    params.getLimit().setPeriodMs(1000);
+  });
+  CHECK(other.error == error_code::ok);
+}
+
+TEST_CASE("a double barrier goes with its znode, unless it is broken", "[simulation]") {
+  world test;
+  const call_settings member{test.session(1)};
+  const bool is_running = GENERATE(false, true);
+  test.finish(test.enter(member, 1));
+  auto& client = test.ensemble().client(2);
+  const auto own = barrier_path + "/native-" + troupe::to_string(member.session) + "-";
+  const auto ended = is_running ? client.remove(own) : test.finish(test.leave(member, 1)).error;
+  REQUIRE(ended == error_code::ok);
+  test.run_for(1s);
+  REQUIRE(client.remove(barrier_path) == error_code::ok);
+  test.run_for(1s);
+  const auto left = test.finish(test.leave(member, 1));
+  CHECK((is_running ? left->getBroken() : left.error == error_code::no_node));
+}
+
 }  // namespace
 }  // namespace synchronization
