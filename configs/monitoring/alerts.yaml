@@ -638,6 +638,16 @@ groups:
           summary: "A queue in {{ $labels.component }} of {{ $labels.job }} has a backlog that no consumer takes."
           description: Run `troupe doctor`, which names it. Start a consumer, restart one that hangs, or purge it.
 
+      - alert: TroupeQueueMessageHeld
+        expr: >-
+          max by (job, component, finding)
+          (troupe_health_finding{finding="queue_message_held"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A consumer in {{ $labels.component }} of {{ $labels.job }} does not finish its message."
+          description: Run `troupe doctor`, which names the queue. Restart the consumer, or raise its visibility.
+
       - alert: TroupePartitionUnreleased
         expr: >-
           max by (job, component, finding)

@@ -604,6 +604,8 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_runs_held"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_message_held"}'
+        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_unconsumed"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="b", component="r", finding="queue_unconsumed"}'
@@ -633,5 +635,6 @@ tests:
           - { labels: '{alertname="TroupeWorkStalled"}', value: 1 }
           - { labels: '{alertname="TroupeServiceDown"}', value: 1 }
           - { labels: '{alertname="TroupeQueueUnconsumed"}', value: 1 }
+          - { labels: '{alertname="TroupeQueueMessageHeld"}', value: 1 }
           - { labels: '{alertname="TroupePartitionUnreleased"}', value: 1 }
           - { labels: '{alertname="TroupeQuota", quota="billing"}', value: 1 }

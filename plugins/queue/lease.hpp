@@ -41,6 +41,8 @@ public:
   [[nodiscard]] bool is_corrupt() const noexcept { return is_corrupt_; }
   [[nodiscard]] bool has_groups() const noexcept { return has_groups_; }
   [[nodiscard]] const consumer_id& consumer() const noexcept { return delivery_.consumer; }
+  /// The end of the visibility timeout that the take has set, whatever was extended since.
+  [[nodiscard]] std::int64_t first_deadline_ms() const noexcept { return first_term_.deadline_ms; }
   /// The number of positions, including those whose delivery has ended.
   [[nodiscard]] std::size_t size() const noexcept { return terms_.size(); }
   [[nodiscard]] std::size_t in_flight() const noexcept { return in_flight_; }

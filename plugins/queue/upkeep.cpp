@@ -192,6 +192,34 @@ std::optional<sdk::object_trouble> unconsumed_backlog(sdk::txn& txn, const setti
                   ", and " + cause + "."};
 }
 
+/// A consumer that hangs keeps extending its message, so no timeout ends that delivery.
+std::optional<sdk::object_trouble> held_message(sdk::txn& txn, const settings& options,
+                                                const std::string& name) {
+  constexpr std::chrono::minutes min_age{10};
+  constexpr std::size_t sampled = 8;  // The oldest leases, and the claims of the first messages.
+  queue_store queue{txn, options, name};
+  const auto is_old = [&](const sdk::znode& node) {
+    return sdk::time_since_change(txn, txn.find(node).value().stat) >= min_age;
+  };
+  const auto trouble = [&](const std::string& consumer) {
+    return sdk::object_trouble{.note = consumer,
+                               .sentence = "A consumer of the queue " + name +
+                                           " has held a message for over ten minutes."};
+  };
+  for (const auto& child : txn.children(queue.leases(), sampled)) {
+    const auto node = existing_child(queue.leases(), child);
+    if (!is_old(node)) break;
+    const auto held = lease::read(txn, node).value();
+    if (!held.is_corrupt() && held.first_deadline_ms() < txn.elapsed().ms)
+      return trouble(held.consumer().name);
+  }
+  for (const auto& id : txn.children(queue.claims(), sampled))
+    if (is_old(existing_child(queue.claims(), id)) &&
+        txn.find(existing_child(queue.parent(state::ready), id)))
+      return trouble("a ZooKeeper client");
+  return std::nullopt;
+}
+
 void define_findings(sdk::recipe& recipe, const shared_settings& options) {
   sdk::report_objects(
       recipe,
@@ -210,6 +238,13 @@ void define_findings(sdk::recipe& recipe, const shared_settings& options) {
        "run `troupe queue list`. Start a consumer, restart one that hangs, or purge the queue"},
       [options](sdk::txn& txn, const std::string& name) {
         return unconsumed_backlog(txn, *options, name);
+      });
+  sdk::report_objects(
+      recipe,
+      {"queue_message_held", "queues in which a consumer does not finish a message",
+       "restart the consumer if it hangs. If its work takes this long, raise its visibility"},
+      [options](sdk::txn& txn, const std::string& name) {
+        return held_message(txn, *options, name);
       });
 }
 

@@ -161,6 +161,10 @@ class Waits(FindingsCase):
         self.start()
         self.call("queues", "put", queue="ordered", messages=[{"data": "x", "group": "g"}] * 2)
         self.call("queues", "take", queue="ordered", visibility_ms=3_600_000)
+        self.call("queues", "put", queue="last", messages=[{"data": "x"}])
+        taken = self.call("queues", "take", queue="last", visibility_ms=120_000).json["messages"]
+        self.call("queues", "extend", queue="last", receipt=taken[0]["receipt"],
+                  visibility_ms=3_600_000)
         self.call("topics", "publish", topic="orders", messages=[{"data": "x"}])
         for group, offset in (("billing", 0), ("current", 1)):
             self.call("topics", "seek", topic="orders", group=group, to=str(offset))
@@ -178,6 +182,9 @@ class Waits(FindingsCase):
         self.restart_later(clocks, 1200)
 
         self.expect("queue_unconsumed", "1; ordered (1 blocked)")
+        # The message of "ordered" is within the visibility timeout of its take.
+        wait_until(lambda: ": 1; last" in self.findings().get("queue_message_held", {}).get(
+            "message", ""), "the finding of the held message", 40, 0.1)
         self.expect("topic_groups_stalled", "1; orders (billing)")
         self.expect("trigger_backlog", "1; full (1 pending event)")
         self.expect("scheduler_tasks_stalled", "1; etl (no slot is free)")
