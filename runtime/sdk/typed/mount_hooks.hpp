@@ -61,10 +61,12 @@ public:
 
   [[nodiscard]] bool checks_writes() const noexcept override {
     return handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
-           handlers_->deletion_observer;
+           handlers_->deletion_observer || handlers_->data_guard;
   }
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
+    if (what.what == write::kind::create || what.what == write::kind::set_data)
+      check_data(tree, what);
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
     // An administrator can drop timers, whatever the recipe's code does.
     if (parent_path(what.path) == private_znodes::child(mount_, private_znodes::timers))
@@ -112,6 +114,19 @@ public:
   std::string_view name() const noexcept override { return mount_; }
 
 private:
+  /// The tree passes the reason of a refusal with `no_auth` on to the client.
+  void check_data(tree_view& tree, const write& what) const {
+    if (!handlers_->data_guard || what.path == mount_ || what.path == versions_->path()) return;
+    versions_->admit(tree);
+    read_only_tree view{tree};
+    txn in{view, mount_};
+    try {
+      handlers_->data_guard(in, znode{std::string{what.path}}, what.data);
+    } catch (const decision_refused& refusal) {
+      throw decision_refused{error_code::no_auth, refusal.what()};
+    }
+  }
+
   const std::shared_ptr<const recipe::handlers> handlers_;
   const std::shared_ptr<const versions::mount_versions> versions_;
   const std::string mount_;

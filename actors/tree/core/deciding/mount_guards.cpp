@@ -86,6 +86,10 @@ error_code mount_guards::ask(const mount_guard& guard, const mount_guard::write&
     try {
       return guard.objection(tree, what);
     } catch (const decision_refused& refusal) {
+      if (refusal.error() == error_code::no_auth) {  // The client also gets this reason.
+        pending_.denial() = refusal.what();
+        return std::optional<std::string>{refusal.what()};
+      }
       throttled = refusal.error() == error_code::throttled;
       throw;
     }

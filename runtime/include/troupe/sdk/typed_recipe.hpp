@@ -204,6 +204,13 @@ public:
     handlers_.descendant_guard = std::move(handler);
   }
 
+  /// Checks the data before a client creates or sets a znode below the mount. The handler only
+  /// reads. If it calls `txn::refuse`, the write fails with `no_auth`, and both the log and the
+  /// client get the reason. In a create, `node` does not exist yet.
+  void guard_data(std::function<void(txn&, const znode& node, std::string_view data)> handler) {
+    handlers_.data_guard = std::move(handler);
+  }
+
   /// Lets a transaction's `guard` accept the recipe's fencing tokens. `check` may only read, and
   /// `path` need not be a znode. After false, the guard compares the token with the path's czxid.
   void check_tokens(std::function<bool(txn&, std::string_view path, std::uint64_t token)> check) {
@@ -269,6 +276,7 @@ public:
     std::optional<std::vector<object_parts>> parts = {};
     std::function<std::string(txn&, const restore_info&, const std::string&)> restore_handler = {};
     std::vector<upgrade_step> upgrades = {};  ///< To version 2, 3 and so on.
+    std::function<void(txn&, const znode&, std::string_view)> data_guard = {};
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 
