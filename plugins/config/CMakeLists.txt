@@ -40,8 +40,8 @@ troupe_add_plugin(
   STRUCTS_NAMESPACE troupe::configuration
   CONSOLE_PAGE console/page.ts
   LIBRARIES ${validator_libraries}
-  COMMANDS commands/config_commands.cpp commands/key_watcher.cpp commands/value_files.cpp
-           core/line_diff.cpp
+  COMMANDS commands/config_commands.cpp commands/key_watcher.cpp commands/rollout_target.cpp
+           commands/value_files.cpp core/line_diff.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/config_test.cpp test/json_schema_test.cpp test/fuzz/json_schema_fuzz.cpp)
 

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <memory>
+#include <utility>
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/idle_objects.hpp>
@@ -70,6 +71,30 @@ std::string reconcile_page(sdk::txn& txn, const settings& options, const std::st
   return last;
 }
 
+/// The writes of one multi share a budget, as the keys of a release do. Used only on the tree's
+/// thread.
+class direct_write_checker {
+public:
+  explicit direct_write_checker(shared_settings options) : options_(std::move(options)) {}
+
+  void operator()(sdk::txn& txn, const sdk::znode& node, std::string_view data) {
+    const auto key = key_at(txn, node.path());
+    if (!key) return;
+    // A transaction that fails may leave its zxid to the next one.
+    const transaction current{txn.id(), txn.now().ms};
+    if (std::exchange(charged_, {}) != current) budget_ = {};
+    key_store{txn, *options_, *key}.check_direct_write(data, budget_);
+    charged_ = current;
+  }
+
+private:
+  using transaction = std::pair<troupe::zxid, std::int64_t>;
+
+  shared_settings options_;
+  transaction charged_;  ///< The one that has used `budget_`. Empty after a refusal.
+  work_budget budget_;
+};
+
 void define(sdk::recipe& recipe) {
   const auto options = settings_of(recipe);
   recipe.support_quotas({{.parent = troupe::private_znodes::relative_data("*"), .slash = '|'}});
@@ -82,6 +107,7 @@ void define(sdk::recipe& recipe) {
         if (const auto key = key_at(txn, change.path)) key_store{txn, *options, *key}.reconcile();
       },
       [options](sdk::txn& txn) { reconcile_page(txn, *options, {}); });
+  recipe.guard_data(direct_write_checker{options});
   recipe.before_deletion([options](sdk::txn& txn, const sdk::znode& node) {
     const auto key = key_at(txn, node.path());
     if (key && key_store{txn, *options, *key}.has_znode())

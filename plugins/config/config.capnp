@@ -137,10 +137,12 @@ interface Config {
 
   status @14 (key :Text $Recipe.jsonRequired)
          -> (revision :Int64, stagedRevision :Int64, target :Target $Recipe.jsonInline,
-             lagging :UInt32, revertedWrite :Text, schema :Text, subscribers :List(Subscriber))
+             lagging :UInt32, revertedWrite :Text, schema :Text, subscribers :List(Subscriber),
+             leftUnconfirmed :List(Text))
          $Recipe.sessionless;
   # Returns the rollout, the schema and the subscribers. `reverted_write` is the reason why a direct
-  # write was undone since the last revision.
+  # write was undone since the last revision. `left_unconfirmed` names the subscribers that got
+  # the staged revision, and have left without acknowledging it.
 }
 
 struct StoredKey {

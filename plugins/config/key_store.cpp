@@ -237,6 +237,16 @@ bool key_store::has_znode() const {
          static_cast<std::uint64_t>(found->stat.czxid.value) == state_.czxid;
 }
 
+void key_store::check_direct_write(std::string_view data, work_budget& budget) const {
+  // Many clients create an empty znode first, and then set its data.
+  if (data.empty() && !txn_.find(node_)) return;
+  if (has_znode()) {
+    if (value(state_.current).view() == data) return;
+    require_no_rollout();
+  }
+  require_acceptable(data, budget);
+}
+
 void key_store::adopt(const troupe::tree_view::node_facts& found) {
   state_.current = append(found.data.view(), api::Kind::DIRECT, {}, {});
   state_.czxid = static_cast<std::uint64_t>(found.stat.czxid.value);
@@ -367,7 +377,8 @@ void key_store::erase(std::string_view message) {
 void key_store::purge() {
   // A corrupt record may be a stray one, at a prefix of other keys.
   if (corrupt_ && txn_.child_count(node_) == 0) txn_.remove(node_);
-  for (const auto* parent : {"keys", "revisions", "values", "schemas", "subscribers", "acls"})
+  for (const auto* parent :
+       {"keys", "revisions", "values", "schemas", "subscribers", "unconfirmed", "acls"})
     if (!txn_.remove_some(private_node(parent), 2 * subscribers_limit))
       sdk::txn::refuse(error_code::limit_exceeded,
                        "the key " + key_ + " has more than " +
@@ -453,6 +464,7 @@ void key_store::end_rollout(api::Kind outcome) {
     revision.setRevision(state_.staged);
     revision.setKind(outcome);
   });
+  txn_.remove_some(unconfirmed(), subscribers_limit + 1);
   state_.staged = 0;
   state_.percent = 0;
   state_.label.clear();

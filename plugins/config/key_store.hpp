@@ -81,12 +81,17 @@ public:
   /// The znode of `state`.
   [[nodiscard]] sdk::znode record() const { return private_node("keys"); }
   [[nodiscard]] sdk::znode subscribers() const { return private_node("subscribers"); }
+  /// Has a child for each subscriber that has got the staged revision, and has not confirmed it.
+  [[nodiscard]] sdk::znode unconfirmed() const { return private_node("unconfirmed"); }
 
   /// The record is not valid. The key then has the empty state, and can only be purged.
   [[nodiscard]] bool is_corrupt() const noexcept { return corrupt_; }
   /// Whether the key has a value, and no client has deleted its znode since.
   [[nodiscard]] bool has_znode() const;
-  /// Records a direct write or deletion as a revision. Undoes a write that `set` would refuse.
+  /// Refuses a client's write of the znode if `set` would refuse the value. Only reads.
+  void check_direct_write(std::string_view data, work_budget& budget) const;
+  /// Records a direct write or deletion as a revision. Undoes a write that `set` would refuse,
+  /// which a leader without `check_direct_write` may have accepted.
   void reconcile();
   /// Whether the ACL of the deleted znode that held `revision` lets the caller read. If that ACL is
   /// unknown and the key was ever closed, only a super user may.

@@ -1,6 +1,7 @@
 #include "methods.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <vector>
 
@@ -182,13 +183,38 @@ void set_schema(sdk::txn& txn, const settings& options, Config::SetSchemaParams:
 
 // ---------------------------------------------------------------- reading
 
+/// Keeps a subscriber's name beyond its session, until it confirms the staged revision. Returns
+/// whether the mark is new.
+bool mark_unconfirmed(sdk::txn& txn, const settings& options, const key_store& key,
+                      std::string_view subscriber) {
+  const auto mark = key.unconfirmed() / subscriber;
+  if (!txn.has_level(troupe::feature_level::v0_8) || txn.find(mark) ||
+      txn.child_count(key.unconfirmed()) >= options.max_subscribers)
+    return false;
+  txn.ensure(mark);
+  return true;
+}
+
+/// Whether the subscriber is present, and has reported another revision than the staged one.
+bool lacks_staged(sdk::txn& txn, const key_store& key, std::string_view subscriber) {
+  if (subscriber.empty() || subscriber.find('/') != std::string_view::npos) return false;
+  const sdk::znode node{key.subscribers().path() + "/" + std::string{subscriber}};
+  const auto stored = find_record<api::StoredSubscriber>(txn, node, [](auto /*stored*/) {});
+  return stored && (*stored)->getApplied() != key.state().staged;
+}
+
 void get_value(sdk::txn& txn, const settings& options, Config::GetParams::Reader params,
                Config::GetResults::Builder results) {
   const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
   auto revision = params.getRevision();
   if (revision == 0) {
     require_value(key);
-    revision = key.revision_for(view_of(params.getSubscriber()), params.getLabels());
+    const auto subscriber = view_of(params.getSubscriber());
+    revision = key.revision_for(subscriber, params.getLabels());
+    // The mark commits before the subscriber gets a value that may end it.
+    if (revision == key.state().staged && lacks_staged(txn, key, subscriber) &&
+        mark_unconfirmed(txn, options, key, subscriber))
+      return txn.run_again();
   }
   const auto data = past_value(txn, key, revision);
   const auto info = key.info(revision);
@@ -361,6 +387,13 @@ void acknowledge(sdk::txn& txn, const settings& options, Config::AcknowledgePara
   for (const auto label : params.getLabels())
     sdk::txn::check_limit("the maximum length of a label", label.size(), max_label_bytes,
                           key.node());
+  if (const auto staged = key.state().staged; staged != 0) {
+    if (params.getRevision() != staged &&
+        key.revision_for(node.name(), params.getLabels()) == staged)
+      mark_unconfirmed(txn, options, key, node.name());
+    else
+      txn.remove_some(key.unconfirmed() / node.name());
+  }
   const auto data = sdk::write_params<api::StoredSubscriber>([&](auto stored) {
     stored.setApplied(params.getRevision());
     stored.setLabels(params.getLabels());
@@ -401,7 +434,14 @@ void status(sdk::txn& txn, const settings& options, Config::StatusParams::Reader
     for (const auto label : stored.getLabels())
       static_cast<void>(label);
   };
-  for (const auto& name : txn.children(parent, subscribers_limit)) {
+  const auto present = txn.children(parent, subscribers_limit);
+  std::vector<std::string> left;
+  std::ranges::set_difference(txn.children(key.unconfirmed(), subscribers_limit), present,
+                              std::back_inserter(left));
+  auto left_names = results.initLeftUnconfirmed(static_cast<unsigned>(left.size()));
+  for (unsigned i = 0; i < left_names.size(); ++i)
+    left_names.set(i, left[i]);
+  for (const auto& name : present) {
     const sdk::znode node{parent.path() + "/" + name};
     if (auto stored = find_record<api::StoredSubscriber>(txn, node, read_labels))
       valid.emplace_back(name, *std::move(stored));

@@ -46,6 +46,23 @@ class ConfigWatch(MessagingCase):
         watcher.terminate()
         self.assertEqual(watcher.wait(DEADLINE_S), 0)
 
+    def test_show_counts_the_canaries_that_the_staged_value_has_ended(self) -> None:
+        def watch(name: str) -> tuple[str, ...]:
+            return "config", "watch", self.name, "--subscriber", name, "--label", "canary"
+
+        check = ("--", "sh", "-c", 'value=$(cat); echo "$value"; test "$value" = old')
+        self.config("set", "old")
+        running = self.background(*watch("running"), *check, stderr=subprocess.DEVNULL)
+        self.assertEqual(self.line_of(running), "old\n")
+        self.config("stage", "bad", "--label", "canary")
+        self.assertEqual(running.wait(DEADLINE_S), 1)
+        self.troupe(*watch("starting"), *check, code=1)
+        self.troupe(*watch("finished"), "-n", "1")
+        shown = self.troupe("config", "show", self.name).stdout
+        self.assertRegex(shown, r"(?s)left.unconfirmed +2\n.*\n  running\n  starting\n")
+        self.troupe(*watch("running"), "-n", "1")
+        self.assertEqual(self.json("config", "show", self.name)["left_unconfirmed"], ["starting"])
+
     def test_a_failed_command_ends_it(self) -> None:
         self.config("set", "a")
         done = self.troupe("config", "watch", self.name, "--", "sh", "-c",

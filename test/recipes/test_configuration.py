@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The config recipe on one server, through the shell, Python and kazoo."""
 
+import json
 import pathlib
 import queue
 
@@ -103,13 +104,84 @@ class Configuration(MessagingCase):
         self.assertEqual(events.get(timeout=DEADLINE_S).type, "CHANGED")
         client.set(self.path, b"3")
         wait_until(lambda: self.metric("config_events_total", event="adopted") == 1, "a revision")
-        client.set(self.path, b"broken")
-        wait_until(lambda: client.get(self.path)[0] == b"3", "the write to be undone")
-        self.assertIn("not JSON", self.run_config("status").stdout)
+        self.assertRaises(kazoo.exceptions.NoAuthError, client.set, self.path, b"broken")
+        self.assertIn("not JSON", self.troupe("set", self.path, "broken", code=3).stderr)
+        self.assertEqual(client.get(self.path)[0], b"3")
         self.assertEqual(self.kinds(), ["set", "set", "direct"])
         self.assertRaises(kazoo.exceptions.NoAuthError, client.get_children, "/troupe/config/.sdk")
         self.run_config("schema", "--remove")
         self.run_config("set", "true")
+
+    def test_a_new_znode_of_a_key_is_valid_or_empty(self):
+        client = self.kazoo()
+        self.config.set(self.key, "1")
+        self.config.set_schema(self.key, '{"type": "integer"}')
+        replace = client.transaction()
+        replace.delete(self.path)
+        replace.create(self.path, b"broken")
+        self.assertIsInstance(replace.commit()[1], kazoo.exceptions.NoAuthError)
+        client.delete(self.path)
+        self.assertRaises(kazoo.exceptions.NoAuthError, client.create, self.path, b"broken")
+        client.ensure_path(self.path)
+        for invalid in (b"broken", b""):
+            self.assertRaises(kazoo.exceptions.NoAuthError, client.set, self.path, invalid)
+        client.set(self.path, b"2")
+        client.create(f"{self.path}-no-key", b"anything")
+
+    def test_a_rollout_refuses_direct_changes(self):
+        client = self.kazoo()
+        self.config.set(self.key, "old")
+        self.config.stage(self.key, "new", percent=10)
+        self.assertRaises(kazoo.exceptions.NoAuthError, client.set, self.path, b"other")
+        client.set(self.path, b"old")
+        self.assertEqual(self.config.status(self.key).staged_revision, 2)
+
+    def test_the_writes_of_a_multi_share_the_budget_of_a_release(self):
+        client, value = self.kazoo(), str([0] * 20_000).encode()
+        self.config.set(self.key, "[]")
+        self.config.set_schema(self.key, json.dumps({"allOf": [{"items": {"type": "integer"}}] * 5}))
+        writes = client.transaction()
+        for _ in range(10):
+            writes.set_data(self.path, value)
+        self.assertIn(kazoo.exceptions.NoAuthError, map(type, writes.commit()))
+        client.set(self.path, value)
+
+    def target(self):
+        status = self.config.status(self.key)
+        return status.percent, status.label
+
+    def test_retarget_keeps_what_the_command_leaves_out(self):
+        self.config.set(self.key, "old")
+        self.run_config("retarget", "--percent", "50", code=3)
+        self.run_config("stage", "new", "--percent", "10", "--label", "canary")
+        for words, expected in ((("--percent", "50"), (50, "canary")),
+                                (("--label", "blue"), (50, "blue")),
+                                (("--label", ""), (50, "")),
+                                (("--percent", "5", "--label", "red"), (5, "red")),
+                                (("--percent", "0"), (0, "red"))):
+            self.run_config("retarget", *words)
+            self.assertEqual(self.target(), expected)
+        self.run_config("retarget", "--percent", "50", "--revision", "1", code=3)
+
+    def test_retarget_warns_of_what_the_library_leaves_out(self):
+        self.config.set(self.key, "old")
+        self.config.stage(self.key, "new", label="canary")
+        with self.assertLogs("troupe", "WARNING") as logged:
+            self.config.retarget(self.key, percent=20, label="canary")
+            self.config.retarget(self.key, percent=50)
+            self.config.retarget(self.key, percent=60)
+            self.config.retarget(self.key, percent=0, label="blue")
+        self.assertEqual(len(logged.output), 1)
+        self.assertIn("removed the label 'canary'", logged.output[0])
+
+    def test_a_subscriber_whose_loop_fails_has_left_unconfirmed(self):
+        self.config.set(self.key, "old")
+        values = self.config.subscribe(self.key, "a", labels=["canary"])
+        first(values, 1)
+        self.config.stage(self.key, "bad", label="canary")
+        self.assertEqual(first(values, 1)[0].data, b"bad")
+        values.close()
+        self.assertEqual(self.config.status(self.key).left_unconfirmed, ["a"])
 
     def test_a_misspelt_keyword_gets_a_warning(self):
         schema = '{"requierd": ["a"], "x-order": 1, "pattern": "a"}'
@@ -278,6 +350,15 @@ class DuringAnUpgrade(MessagingCase):
             with self.refused("unimplemented", "finish the upgrade"):
                 config.set_schema("key", schema)
         self.assertRaisesRegex(troupe.Error, "minimum 5", config.set, "key", "4")
+
+    def test_a_rollout_stores_no_unconfirmed_subscribers(self):
+        config = self.client.config()
+        config.set("staged", "old")
+        config.stage("staged", "new", percent=100)
+        values = config.subscribe("staged", "a")
+        self.assertEqual(first(values, 1)[0].data, b"new")
+        values.close()
+        self.assertEqual(config.status("staged").left_unconfirmed, [])
 
 
 if __name__ == "__main__":

@@ -12,6 +12,7 @@
 #include "../core/line_diff.hpp"
 #include "../core/release_limits.hpp"
 #include "key_watcher.hpp"
+#include "rollout_target.hpp"
 #include "value_files.hpp"
 
 namespace configuration {
@@ -22,11 +23,11 @@ using cli::json_value;
 using cli::recipe_client;
 
 struct arguments {
-  std::string mount, key, message, label, subscriber, prefix, path;
+  std::string mount, key, message, subscriber, prefix, path;
   cli::value_source data;
   std::vector<std::string> assignments, labels;
   std::int64_t revision = 0, to = 0, expected = -1;
-  std::uint32_t percent = 0;
+  target_options target;
   bool purge = false, remove = false, raw = false;
   watch_options watch;
 };
@@ -252,17 +253,13 @@ int stage_value(recipe_client& client, const arguments& given) {
   auto params = change_of(given.key, cli::read_value(given.data, client.at.err), client.at);
   params.update({{"message", given.message},
                  {"expected_revision", given.expected},
-                 {"percent", given.percent},
-                 {"label", given.label}});
+                 {"percent", given.target.percent},
+                 {"label", given.target.label}});
   return print_revision(client, client.call("stage", params));
 }
 
 int retarget_rollout(recipe_client& client, const arguments& given) {
-  return client.print(client.call("retarget", {{"key", given.key},
-                                               {"revision", given.revision},
-                                               {"percent", given.percent},
-                                               {"label", given.label}}),
-                      "");
+  return retarget_key(client, given.key, given.revision, given.target);
 }
 
 int promote_rollout(recipe_client& client, const arguments& given) {
@@ -279,16 +276,22 @@ int show_status(recipe_client& client, const arguments& given) {
   if (given.key.empty()) return list_keys(client, given);
   const auto results = client.call("status", {{"key", given.key}});
   const auto& subscribers = results.at("subscribers");
+  const auto left = results.value("left_unconfirmed", json_value::array());
   auto fields = results;
+  if (fields.contains("left_unconfirmed")) fields["left_unconfirmed"] = left.size();
   fields["subscribers"] = subscribers.size();
   fields["schema"] = results.at("schema").get<std::string>().empty() ? "no" : "yes";
   if (results.at("reverted_write").get<std::string>().empty()) fields.erase("reverted_write");
   if (results.at("staged_revision") == 0)
-    for (const auto* name : {"staged_revision", "percent", "label"})
+    for (const auto* name : {"staged_revision", "percent", "label", "left_unconfirmed"})
       fields.erase(name);
   auto text = cli::fields_text(fields);
   if (!subscribers.empty())
     text += "\n" + cli::table_text(subscribers, {"subscriber", "applied", "wanted"});
+  if (!left.empty())
+    text += "\nThese subscribers got the staged value, and left without confirming it:\n";
+  for (const auto& name : left)
+    text += "  " + cli::harmless(name.get<std::string>()) + "\n";
   return client.print(results, text);
 }
 
@@ -347,9 +350,8 @@ public:
     return option("--revision", &arguments::revision, "Fail unless this is the staged revision");
   }
   subcommand& target() {
-    return option("--percent", &arguments::percent,
-                  "The approximate percentage of the subscribers that get the value")
-        .option("--label", &arguments::label, "The subscribers with this label get the value");
+    add_target_options(spec, given->target);
+    return *this;
   }
   subcommand& directory() {
     spec.add_option("DIR", given->path, "The directory, with one file for each key")
@@ -465,7 +467,9 @@ void add_config_commands(cli::command_host& host) {
   subcommand{host, "retarget", "Change which subscribers get the staged value", retarget_rollout}
       .key()
       .target()
-      .staged();
+      .staged()
+      .spec.footer("The rollout keeps the percentage or the label that you leave out. To remove "
+                   "one, pass --percent 0 or --label ''.");
   subcommand{host, "promote", "Make the staged value current", promote_rollout}.key().staged();
   subcommand{host, "abort", "Withdraw the staged value", abort_rollout}.key().staged();
   subcommand{host, "show", "Show a key's revision, rollout and subscribers", show_status}

@@ -37,6 +37,7 @@ public:
         wait_for_value();
       }
     }
+    if (!code) confirm_last_value();
     // The shell's session outlasts the command.
     if (client_.at.in_shell && acknowledged_in_ != 0)
       life_.try_call("unsubscribe", {{"key", key_}, {"subscriber", options_.subscriber}});
@@ -75,6 +76,19 @@ private:
     acknowledged_in_ = session;
     acknowledged_ = revision_;
     return true;
+  }
+
+  /// Otherwise a watcher that ends normally would count as one that the staged value has ended.
+  void confirm_last_value() {
+    if (revision_ == 0 || revision_ == acknowledged_ || is_missing_) return;
+    try {
+      acknowledge();
+    } catch (const cli::recipe_refusal& refusal) {
+      // After a purge, the revision no longer exists.
+      if (refusal.error != troupe::error_code::no_node &&
+          refusal.error != troupe::error_code::bad_arguments)
+        throw;
+    }
   }
 
   void wait_for_value() {

@@ -4,9 +4,11 @@
 #include <string>
 #include <vector>
 
+#include <troupe/testing/memory_tree.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
 #include "component.hpp"
+#include "key_store.hpp"
 #include "schemas/config.capnp.h"
 
 namespace {
@@ -129,7 +131,7 @@ TEST_CASE("a long history comes in pages", "[simulation]") {
   CHECK(last->getNext() == 0);
 }
 
-TEST_CASE("a direct write becomes a revision, or is undone", "[simulation]") {
+TEST_CASE("a direct write becomes a revision, or is refused", "[simulation]") {
   world test;
   auto& client = test.ensemble().client(1);
   REQUIRE(client.create("/config") == error_code::ok);
@@ -141,14 +143,78 @@ TEST_CASE("a direct write becomes a revision, or is undone", "[simulation]") {
   client.set("/config/app/a", "3");
   CHECK(test.set("4", 2).error == error_code::bad_version);
   CHECK(test.on_key(&methods::getRequest)->getInfo().getKind() == Kind::DIRECT);
-  client.set("/config/app/a", "6");
+  CHECK(client.set("/config/app/a", "6") == error_code::no_auth);
   CHECK(test.znode() == "3");
-  CHECK(test.on_key(&methods::statusRequest)->getRevertedWrite().size() > 0);
   client.remove("/config/app/a");
+  CHECK(client.create("/config/app/a", "6") == error_code::no_auth);
   CHECK(test.on_key(&methods::getRequest).error == error_code::no_node);
   CHECK(test.on_revision(&methods::rollbackRequest, 1)->getOutcome().getRevision() == 5);
   CHECK(test.znode() == "1");
   CHECK(test.value(2) + test.value(3) == "23");
+}
+
+TEST_CASE("an invalid value that an older leader has accepted is undone") {
+  troupe::testing::memory_tree tree;
+  const configuration::settings options{10, 3, 10, 10, {}, {}, {}, {}, {}, {}};
+  tree.run([&](auto& /*tree*/) {
+    troupe::sdk::txn txn{tree, "/config"};
+    configuration::key_store key{txn, options, "a"};
+    configuration::work_budget budget;
+    key.set("one", Kind::SET, {}, budget);
+    txn.put(key.node(), "four");
+    key.reconcile();
+    CHECK(txn.find(key.node()).value().data.view() == "one");
+    CHECK_THAT(key.state().reverted_write, Catch::Contains("max_value_bytes"));
+    return 0;
+  });
+}
+
+TEST_CASE("a rollout remembers the subscribers that left unconfirmed", "[simulation]") {
+  world test{", max_subscribers: 3"};
+  test.set("old");
+  const auto acknowledge = [&](const char* name, std::int64_t revision) {
+    const auto fill = [&](auto params) {
+      params.setSubscriber(name);
+      params.setRevision(revision);
+    };
+    REQUIRE(test.on_key(&methods::acknowledgeRequest, fill, {test.session(1)}).error ==
+            error_code::ok);
+  };
+  const auto left = [&] {
+    std::string names;
+    const auto status = test.on_key(&methods::statusRequest);
+    for (const auto name : status->getLeftUnconfirmed())
+      names += name.cStr();
+    return names;
+  };
+  acknowledge("a", 1);
+  acknowledge("b", 1);
+  test.stage("new", 100);
+  for (const auto* name : {"a", "b", "no subscriber", "no/name"}) {
+    const auto fill = [&](auto params) { params.setSubscriber(name); };
+    CHECK(view_of(test.on_key(&methods::getRequest, fill)->getData()) == "new");
+  }
+  acknowledge("b", 2);
+  acknowledge("c", 0);
+  CHECK(left().empty());
+  REQUIRE(test.ensemble().client(1).close());
+  test.ensemble().crash(test.ensemble().leader().value());
+  CHECK(left() == "ac");
+  test.on_key(&methods::abortRequest);
+  test.stage("newer", 100);
+  CHECK(left().empty());
+}
+
+TEST_CASE("the frozen mark of an unconfirmed subscriber is found") {
+  troupe::testing::memory_tree tree;
+  const configuration::settings options{10, 3, 10, 10, {}, {}, {}, {}, {}, {}};
+  tree.run([&](auto& /*tree*/) {
+    troupe::sdk::txn txn{tree, "/config"};
+    txn.put(troupe::sdk::znode{"/config/.sdk/data/unconfirmed/app|a/web-1"}, "");
+    const configuration::key_store key{txn, options, "app/a"};
+    CHECK(txn.children(key.unconfirmed(), 2) == std::vector<std::string>{"web-1"});
+    return 0;
+  });
 }
 
 TEST_CASE("a wider rollout keeps its canaries, and promote wakes the rest", "[simulation]") {

@@ -18,9 +18,13 @@ func (c *Client) invoke(ctx context.Context, call api.Call, send func(request) (
 			return body, err
 		}
 	}
+	warning := c.retargetWarning(ctx, call)
 	answer, err := send(request{Call: call})
 	if err != nil {
 		return nil, err
+	}
+	if warning != "" {
+		c.options.Logf("troupe: %s", warning)
 	}
 	return answer.body, nil
 }

@@ -209,6 +209,15 @@ class Java(PythonCase):
         proxy.drops = {}
         self.assertEqual(self.line(program), "result_gone=true")
 
+    def test_retarget_warns_of_a_lost_label(self):
+        self.client.config().set("rollout", "old")
+        self.client.config().stage("rollout", "new", label="canary")
+        done = subprocess.run(
+            ["java", *servers.JVM_FLAGS, "-cp", self.classpath, CASES.with_name("Retarget.java"),
+             f"127.0.0.1:{self.http.port}"], cwd=self.folder, env=environment({}), text=True,
+            capture_output=True, check=True, timeout=BUILD_DEADLINE_S)
+        self.assertEqual(re.findall("has removed the (.*) from", done.stderr), ["label 'canary'"])
+
     def test_a_run_of_the_own_job_does_not_wait(self):
         self.client.recipe("tasks").define_job(
             job={"name": "own", "overlap": "forbid", "tasks": [{"name": "only"}]})

@@ -98,7 +98,8 @@ func (c Config) Stage(ctx context.Context, p ConfigStageParams) (ConfigStageResu
 }
 
 // Status: Returns the rollout, the schema and the subscribers. `reverted_write` is the reason why a
-// direct write was undone since the last revision.
+// direct write was undone since the last revision. `left_unconfirmed` names the subscribers that
+// got the staged revision, and have left without acknowledging it.
 func (c Config) Status(ctx context.Context, p ConfigStatusParams) (ConfigStatusResult, error) {
 	return Send[ConfigStatusResult](ctx, c.Caller, c.route("status", false), p)
 }
@@ -311,14 +312,15 @@ type ConfigStatusParams struct {
 }
 
 type ConfigStatusResult struct {
-	Label          string             `json:"label"`
-	Lagging        int64              `json:"lagging"`
-	Percent        int64              `json:"percent"`
-	RevertedWrite  string             `json:"reverted_write"`
-	Revision       int64              `json:"revision"`
-	Schema         string             `json:"schema"`
-	StagedRevision int64              `json:"staged_revision"`
-	Subscribers    []ConfigSubscriber `json:"subscribers"`
+	Label           string             `json:"label"`
+	Lagging         int64              `json:"lagging"`
+	LeftUnconfirmed []string           `json:"left_unconfirmed"`
+	Percent         int64              `json:"percent"`
+	RevertedWrite   string             `json:"reverted_write"`
+	Revision        int64              `json:"revision"`
+	Schema          string             `json:"schema"`
+	StagedRevision  int64              `json:"staged_revision"`
+	Subscribers     []ConfigSubscriber `json:"subscribers"`
 }
 
 type ConfigSubscriber struct {

@@ -9,7 +9,7 @@ from ._calls import Calls
 from ._core.calls import POLL_S, milliseconds
 from ._core.components import Component
 from ._core.runner import is_set
-from ._errors import Error, NoNode, Stopped
+from ._errors import Error, NoAuth, NoNode, Stopped
 from ._log import log
 from ._runner import Runner
 from ._session import Sessions
@@ -46,6 +46,8 @@ class ConfigStatus:
     applied: dict[str, int]  #: The revision of each subscriber.
     lagging: list[str]  #: The subscribers that have not applied the revision meant for them.
     reverted_write: str  #: Why a direct write was undone since the last revision.
+    #: The subscribers that got the staged revision, and have left without applying it.
+    left_unconfirmed: list[str] = dataclasses.field(default_factory=list)
 
 
 def _revision_from(fields: Json) -> Revision:
@@ -136,10 +138,22 @@ class Config:
         return int(self._call("stage", key=key, data=to_bytes(data), percent=percent, label=label,
                               message=message, expected_revision=expect)["revision"])
 
-    def retarget(self, key: str, *, percent: int = 0, label: str = "",
+    def retarget(self, key: str, *, percent: int | None = None, label: str | None = None,
                  revision: int | None = None) -> None:
-        """Replaces the rollout's target. `revision`, if given, must be the staged one."""
+        """Replaces the rollout's target. `revision`, if given, must be the staged one.
+
+        Leaving out a `percent` or `label` that the rollout has removes it, with a warning.
+        """
+        before: Json = {}
+        if percent is None or label is None:
+            with contextlib.suppress(NoAuth):  # The caller may have only the right to write.
+                before = self._call("status", key=key)
         self._call("retarget", key=key, percent=percent, label=label, revision=revision)
+        for name, given in (("percent", percent), ("label", label)):
+            if given is None and before.get(name):
+                log.warning("retarget has removed the %s %r from the rollout of %s, so its "
+                            "subscribers lose the staged value; pass both percent and label",
+                            name, before[name], key)
 
     def promote(self, key: str, revision: int | None = None) -> None:
         """Makes the staged revision current. `revision`, if given, must be the staged one."""
@@ -157,7 +171,7 @@ class Config:
             results["revision"], results["staged_revision"], results["percent"], results["label"],
             {one["subscriber"]: one["applied"] for one in subscribers},
             [one["subscriber"] for one in subscribers if one["applied"] != one["wanted"]],
-            results["reverted_write"])
+            results["reverted_write"], results.get("left_unconfirmed", []))
 
     def subscribe(self, key: str, name: str, *, labels: Sequence[str] = (),
                   stop: threading.Event | None = None) -> Generator[ConfigValue, None, None]:

@@ -161,7 +161,8 @@ class Config(_api.Calls[_api.CallerT]):
     @_api.method
     def status(self, *, key: str) -> _api.Request[StatusResult]:
         """Returns the rollout, the schema and the subscribers. `reverted_write` is the reason why a
-        direct write was undone since the last revision.
+        direct write was undone since the last revision. `left_unconfirmed` names the subscribers
+        that got the staged revision, and have left without acknowledging it.
         """
         return _api.recipe(self, "status", StatusResult, {"key": key})
 
@@ -301,6 +302,7 @@ class StageResult:
 class StatusResult:
     label: str
     lagging: int
+    left_unconfirmed: list[str] = _api.empty_list()
     percent: int
     reverted_write: str
     revision: int

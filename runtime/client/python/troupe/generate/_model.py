@@ -43,6 +43,7 @@ ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"detail
                              {"evicted", "in_backlog", "key", "priority", "tenant"}],
                 "StartRunResult": [{"reused_key", "waiting"}, {"used_default"}],
                 "Status": [{"receiver"}],
+                "StatusResult": [{"left_unconfirmed"}],
                 "Summary": [{"durable", "states"}],
                 "TakeResult": [{"stale"}],
                 "TaskDetails": [{"error_classes", "fanned_out", "key", "tenant"}, COMMAND_FIELDS],

@@ -82,8 +82,9 @@ public final class Session implements Caller {
   /** Makes a call in this session, or throws SessionExpired. */
   @Override
   public byte[] invoke(Call call) {
+    Caller direct = each -> send(Request.of(each), transport.timeout).body();
     return OwnJob.invoke(call, each ->
-        send(Request.of(transport.components.withComponent(each)), transport.timeout).body());
+        Rollouts.invoke(transport.components.withComponent(each), transport.components, direct));
   }
 
   /** Makes a call that is safe to repeat, so the server need not keep its result. */

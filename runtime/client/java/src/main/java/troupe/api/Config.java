@@ -108,7 +108,8 @@ public final class Config {
 
   /**
    * Returns the rollout, the schema and the subscribers. `reverted_write` is the reason why a
-   * direct write was undone since the last revision.
+   * direct write was undone since the last revision. `left_unconfirmed` names the subscribers that
+   * got the staged revision, and have left without acknowledging it.
    */
   public StatusResult status(StatusParams params) {
     return route("status", false).send(caller, params, StatusResult.class);
@@ -357,8 +358,16 @@ public final class Config {
     public StatusParams key(String value) { key = value; return this; }
   }
 
-  public record StatusResult(String label, long lagging, long percent, String revertedWrite,
-      long revision, String schema, long stagedRevision, List<Subscriber> subscribers) {}
+  public record StatusResult(String label, long lagging, List<String> leftUnconfirmed, long percent,
+      String revertedWrite, long revision, String schema, long stagedRevision,
+      List<Subscriber> subscribers) {
+    /** Leaves the components of later releases empty. */
+    public StatusResult(String label, long lagging, long percent, String revertedWrite,
+        long revision, String schema, long stagedRevision, List<Subscriber> subscribers) {
+      this(label, lagging, List.of(), percent, revertedWrite, revision, schema, stagedRevision,
+          subscribers);
+    }
+  }
 
   /** @param wanted The revision that `get` returns to this subscriber. */
   public record Subscriber(long applied, String subscriber, long wanted) {}
