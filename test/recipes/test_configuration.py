@@ -139,7 +139,8 @@ class Configuration(MessagingCase):
     def test_the_writes_of_a_multi_share_the_budget_of_a_release(self):
         client, value = self.kazoo(), str([0] * 20_000).encode()
         self.config.set(self.key, "[]")
-        self.config.set_schema(self.key, json.dumps({"allOf": [{"items": {"type": "integer"}}] * 5}))
+        schema = {"allOf": [{"items": {"type": "integer"}}] * 5}
+        self.config.set_schema(self.key, json.dumps(schema))
         writes = client.transaction()
         for _ in range(10):
             writes.set_data(self.path, value)

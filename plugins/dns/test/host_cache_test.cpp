@@ -2,11 +2,11 @@
 
 #include <map>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
 #include <kj/async-io.h>
-#include <kj/debug.h>
 
 #include "host_cache.hpp"
 
@@ -15,8 +15,10 @@ namespace {
 class listed_addresses final : public kj::NetworkAddress {
 public:
   explicit listed_addresses(std::string text) : text_(std::move(text)) {}
-  kj::Promise<kj::Own<kj::AsyncIoStream>> connect() override { KJ_UNIMPLEMENTED("no sockets"); }
-  kj::Own<kj::ConnectionReceiver> listen() override { KJ_UNIMPLEMENTED("no sockets"); }
+  kj::Promise<kj::Own<kj::AsyncIoStream>> connect() override {
+    throw std::logic_error{"no sockets"};
+  }
+  kj::Own<kj::ConnectionReceiver> listen() override { throw std::logic_error{"no sockets"}; }
   kj::Own<kj::NetworkAddress> clone() override { return kj::heap<listed_addresses>(text_); }
   kj::String toString() override { return kj::str(text_.c_str()); }
 
@@ -38,11 +40,11 @@ struct resolver_world final : kj::Network {
     return kj::Own<kj::NetworkAddress>{kj::heap<listed_addresses>(records.at(name.cStr()))};
   }
   kj::Own<kj::NetworkAddress> getSockaddr(const void* /*address*/, kj::uint /*size*/) override {
-    KJ_UNIMPLEMENTED("no sockets");
+    throw std::logic_error{"no sockets"};
   }
   kj::Own<kj::Network> restrictPeers(kj::ArrayPtr<const kj::StringPtr> /*allow*/,
                                      kj::ArrayPtr<const kj::StringPtr> /*deny*/) override {
-    KJ_UNIMPLEMENTED("no sockets");
+    throw std::logic_error{"no sockets"};
   }
 
   std::vector<dns::endpoint> add_hosts(const std::string& prefix, int count) {
