@@ -135,6 +135,13 @@ class Backlog(BacklogCase):
         self.assertEqual(job.report(task)["run"], "k-c")
         self.assertIn("retried at", job.call("describe_run", run="k-a")["waiting"])
 
+    def test_explain_counts_the_events_that_wait_for_a_place(self) -> None:
+        Submitter(self.api, "evented", max_active=1)
+        for key in "abc":
+            self.troupe("create", f"/troupe/tasks/events/evented/{key}", "")
+        wait_until(lambda: "2 events without a run yet"
+                   in self.troupe("tasks", "explain", "evented").stdout, "the count", poll_s=0.1)
+
     def test_postponed_runs_survive_a_crash_and_take_turns(self) -> None:
         job = Submitter(self.api, "later", max_active=1, backlog=1_000)
         for number in range(100):
@@ -145,6 +152,10 @@ class Backlog(BacklogCase):
             task = job.report(task or job.take(), "failed", retry_after_ms=WEEK_MS)
         summary = job.call("describe_job")["summary"]
         self.assertEqual((summary["active_runs"], summary["backlog"]["postponed"]), (101, 101))
+        self.assertEqual([row["active"] for row in self.json("tasks", "jobs")["jobs"]
+                          if row["job"] == "later"], ["101"])
+        self.assertIn("also has 101 postponed runs",
+                      self.troupe("tasks", "runs", "later", "--backlog").stderr)
         wait_until(lambda: re.search(rb'_postponed_runs{.*"later".*} 101',
                                      self.api.page("/metrics").body), "the metric", poll_s=0.1)
         job.start("short", tenant="acme").ok()

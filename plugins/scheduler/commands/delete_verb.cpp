@@ -9,15 +9,6 @@
 namespace troupe::cli {
 namespace {
 
-/// Returns an empty summary for a job that is missing, corrupt, or closed to the caller.
-tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door) try {
-  const auto described =
-      door.call_if_supported(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
-  return described ? described->summary.value_or(tasks::job_facts{}) : tasks::job_facts{};
-} catch (const call_refused&) {
-  return {};
-}
-
 int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto reply =
       door.call_if_supported(tasks::delete_backlog{.job = wish.on.job,
@@ -39,6 +30,14 @@ int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
 }
 
 }  // namespace
+
+tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door) try {
+  const auto described =
+      door.call_if_supported(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
+  return described ? described->summary.value_or(tasks::job_facts{}) : tasks::job_facts{};
+} catch (const call_refused&) {
+  return {};
+}
 
 void add_backlog_deletion(command_spec& command, task_wish& wish) {
   command.example("tasks delete deliver --backlog --tenant acme");

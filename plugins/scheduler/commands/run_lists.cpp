@@ -146,6 +146,14 @@ void report_backlog_left_out(const task_wish& wish, task_door& door, workplace& 
            << " --backlog` lists them\n";
 }
 
+/// `tasks delete --backlog` also deletes these runs, so the list must not hide them.
+void report_postponed_left_out(const task_wish& wish, task_door& door, workplace& at) {
+  const auto backlog = summary_if_readable(wish, door).backlog;
+  if (backlog && backlog->postponed > 0)
+    at.err << "troupe: the backlog also has " << count_of(backlog->postponed, "postponed run")
+           << "; see `troupe tasks runs " << wish.on.job << " --state active`\n";
+}
+
 /// Returns matching runs that include the newest ones.
 std::vector<tasks::run_facts> newest_candidates(const task_wish& wish, task_door& door,
                                                 workplace& at) {
@@ -184,7 +192,10 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
     text = runs_table_for_people(newest_last(newest_candidates(wish, door, at), wish.limit));
   at.show.record(json_line({{"runs", rows}}), text);
   if (!all->next.empty()) report_end_of_list(wish, at);
-  if (!wish.backlog) report_backlog_left_out(wish, door, at);
+  if (wish.backlog)
+    report_postponed_left_out(wish, door, at);
+  else
+    report_backlog_left_out(wish, door, at);
   return exit_ok;
 }
 

@@ -86,7 +86,8 @@ void report_existing_run(const tasks::start_run& request, const std::string& end
   if (!ignored.empty())
     at.err << " and " << ignored << (ignored.find(',') == std::string::npos ? " has" : " have")
            << " no effect";
-  at.err << (wish.now && ending.empty() ? "; if it was waiting, it executes now" : ending) << '\n';
+  at.err << (wish.now && ending.empty() ? "; if it had not begun, it executes now" : ending)
+         << '\n';
 }
 
 void report_start(const tasks::start_run& request, const tasks::start_run_result& reply,

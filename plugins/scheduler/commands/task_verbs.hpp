@@ -61,6 +61,8 @@ void show_revision(const std::string& job, std::int64_t revision, workplace& at)
 inline std::string count_of(std::size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
+/// Returns an empty summary for a job that is missing, corrupt, or closed to the caller.
+tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door);
 /// Returns the line that refuses to delete a job with runs in its backlog, or an empty text.
 std::string backlog_loss_error(const tasks::job_facts& job);
 /// Says on stderr how to repair the job's failed runs, if it has any.

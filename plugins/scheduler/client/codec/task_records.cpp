@@ -28,7 +28,7 @@ std::optional<job_state> job_state_in(std::string_view bytes) {
 std::optional<trigger_state> trigger_state_in(std::string_view bytes) {
   return made_of<wire::TriggerRecord, trigger_state>(bytes, [](auto from, trigger_state& to) {
     const auto indexed = from.getIndexedExecuting() + from.getIndexedWaiting();
-    to = {from.getLast(), from.getNext(), from.getActive().size() + indexed,
+    to = {from.getLast(), from.getNext(), from.getActive().size() + indexed + from.getPostponed(),
           from.getQueued().size()};
   });
 }

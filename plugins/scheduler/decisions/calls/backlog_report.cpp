@@ -124,6 +124,14 @@ std::string explain_retry_later(book& with, const std::string& job, const backlo
   return text + "; the first has been due since " + due + "; " + backlog_obstacle(with, job) + "\n";
 }
 
+std::string explain_events(book& with, const std::string& job) {
+  const auto path = with.paths().events(job);
+  const auto parent = with.tree().node(path);
+  if (!parent || parent->stat.num_children == 0) return {};
+  const auto events = static_cast<std::size_t>(parent->stat.num_children);
+  return "backlog: " + backlog_count(events, "event") + " without a run yet, in " + path + "\n";
+}
+
 }  // namespace
 
 std::string backlog_obstacle(book& with, const std::string& job) {
@@ -186,7 +194,7 @@ std::string explain_backlog(book& with, const std::string& job) {
   }
   if (const auto tenants = largest_tenants_text(status); !tenants.empty())
     text += "backlog: " + tenants + "\n";
-  return text + explain_retry_later(with, job, status);
+  return text + explain_retry_later(with, job, status) + explain_events(with, job);
 }
 
 }  // namespace scheduler
