@@ -101,7 +101,7 @@ class Blocking(PythonCase):  # type: ignore[misc]
         self.assertEqual(self.log(run), "the password is ***\nbytes\n")
         self.assertEqual([self.details(run, f"each~{index}")["item"] for index in range(3)],
                          ["first", "prod", "60000"])
-        self.assertEqual(self.output(), "loaded\nthe password is hunter2\n")
+        self.assertEqual(self.output(), "loaded\nthe password is ***\n")
 
         self.define()
         run = self.start("raise_error")
