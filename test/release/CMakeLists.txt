@@ -126,6 +126,7 @@ troupe_process_test(package:host_libraries package/test_host_libraries.py 120)
 troupe_process_test(package:install package/test_package.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
 
+troupe_process_test(compat:library_signatures compat/test_library_signatures.py 300 TIER integration)
 troupe_process_test(compat:installed_api compat/test_installed_api.py 900 BUSY TIER integration
                     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}"
                                 "TROUPE_COMPILER_ID=${CMAKE_CXX_COMPILER_ID}")

@@ -233,7 +233,7 @@ class AssignmentResult:
     revoked: The partitions that the member still owns, but must stop working on and then `release`.
     """
     etag: str
-    members: list[MemberStatus]
+    members: list[MemberStatus] = _api.empty_list()
     owned: list[Grant]
     revoked: list[Grant]
 
@@ -299,7 +299,7 @@ class DescribeResult:
 @dataclass(frozen=True, kw_only=True)
 class JoinResult:
     durable: bool = False
-    guard_prefix: str
+    guard_prefix: str = ""
     incarnation: int
     joined: bool
 

@@ -746,7 +746,7 @@ class BacklogFacts:
     """
     deleting: int
     oldest_ms: int
-    postponed: int
+    postponed: int = 0
     runs: int
     scheduled: int
     tenants: list[Amount]
@@ -1044,7 +1044,7 @@ class RerunResult:
 
 @dataclass(frozen=True, kw_only=True)
 class RerunFailedResult:
-    evicted: int
+    evicted: int = 0
     runs: int
 
 

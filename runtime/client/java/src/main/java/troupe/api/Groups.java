@@ -190,7 +190,12 @@ public final class Groups {
    *   `release`.
    */
   public record AssignmentResult(String etag, List<MemberStatus> members, List<Grant> owned,
-      List<Grant> revoked) {}
+      List<Grant> revoked) {
+    /** Leaves the components of later releases empty. */
+    public AssignmentResult(String etag, List<Grant> owned, List<Grant> revoked) {
+      this(etag, List.of(), owned, revoked);
+    }
+  }
 
   /**
    * @param data The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may
@@ -313,6 +318,10 @@ public final class Groups {
 
   public record JoinResult(boolean durable, String guardPrefix,
       @Json(unsigned = true) long incarnation, boolean joined) {
+    /** Leaves the components of later releases empty. */
+    public JoinResult(long incarnation, boolean joined) {
+      this(false, "", incarnation, joined);
+    }
     /** Leaves the components of later releases empty. */
     public JoinResult(String guardPrefix, long incarnation, boolean joined) {
       this(false, guardPrefix, incarnation, joined);

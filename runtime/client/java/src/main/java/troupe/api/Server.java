@@ -233,7 +233,12 @@ public final class Server {
   public record OtherChildren(long bytes, long children, long watches, long znodes) {}
 
   public record CallerType(boolean admin, List<Grant> grants, boolean hasAdmins,
-      List<Identity> identities) {}
+      List<Identity> identities) {
+    /** Leaves the components of later releases empty. */
+    public CallerType(boolean admin, boolean hasAdmins, List<Identity> identities) {
+      this(admin, List.of(), hasAdmins, identities);
+    }
+  }
 
   public record Grant(String path, List<String> permissions) {}
 
@@ -264,7 +269,13 @@ public final class Server {
   public record TopOfMembers(long member, List<Top> members, List<MissingMember> missing) {}
 
   public record Top(List<TopClient> clients, long member, List<TopMount> mounts,
-      List<TopPath> paths, boolean privileged, List<String> unresponsive, long windowMs) {}
+      List<TopPath> paths, boolean privileged, List<String> unresponsive, long windowMs) {
+    /** Leaves the components of later releases empty. */
+    public Top(List<TopClient> clients, long member, List<TopMount> mounts, boolean privileged,
+        List<String> unresponsive, long windowMs) {
+      this(clients, member, mounts, List.of(), privileged, unresponsive, windowMs);
+    }
+  }
 
   public record TopClient(String address, long bytesInPerSecond, long bytesOutPerSecond,
       String protocol, double requestsPerSecond, String session, String user) {}
@@ -357,7 +368,12 @@ public final class Server {
 
   public record EndedSessions(List<EndedSession> sessions) {}
 
-  public record EndedSession(String cause, String id, long timeMs, String user) {}
+  public record EndedSession(String cause, String id, long timeMs, String user) {
+    /** Leaves the components of later releases empty. */
+    public EndedSession(String cause, String id, long timeMs) {
+      this(cause, id, timeMs, "");
+    }
+  }
 
   public static final class CloseOtherSessionParams {
     private String id;
