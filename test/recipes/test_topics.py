@@ -39,6 +39,14 @@ class Commands(TopicCase):
         self.assertEqual(self.run_topic("consume", "--group", "g", "--time-limit", "1h", "-n", "1",
                                         "--", "cat").stdout, "hangs")
 
+    def test_a_consumer_says_that_it_got_fewer_messages_than_its_count(self) -> None:
+        self.run_topic("publish", "only")
+        short = self.run_topic("consume", "-n", "5", "--wait", "100ms")
+        self.assertEqual(short.stdout, "only\n")
+        self.assertIn("consumed only 1 of 5 messages", short.stderr)
+        for words in (("-n", "1"), ("--wait", "100ms")):
+            self.assertNotIn("consumed", self.run_topic("consume", *words).stderr)
+
     def test_the_commands_of_the_manual(self):
         self.assertEqual(self.troupe("topic", "publish", "orders", "hello").stdout, "0\n")
         consumer = self.background("topic", "consume", "orders", "--group", "billing", "--from",

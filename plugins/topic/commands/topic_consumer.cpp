@@ -180,7 +180,7 @@ private:
                      << "; consume faster, or raise these limits in the deployment file and with "
                         "`troupe topic configure`\n";
     else if (page->at("messages").empty())
-      return cli::exit_ok;
+      return end_after_wait();
     if (has_group() && options_.command.empty()) return print_and_commit(*page);
     for (const auto& message : page->at("messages"))
       if (const auto code = handle(message)) return code;
@@ -189,6 +189,15 @@ private:
     else
       advance(*page);
     return std::nullopt;
+  }
+
+  int end_after_wait() {
+    if (handled_ < options_.count)
+      client_.at.err << "troupe: consumed only " << handled_ << " of " << options_.count
+                     << (options_.count == 1 ? " message" : " messages")
+                     << ", because no message arrived for " << options_.wait_ms()
+                     << " ms; to wait longer, pass --wait\n";
+    return cli::exit_ok;
   }
 
   void report_changed_history(const json_value& page) {

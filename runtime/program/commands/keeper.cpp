@@ -73,7 +73,10 @@ public:
   int run() {
     while (reap()) {
       if (status_ && !kill_at_) {
-        if (!tree_ && !was_disturbed()) break;
+        if (!tree_ && !was_disturbed()) {
+          report_survivors();
+          break;
+        }
         if (draining_)
           kill_in(grace_ms_);
         else
@@ -102,6 +105,13 @@ private:
     return signalled_ || signals_.any_waits() || WIFSIGNALED(status_.value_or(0));
   }
 
+  /// A command under a lock has exited normally, and its descendants may go on.
+  static void report_survivors() {
+    if (const auto names = describe_descendants(); !names.empty())
+      warn("the command has exited, so these processes continue without the lock: " + names +
+           "; to keep the lock for them, make the command wait for them");
+  }
+
   /// The command has exited normally, and descendants still run.
   void linger() {
     if (!linger_until_) {
@@ -124,15 +134,20 @@ private:
   }
 
   /// Never blocks, because the keeper must still send SIGKILL if the reader has stalled or gone.
-  void notify(process_tree_event::kind what, const std::string& message) const {
+  static void warn(const std::string& message) {
     pollfd errors{STDERR_FILENO, POLLOUT, 0};
+    if (::poll(&errors, 1, 0) <= 0) return;
+    ::signal(SIGPIPE, SIG_IGN);
+    ::dprintf(STDERR_FILENO, "troupe: %s\n", message.c_str());
+  }
+
+  /// Never blocks either.
+  void notify(process_tree_event::kind what, const std::string& message) const {
     if (tree_->reports_events) {
       const auto packet = static_cast<char>(what) + message;
       ::send(orders_, packet.data(), packet.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    } else if (!message.empty() && ::poll(&errors, 1, 0) > 0) {
-      ::signal(SIGPIPE, SIG_IGN);
-      ::dprintf(STDERR_FILENO, "troupe: %s; to let them finish, make the command wait for them\n",
-                message.c_str());
+    } else if (!message.empty()) {
+      warn(message + "; to let them finish, make the command wait for them");
     }
   }
 

@@ -72,6 +72,14 @@ class Locks(unittest.TestCase):
         self.assertEqual(self.claims("/locks/a"), [])
         self.assertEqual(self.run_it("/elsewhere/a")[0], 3)
 
+    def test_a_process_that_outlives_the_lock_is_named(self):
+        holder = self.start("/locks/bg", "--", "sh", "-c", f"{ENDLESS} >&- 2>&- & echo $!")
+        survivor = self.process(holder.stdout)
+        self.assertEqual(holder.wait(DEADLINE_S), 0)
+        self.assertRegex(holder.stderr.read(), r"^troupe: .* continue without the lock: .*\n$")
+        self.assertFalse(has_ended(survivor))
+        self.assertEqual(self.run_it("/locks/bg", "--", "sh", "-c", "true & wait"), (0, "", ""))
+
     def test_a_store_can_check_a_token(self):
         """By the very lines that the documentation has for it."""
         text = (servers.ROOT / "docs/recipes/locks.md").read_text("utf-8")
