@@ -64,6 +64,7 @@ troupe_add_plugin(
           core/token_floor.cpp
           core/unused_containers.cpp
           core/wait_graph.cpp
+          core/wait_graph_nesting.cpp
           core/wait_graph_permits.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::locks
@@ -89,6 +90,7 @@ troupe_add_plugin(
         test/invariants_test.cpp
         test/leases_test.cpp
         test/losses_test.cpp
+        test/nesting_test.cpp
         test/observers_test.cpp
         test/paths_test.cpp
         test/ranks_test.cpp

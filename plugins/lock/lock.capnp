@@ -15,9 +15,11 @@ interface Locks {
   # party never block each other.
 
   acquire @0 (call :Recipe.CallOptions, locks :List(WantedLock) $Recipe.jsonRequired,
-              who :Claimant $Recipe.jsonInline)
+              who :Claimant $Recipe.jsonInline, holding :List(Text) $Recipe.addedIn(8))
           -> (outcome :AcquireOutcome $Recipe.jsonInline) $Recipe.uniqueByDefault("owner");
   # Takes all of these locks, or none. A party that holds a lock gets it again with the same token.
+  # `holding` lists the `nodes` of earlier grants that stay held until this call returns. If such
+  # calls wait for each other, the newest fails with `deadlock`. Omit it if the wait has a timeout.
 
   release @1 (call :Recipe.CallOptions, path :Text $Recipe.jsonRequired,
               token :UInt64 $Recipe.jsonRequired)
@@ -26,9 +28,9 @@ interface Locks {
 
   acquirePermits @2 (call :Recipe.CallOptions, path :Text $Recipe.jsonRequired,
                      count :UInt32 $Recipe.jsonRequired, permits :UInt32,
-                     who :Claimant $Recipe.jsonInline)
+                     who :Claimant $Recipe.jsonInline, holding :List(Text) $Recipe.addedIn(8))
                  -> (outcome :AcquireOutcome $Recipe.jsonInline) $Recipe.uniqueByDefault("owner");
-  # Takes `count` permits of a semaphore that has `permits` in total.
+  # Takes `count` permits of a semaphore that has `permits` in total. `holding` is as in `acquire`.
 
   releasePermits @3 (call :Recipe.CallOptions, path :Text $Recipe.jsonRequired,
                      token :UInt64 $Recipe.jsonRequired)

@@ -98,6 +98,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_hints python/test_python_hints.py 60)
   troupe_process_test(clients:python_install python/test_python_install.py 120 TIER long
                       SPLIT integration test_git_url)
+  troupe_process_test(clients:python_nesting python/test_python_nesting.py 120)
   troupe_process_test(clients:python_oldest python/test_python_oldest.py 900 BUSY TIER long)
   troupe_process_test(clients:python_processes python/test_python_processes.py 180)
   troupe_process_test(clients:python_scripts python/test_python_scripts.py 120)
@@ -109,7 +110,8 @@ if(TARGET plugin_scheduler)
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
                             HandlerErrors
-                            LockCycles ThinLinks test_a_process_is_paused_while_its_grant_arrives
+                            LockCycles NestedLocks CallsInHandlers LostEphemerals ThinLinks
+                            test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long
                       NEEDS cpp_driver

@@ -96,6 +96,20 @@ party party_of(const recipe_call& call, api::Claimant::Reader who) {
   return {call.session, text(who.getOwner())};
 }
 
+/// Keeps a bounded part, because the leader stores it while the call waits. A znode that is left
+/// out can only hide a deadlock.
+std::vector<std::string> holding_of(capnp::List<capnp::Text>::Reader nodes) {
+  constexpr std::size_t max_bytes = 128 << 10;
+  std::vector<std::string> kept;
+  std::size_t bytes = 0;
+  for (const auto node : nodes) {
+    bytes += sizeof(std::string) + node.size();
+    if (bytes > max_bytes) break;
+    kept.push_back(text(node));
+  }
+  return kept;
+}
+
 release_ask release_of(const recipe_call& call, capnp::Text::Reader path, std::uint64_t token) {
   return {text(path), call.session, {token}};
 }
@@ -185,6 +199,7 @@ timed<acquire_ask> read_acquire(const recipe_call& call) {
                                 {one.getPriority(), one.getPreempt(), text(one.getEligibleIf())}});
     read.ask.who = party_of(call, params.getWho());
     read.ask.data = text(params.getWho().getData());
+    read.ask.holding = holding_of(params.getHolding());
     read.ask.request = params.getCall().getRequestId();
     read.timeout_ms = params.getCall().getTimeoutMs();
     read.takes_back = params.getCall().getTakesBack();
@@ -205,6 +220,7 @@ timed<permits_ask> read_acquire_permits(const recipe_call& call) {
     read.ask.rights = call.who;
     read.ask.who = party_of(call, params.getWho());
     read.ask.data = text(params.getWho().getData());
+    read.ask.holding = holding_of(params.getHolding());
     read.ask.request = params.getCall().getRequestId();
     read.timeout_ms = params.getCall().getTimeoutMs();
     read.takes_back = params.getCall().getTakesBack();

@@ -44,6 +44,8 @@ struct acquire_ask {
   troupe::identities rights = {};  ///< of the caller, for access control lists
   bool detached = false;           ///< The caller receives no lease, and releases by token.
   bool takes_back = false;         ///< The caller only drops what its earlier attempts have made.
+  /// The paths of znodes that the caller cannot release before the call returns.
+  std::vector<std::string> holding = {};
 };
 
 /// Whether the attempt takes a lease back. A renewal does not: it looks like a delayed attempt.

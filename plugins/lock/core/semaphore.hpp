@@ -28,6 +28,8 @@ struct permits_ask {
   troupe::identities rights = {};  ///< of the caller, for access control lists
   bool detached = false;           ///< The caller receives no lease, and releases by token.
   bool takes_back = false;         ///< The caller only drops what its earlier attempts have made.
+  /// The paths of znodes that the caller cannot release before the call returns.
+  std::vector<std::string> holding = {};
 };
 
 struct permits_taken {

@@ -115,6 +115,7 @@ void wait_graph::forget(call_number call) {
     got(call, path);
   }
   if (found->second.permits) leave_line(call, *found->second.permits);
+  forget_holding(call, found->second);
   auto& own = by_party_[found->second.who];
   own.erase(call);
   if (own.empty()) by_party_.erase(found->second.who);
@@ -153,6 +154,7 @@ std::optional<wait_graph::cycle> wait_graph::find(const std::string& path, call_
                                                   step_budget& steps) const {
   try {
     if (auto ring = find_ring(path, steps)) return ring;
+    if (auto ring = find_nested(path, steps)) return ring;
     return semaphores_.empty() ? std::nullopt : find_stuck(path, call, steps);
   } catch (const step_budget::used_up&) {
     return std::nullopt;

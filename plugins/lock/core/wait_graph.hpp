@@ -56,6 +56,10 @@ public:
   void permits(const std::string& path, dialect how, std::int32_t total,
                const std::vector<std::string>& leases);
 
+  /// The waiting call keeps these znodes, of any party, held until it returns. A cycle counts only
+  /// if all its calls have declared that, because any other wait may end by itself.
+  void nests(call_number call, dialect how, const std::vector<std::string>& holding);
+
   /// Whether somebody waits for a client of another make.
   [[nodiscard]] bool needs_plain_waits() const noexcept { return !held_plainly_.empty(); }
   /// The locks for which such clients wait now.
@@ -75,6 +79,7 @@ private:
     std::string who;
     std::map<std::string, std::string> nodes = {};  ///< path to the caller's node
     std::optional<permit_wait> permits = {};
+    std::vector<std::string> holding = {};  ///< See `nests`.
   };
   struct semaphore {
     std::int32_t total = 0;
@@ -83,6 +88,11 @@ private:
   };
   struct search;
   struct reduction;
+  struct nesting;
+
+  // wait_graph_nesting.cpp
+  [[nodiscard]] std::optional<cycle> find_nested(const std::string& path, step_budget& steps) const;
+  void forget_holding(call_number call, const wait& ended);
 
   // wait_graph_permits.cpp
   [[nodiscard]] std::optional<cycle> find_stuck(const std::string& path, call_number call,
@@ -109,6 +119,9 @@ private:
   };
   std::map<std::string, std::vector<plain_wait>> plain_;  ///< by party
   std::map<std::string, semaphore> semaphores_;
+  /// The calls that keep a znode held, by its path. Has no empty set.
+  std::map<std::string, std::set<call_number>> kept_by_;
+  dialect how_ = dialect::curator;  ///< Of the mount, as `nests` has received it.
 };
 
 }  // namespace locks

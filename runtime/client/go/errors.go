@@ -6,7 +6,7 @@ import (
 )
 
 // Error is an error of the server or of this package. errors.Is compares errors by their Code, so
-// errors.Is(err, &Error{Code: "deadlock"}) tests for a code that has no variable here.
+// errors.Is(err, &Error{Code: "wrong_kind"}) tests for a code that has no variable here.
 type Error struct {
 	Code      string `json:"code"` // The HTTP API's code, a recipe's own, or one of this package.
 	Detail    string `json:"detail"`
@@ -36,6 +36,7 @@ var (
 	ErrAuthFailed = &Error{Code: "auth_failed"} // The credentials are invalid or revoked.
 	ErrFenced     = &Error{Code: "fenced"}      // A fencing token or a message's receipt is stale.
 	ErrBusy       = &Error{Code: "busy"}        // The lock is held, and the call was not to wait.
+	ErrDeadlock   = &Error{Code: "deadlock"}    // Nested locks wait for each other. See WithLock.
 	ErrOverrun    = &Error{Code: "overrun"}     // The server no longer has a watch's next changes.
 
 	// ErrUnavailable means that no member served the request in time. The request changed nothing.

@@ -2,6 +2,7 @@ package troupe
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"strconv"
 	"sync"
@@ -48,6 +49,7 @@ type Lock struct {
 
 	session    *Session
 	locks      api.Locks
+	znodes     []string
 	hasPermits bool
 	isInDoubt  bool // An attempt to acquire the lock may still arrive.
 	ctx        context.Context
@@ -68,7 +70,11 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 	own, owner := c.newRenewedSession(true), randomID()
 	l := &Lock{revoked: make(chan struct{}), hasPermits: options.Permits != 0}
 	var last error
-	var znodes []string
+	var holding []string
+	// A wait with a deadline ends by itself, so it is part of no deadlock.
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline && !options.NoWait {
+		holding = enclosingZnodes()
+	}
 	attempt := func() (err error) {
 		if l.locks.Component, l.Path, err = c.findLock(ctx, name); err != nil {
 			return err
@@ -77,7 +83,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 			return err
 		}
 		l.locks.Caller = l.session
-		claim := api.LocksAcquireParams{Owner: owner, Data: options.Data,
+		claim := api.LocksAcquireParams{Owner: owner, Data: options.Data, Holding: holding,
 			Locks: []api.LocksWantedLock{{Path: l.Path, Kind: options.Kind}}}
 		if isInterruption(last) {
 			claim.WaitMs = pollMs // A long wait would count as a part of the outage.
@@ -88,7 +94,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		if err != nil {
 			return err
 		}
-		l.Token, znodes = granted[0].Token, granted[0].Nodes
+		l.Token, l.znodes = granted[0].Token, granted[0].Nodes
 		return nil
 	}
 	idle := c.idle.take()
@@ -118,7 +124,7 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 		return nil, err
 	}
 	l.ctx, l.cancel = join(detached{ctx}, l.session.Context())
-	go l.watch(c, znodes)
+	go l.watch(c)
 	return l, nil
 }
 
@@ -133,11 +139,12 @@ func (l *Lock) acquire(ctx context.Context, claim api.LocksAcquireParams,
 	}
 	granted, err := locks.AcquirePermits(ctx, api.LocksAcquirePermitsParams{Path: l.Path,
 		Permits: &options.Permits, Count: orDefault(options.Count, 1), Owner: claim.Owner,
-		Data: claim.Data, WaitMs: claim.WaitMs})
+		Data: claim.Data, WaitMs: claim.WaitMs, Holding: claim.Holding})
 	return granted.Locks, err
 }
 
-// claimCaller shortens a wait that a member of release 0.3.0 refuses, and keeps the response.
+// claimCaller omits "holding" for a member before release 0.8.0, shortens a wait that a member of
+// release 0.3.0 refuses, and keeps the response.
 type claimCaller struct {
 	session *Session
 	answer  *response
@@ -146,6 +153,13 @@ type claimCaller struct {
 func (c *claimCaller) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
 	r := request{Call: call, key: randomID()}
 	answer, err := c.session.send(ctx, r)
+	if fields := map[string]json.RawMessage(nil); isUnsupported(err) &&
+		json.Unmarshal(r.Body, &fields) == nil && fields["holding"] != nil {
+		delete(fields, "holding")
+		r.Body, _ = json.Marshal(fields)
+		r.isRetry = true
+		answer, err = c.session.send(ctx, r)
+	}
 	if problem := (*Error)(nil); errors.As(err, &problem) && problem.Field == "wait_ms" {
 		r.isRetry = true
 		answer, err = c.session.send(ctx, r.withWait(maxWaitMs*time.Millisecond))
@@ -159,6 +173,10 @@ func (c *claimCaller) Invoke(ctx context.Context, call api.Call) ([]byte, error)
 
 // WithLock holds a lock while work runs. The context of work ends with ctx, or when the lock is
 // lost. The result is ErrLockLost after a loss, and else the error of work.
+//
+// Without a deadline, a lock that work takes in its own goroutine fails with ErrDeadlock if such
+// calls wait for each other. The locks of Client.Lock do not count, because any goroutine may
+// release them.
 func (c *Client) WithLock(ctx context.Context, name string, options LockOptions,
 	work func(context.Context, *Lock) error) (err error) {
 	l, err := c.Lock(ctx, name, options)
@@ -174,6 +192,7 @@ func (c *Client) WithLock(ctx context.Context, name string, options LockOptions,
 			err = lost
 		}
 	}()
+	defer enclose(l.znodes)()
 	return work(ctx, l)
 }
 
@@ -268,22 +287,22 @@ func (l *Lock) hasNewLeader() bool {
 }
 
 // watch ends the lock's context when the lock is lost.
-func (l *Lock) watch(c *Client, znodes []string) {
+func (l *Lock) watch(c *Client) {
 	defer l.cancel()
 	// A release does not show the loss of one of several permits.
-	if len(znodes) == 1 && !sleep(l.ctx, watchDelay) {
+	if len(l.znodes) == 1 && !sleep(l.ctx, watchDelay) {
 		return
 	}
 	if l.hasPermits {
-		l.awaitLossOfPermits(c, znodes)
+		l.awaitLossOfPermits(c)
 	} else {
 		l.awaitLoss()
 	}
 }
 
 // Permits cannot be revoked, but an operator can delete their znodes.
-func (l *Lock) awaitLossOfPermits(c *Client, znodes []string) {
-	for c.awaitDeletion(l.ctx, znodes) != nil {
+func (l *Lock) awaitLossOfPermits(c *Client) {
+	for c.awaitDeletion(l.ctx, l.znodes) != nil {
 		if !sleep(l.ctx, time.Second) {
 			return
 		}

@@ -1,6 +1,7 @@
 package troupe
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ type Session struct {
 	cancel   context.CancelFunc
 	deletion sync.Once
 	deleted  chan struct{} // Closed when the attempt to end the session on the server is over.
+
+	hasEphemerals atomic.Bool // It has created some, and its end is yet to be reported.
 
 	mutex     sync.Mutex
 	confirmed time.Time // The server expires the session no earlier than Timeout after this.
@@ -136,6 +139,9 @@ func (s *Session) send(parent context.Context, r request) (*response, error) {
 	if err == nil && s.Err() != nil && isGrant(r.Call) {
 		return nil, s.Err()
 	}
+	if err == nil && r.Target == "/v1/txn" && bytes.Contains(r.Body, []byte(`"ephemeral":true`)) {
+		s.hasEphemerals.Store(true)
+	}
 	var problem *Error
 	if isAny(err, ErrSessionExpired, ErrAuthFailed) && errors.As(err, &problem) {
 		reason := *problem
@@ -200,6 +206,10 @@ func (s *Session) keepAlive() {
 }
 
 func (s *Session) end(reason *Error) {
+	if s.hasEphemerals.Swap(false) && reason.Code != ErrClosed.Code {
+		defer s.client.options.Logf("troupe: session %d is lost, and the server deletes its ephemeral "+
+			"znodes; create those that you still need again", s.ID)
+	}
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.reason == nil {

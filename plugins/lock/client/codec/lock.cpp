@@ -44,6 +44,14 @@ void put(api::Claimant::Builder into, const lock_terms& terms) {
   into.setData(bytes_of(terms.data));
 }
 
+template <class Params>
+void put_holding(Params& params, const std::vector<std::string>& nodes) {
+  if (nodes.empty()) return;
+  auto list = params.initHolding(static_cast<unsigned>(nodes.size()));
+  for (unsigned i = 0; i < list.size(); ++i)
+    list.set(i, nodes[i].c_str());
+}
+
 std::vector<held_lock> locks_of(api::Granted::Reader from) {
   std::vector<held_lock> all;
   for (const auto one : from.getLocks()) {
@@ -208,6 +216,7 @@ struct locks::state {
                                            auto params = into.initAs<Params>();
                                            params.initCall().setTimeoutMs(terms.timeout.count());
                                            put(params.initWho(), terms);
+                                           put_holding(params, terms.holding);
                                            fill(params);
                                          });
              // A lease that goes at the end of the caller's callback is dropped first. Else who

@@ -247,6 +247,7 @@ void lock_call::add_waits(wait_graph& graph, call_number id, dialect how) const 
       graph.permits(path, how, permits_.permits, permits_.taken_by);
     }
   }
+  graph.nests(id, how, locks() ? locks()->holding : permits()->holding);
 }
 
 // ---------------------------------------------------------------- removal

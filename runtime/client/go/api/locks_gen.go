@@ -23,12 +23,15 @@ func (c Locks) route(method string, needsSession bool) Call {
 }
 
 // Acquire: Takes all of these locks, or none. A party that holds a lock gets it again with the same
-// token.
+// token. `holding` lists the `nodes` of earlier grants that stay held until this call returns. If
+// such calls wait for each other, the newest fails with `deadlock`. Omit it if the wait has a
+// timeout.
 func (c Locks) Acquire(ctx context.Context, p LocksAcquireParams) (LocksAcquireResult, error) {
 	return Send[LocksAcquireResult](ctx, c.Caller, c.route("acquire", true), p)
 }
 
-// AcquirePermits: Takes `count` permits of a semaphore that has `permits` in total.
+// AcquirePermits: Takes `count` permits of a semaphore that has `permits` in total. `holding` is as
+// in `acquire`.
 func (c Locks) AcquirePermits(ctx context.Context, p LocksAcquirePermitsParams) (LocksAcquirePermitsResult, error) {
 	return Send[LocksAcquirePermitsResult](ctx, c.Caller, c.route("acquire_permits", true), p)
 }
@@ -100,8 +103,9 @@ func (c Locks) Transfer(ctx context.Context, p LocksTransferParams) (LocksTransf
 
 type LocksAcquireParams struct {
 	// The data of the claim's znode, for other clients. At most 64 KiB.
-	Data  []byte            `json:"data,omitempty"`
-	Locks []LocksWantedLock `json:"locks"`
+	Data    []byte            `json:"data,omitempty"`
+	Holding []string          `json:"holding,omitempty"`
+	Locks   []LocksWantedLock `json:"locks"`
 	// Distinguishes the contenders of one session. At most 1,024 bytes.
 	Owner string `json:"owner,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
@@ -136,7 +140,8 @@ type LocksHeldLock struct {
 type LocksAcquirePermitsParams struct {
 	Count int64 `json:"count"`
 	// The data of the claim's znode, for other clients. At most 64 KiB.
-	Data []byte `json:"data,omitempty"`
+	Data    []byte   `json:"data,omitempty"`
+	Holding []string `json:"holding,omitempty"`
 	// Distinguishes the contenders of one session. At most 1,024 bytes.
 	Owner   string `json:"owner,omitempty"`
 	Path    string `json:"path"`

@@ -139,6 +139,8 @@ class Client:
 
         Entering raises LockTimeout after `timeout` seconds. If the lock is lost during the block,
         another thread calls `on_lost`, and leaving raises LockLost. The lock is not re-entrant.
+        Without `timeout`, nested blocks that wait for each other raise an Error with the code
+        `deadlock`.
 
         A `timeout` of 0 tries once; without one, the wait lasts as long as the session. An `async`
         `on_lost` runs in the event loop that entered the block, or else in a new one. A signal that

@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable
 from types import TracebackType
 
-from ._core import locks
+from ._core import locks, nesting
 from ._core.port import Result
 from ._fork import PerProcess
 from ._hints import hinted
@@ -67,13 +67,16 @@ class Lock:
     def __init__(self, new_block: Callable[[], Block]) -> None:
         self._new_block = new_block
         self._mutex = PerProcess(threading.Lock)
-        self._blocks: list[tuple[int, Block]] = []  # The open ones, each with its thread's id.
+        # The open ones, each with its thread's id and its record for the detection of deadlocks.
+        self._blocks: list[tuple[int, Block, contextlib.ExitStack]] = []
 
     def __enter__(self) -> HeldLock:
-        block = self._new_block()
+        block, record = self._new_block(), contextlib.ExitStack()
+        frame = nesting.statement_frame()
         held = _enter(block)
+        record.enter_context(nesting.holding(frame, held._core._znodes))
         with self._mutex():
-            self._blocks.append((threading.get_ident(), block))
+            self._blocks.append((threading.get_ident(), block, record))
         return held
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
@@ -82,6 +85,7 @@ class Lock:
             own = [entry for entry in self._blocks if entry[0] == threading.get_ident()]
             entry = (own or self._blocks)[-1]  # A thread pool may enter and leave in two threads.
             self._blocks.remove(entry)
+        entry[2].close()
         run(entry[1].__aexit__(kind, error, trace))
 
     def __call__(self, function: Callable[Parameters, Result]) -> Callable[Parameters, Result]:

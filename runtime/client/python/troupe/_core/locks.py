@@ -16,6 +16,7 @@ from .._log import log
 from .._signals import CHECK_INTERVAL_S
 from .._values import Json, to_bytes
 from .arguments import check_wait
+from .nesting import enclosing_znodes
 from .port import Event
 from .runner import Runner, is_set
 from .session import CLOSE_TIMEOUT_S, RenewedSession, Session, Sessions
@@ -252,11 +253,13 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
     else:
         method = "acquire_permits"
         request |= {"path": claim.path, "permits": claim.permits, "count": claim.count}
+    # A wait with a timeout ends by itself, so it is part of no deadlock.
+    holding = enclosing_znodes() if timeout is None else []
     while True:
         wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_CLAIM_WAIT_MS))
         key, request["wait_ms"] = uuid.uuid4().hex, wait_ms
         try:
-            granted = await session._claim(claim.component, method, request, key)
+            granted = await session._claim(claim.component, method, request, key, holding)
             return dict(granted.json()["locks"][0])
         except BaseException as error:
             if isinstance(error, OutcomeUnknown) or not isinstance(error, Error):

@@ -4,11 +4,13 @@ import contextlib
 import dataclasses
 import functools
 import math
+import re
 import threading
 import time
 import urllib.parse
 import uuid
 import weakref
+from collections.abc import Sequence
 
 from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired
 from .._fork import Origin, PerProcess
@@ -24,6 +26,7 @@ from .transport import (FAILURES, JSON_CONTENT, MAX_BACKOFF_S, MAX_WAIT_MS, RETR
 CLOSE_TIMEOUT_S = 3.0
 SPARE_KEEPALIVES = 10  # At most so many start in the second half of a session's timeout.
 KEEPALIVE = Request("POST", "/v1/sessions/keepalive", is_write=False)
+EPHEMERAL = re.compile(rb'"ephemeral": ?true')  # In the body of a transaction.
 
 
 def now() -> float:
@@ -60,6 +63,7 @@ class Session:
         self._rejection: AuthFailed | None = None  # The error that has ended the session.
         self._write_mutex = self._port.mutex()
         self._last_write_key = 0
+        self._has_ephemerals = False  # It has created some, and its end is yet to be reported.
         self._lock_blocks: set[object] = set()  # Those that hold a lock, or wait for one.
         self._deadline = now() + self.timeout  # The server expires it no earlier.
         self._wakes_at = math.inf  # When `_start_spares` next runs, unless the process is blocked.
@@ -104,6 +108,7 @@ class Session:
         """Ends the session. If no member confirms that, the session expires after its timeout."""
         if self.lost:
             return
+        self._has_ephemerals = False
         self._end()
         await self._port.clean_up(self._transport.send(
             Request("DELETE", "/v1/sessions", headers=self._header),
@@ -113,7 +118,10 @@ class Session:
         """Sends a write to the tree. The server applies it once, however often it is repeated."""
         async def send() -> Response:
             self._last_write_key += 1
-            return await self._send(request, str(self._last_write_key))
+            response = await self._send(request, str(self._last_write_key))
+            if request.target == "/v1/txn" and EPHEMERAL.search(request.body or b""):
+                self._has_ephemerals = True
+            return response
         # The server needs the keys of a session in ascending order.
         return await self._write_mutex.run(send)
 
@@ -129,10 +137,19 @@ class Session:
             request = prolonged(request, self._transport.disturbed_at)
         return await self._send(request, key or uuid.uuid4().hex)
 
-    async def _claim(self, component: str, method: str, parameters: Json, key: str) -> Response:
-        """Like `call`, but shortens a wait that a member of release 0.3.0 refuses."""
+    async def _claim(self, component: str, method: str, parameters: Json, key: str,
+                     holding: Sequence[str] = ()) -> Response:
+        """Like `call`, but omits `holding` for a member before release 0.8.0, and shortens a wait
+        that a member of release 0.3.0 refuses."""
         try:
-            return await self._call(component, method, parameters, key)
+            if not holding:
+                return await self._call(component, method, parameters, key)
+            try:
+                return await self._call(component, method, parameters | {"holding": holding}, key)
+            except Error as error:
+                if error.code not in ("unknown_field", "unimplemented"):
+                    raise
+            return await self._repeat(component, method, parameters, key)
         except Error as error:
             if error.problem.get("field") != "wait_ms":
                 raise
@@ -204,7 +221,11 @@ class Session:
         delay = now() - self._wakes_at
         if not self._ended.is_set() and not self.remaining and delay >= self.timeout / 4:
             self._blocked_s = delay
+        had_ephemerals, self._has_ephemerals = self._has_ephemerals, False
         self._transport.connections.cancel(self._ended)
+        if had_ephemerals:
+            log.warning("session %d is lost, and the server deletes its ephemeral znodes; create "
+                        "those that you still need again", self.id)
 
     async def _keep_alive_once(self) -> None:
         sent = now()
@@ -243,6 +264,7 @@ class Session:
                 await self._keep_alive_once()
                 pause = self._deadline - now() - 2 * self.timeout / 3
             except Closed:
+                self._has_ephemerals = False
                 self._end()
             except Error as error:
                 log.info("the keepalive of session %d failed: %s", self.id, error)

@@ -17,32 +17,37 @@ class Locks(_api.Calls[_api.CallerT]):
     RECIPE_TYPE = "recipe.lock"
 
     @_api.method
-    def acquire(self, *, data: bytes | None = None, locks: Sequence[WantedLock],
-                owner: str | None = None,
+    def acquire(self, *, data: bytes | None = None, holding: Sequence[str] | None = None,
+                locks: Sequence[WantedLock], owner: str | None = None,
                 wait_ms: int | None = None) -> _api.Request[AcquireResult]:
         """Takes all of these locks, or none. A party that holds a lock gets it again with the same
-        token.
+        token. `holding` lists the `nodes` of earlier grants that stay held until this call returns.
+        If such calls wait for each other, the newest fails with `deadlock`. Omit it if the wait has
+        a timeout.
 
         data: The data of the claim's znode, for other clients. At most 64 KiB.
         owner: Distinguishes the contenders of one session. At most 1,024 bytes.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "acquire", AcquireResult, {
-            "data": data, "locks": locks, "owner": owner, "wait_ms": wait_ms}, needs_session=True)
+            "data": data, "holding": holding, "locks": locks, "owner": owner,
+            "wait_ms": wait_ms}, needs_session=True)
 
     @_api.method
-    def acquire_permits(self, *, count: int, data: bytes | None = None, owner: str | None = None,
-                        path: str, permits: int | None = None,
+    def acquire_permits(self, *, count: int, data: bytes | None = None,
+                        holding: Sequence[str] | None = None, owner: str | None = None, path: str,
+                        permits: int | None = None,
                         wait_ms: int | None = None) -> _api.Request[AcquirePermitsResult]:
-        """Takes `count` permits of a semaphore that has `permits` in total.
+        """Takes `count` permits of a semaphore that has `permits` in total. `holding` is as in
+        `acquire`.
 
         data: The data of the claim's znode, for other clients. At most 64 KiB.
         owner: Distinguishes the contenders of one session. At most 1,024 bytes.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "acquire_permits", AcquirePermitsResult, {
-            "count": count, "data": data, "owner": owner, "path": path, "permits": permits,
-            "wait_ms": wait_ms}, needs_session=True)
+            "count": count, "data": data, "holding": holding, "owner": owner, "path": path,
+            "permits": permits, "wait_ms": wait_ms}, needs_session=True)
 
     @_api.method
     def await_revoke(self, *, path: str, token: int,

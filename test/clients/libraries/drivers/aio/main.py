@@ -179,6 +179,29 @@ class Command:
     async def elect(self, path, data):
         await self._hold(self.client.election(path, data, on_lost=lambda: self.emit("lost")))
 
+    async def nest(self, path, inner, permits=0, timeout_ms=None, apart=False):
+        def lock(name, **options):
+            if permits:
+                return self.client.semaphore(name, permits, **options)
+            return self.client.lock(name, **options)
+
+        async def take_inner():
+            async with lock(inner, timeout=timeout_ms and timeout_ms / 1000):
+                return
+
+        async with lock(path) as self.held:
+            self.emit("held", token=str(self.held.token))
+            other = asyncio.create_task(take_inner()) if apart else None
+            await self.stopping.wait()
+            if not apart:
+                return await take_inner()
+        await other
+
+    async def _call_in_handler(self, name):
+        async with self.client.lock(name):
+            await self.client.queue(f"{name}-inner").put("inner")
+            await self.client.job(name).start("inner", key="inner")
+
     async def _hold(self, lock):
         self.on_stop = self.task.cancel
         async with lock as self.held:
@@ -265,7 +288,10 @@ class Command:
         outcomes = self.outcomes[""] = self.outcomes[fields["data"]] = asyncio.Queue()
         self.emit(event, **fields)
         try:
-            return outcome(*await outcomes.get())
+            result = outcome(*await outcomes.get())
+            if result.startswith("nested "):
+                await self._call_in_handler(result.split()[1])
+            return result
         except asyncio.CancelledError:
             self.emit("ignoring" if is_deaf else "cancelled")
             if not is_deaf:

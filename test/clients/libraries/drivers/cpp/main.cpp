@@ -125,6 +125,8 @@ private:
       return server.client.state() == native::session_state::lost ? "lost" : "held";
     if (op == "take") {
       take(server);
+    } else if (op == "nest") {
+      server.leases ? hold_lease(server) : nest(server);
     } else if (op == "partitions") {
       hold_partition(server);
     } else if (op != "lock" && op != "elect" && op != "permits") {
@@ -244,6 +246,30 @@ private:
     server.call(troupe::locks::release_permits{request.path, token});
   }
 
+  void nest(connection& server) {
+    troupe::locks::acquire request{.locks = {{.path = text("path")}}, .wait = troupe::wait_forever};
+    const auto outer = server.call(request).locks.at(0);
+    hold_until_stop(std::to_string(outer.token));
+    request.locks = {{.path = text("inner")}};
+    request.holding = outer.nodes;
+    const auto inner = server.client.call(request);
+    if (inner) server.call(troupe::locks::release{text("inner"), inner->locks.at(0).token});
+    server.call(troupe::locks::release{outer.path, outer.token});
+    value_of(inner);
+  }
+
+  /// Takes the inner lock while `lease_` is held, and then releases both.
+  void nest_in_lease(connection& server) {
+    auto& session = server.client.session();
+    const auto problem = session.call([this, &server](native::session&) {
+      const native::lock_terms terms{.owner = "inner", .holding = lease_.locks().at(0).nodes};
+      return server.leases->acquire({native::wanted_lock{text("inner")}}, terms)
+          .then([](native::acquired&& outcome) { return outcome.why; });
+    });
+    require(session.call([this](native::session&) { return lease_.release(); }));
+    require(problem);
+  }
+
   kj::Promise<native::acquired> acquire_lease(native::locks& locks) {
     if (is_cancelled_) return native::acquired{cancelled(), {}};
     const native::lock_terms terms{.owner = optional_text("data"), .data = optional_text("data")};
@@ -269,6 +295,7 @@ private:
     if (problem.what == cancelled().what && problem.text == cancelled().text) return;
     require(problem);
     hold_until_stop(std::to_string(token));
+    if (text("op") == "nest") return nest_in_lease(server);
     require(session.call([this](native::session&) { return lease_.release(); }));
   }
 

@@ -47,6 +47,9 @@ type command struct {
 
 	ReleaseWithSession *bool `json:"release_with_session"`
 
+	Inner string
+	Apart bool
+
 	jobFields
 
 	DedupID          string `json:"dedup_id"`
@@ -157,6 +160,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 		})
 	case "lock":
 		return nil, client.WithLock(ctx, c.Path, troupe.LockOptions{Kind: c.Kind, Data: data}, c.hold)
+	case "nest":
+		return nil, c.nest(ctx, client)
 	case "elect":
 		return nil, client.Lead(ctx, c.Path, data, c.hold)
 	case "permits":
@@ -378,6 +383,9 @@ func (c *command) handle(ctx context.Context, event string, line fields) ([]byte
 	case finish := <-finishes:
 		if err := finish.failure(); err != nil {
 			return nil, err
+		}
+		if name := strings.TrimPrefix(finish.Data, "nested "); name != finish.Data {
+			return []byte(finish.Data), callInHandler(ctx, connected.Load(), name)
 		}
 		if finish.Repeat != nil {
 			return []byte(strings.Repeat(finish.Data, *finish.Repeat)), nil

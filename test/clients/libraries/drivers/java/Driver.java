@@ -165,6 +165,8 @@ public final class Driver {
       case "stop" -> target().stopping.complete(null);
       case "watch" -> watch();
       case "lock", "elect" -> claim();
+      case "nest" -> new Nesting(client, command).run(stopping,
+          lock -> emit("held", "token", Long.toString(lock.token())));
       case "mirror" -> mirror();
       case "observe" -> observe();
       case "permits" -> hold(client.semaphore(text("path"), (int) number("permits"),
@@ -414,6 +416,7 @@ public final class Driver {
         throw new PermanentException(new IOException(finish.text("data")));
       }
       if (finish.flag("fail")) throw new IOException(finish.text("data"));
+      Nesting.callInHandler(client, finish.text("data"));
       return finish.text("data").repeat(finish.command.path("repeat").asInt(1)).getBytes(UTF_8);
     } catch (InterruptedException cancellation) {
       emit("cancelled");

@@ -19,7 +19,7 @@ rm -r source/src source/target
 
 mkdir -p lib src/main/java
 cp "$here/pom.xml" .
-cp "$here/Driver.java" src/main/java
+cp "$here"/*.java src/main/java
 maven compile
 find repository/troupe repository/com/fasterxml -name '*.jar' -exec cp {} lib \;
 cat > run <<EOF

@@ -174,6 +174,30 @@ class Command:
     def elect(self, path, data):
         self._hold(self.client.election(path, data, on_lost=lambda: self.emit("lost")))
 
+    def nest(self, path, inner, permits=0, timeout_ms=None, apart=False):
+        def lock(name, **options):
+            if permits:
+                return self.client.semaphore(name, permits, **options)
+            return self.client.lock(name, **options)
+
+        if apart:
+            outer = lock(path)
+            self.emit("held", token=str(outer.__enter__().token))
+            threading.Thread(target=lambda: self.stopping.wait() and outer.__exit__(None, None, None),
+                             daemon=True).start()
+            with lock(inner):
+                return
+        with lock(path) as self.held:
+            self.emit("held", token=str(self.held.token))
+            self.stopping.wait()
+            with lock(inner, timeout=timeout_ms and timeout_ms / 1000):
+                return
+
+    def _call_in_handler(self, name):
+        with self.client.lock(name):
+            self.client.queue(f"{name}-inner").put("inner")
+            self.client.job(name).start("inner", key="inner")
+
     def _hold(self, lock):
         with lock as self.held:
             self.emit("held", token=str(self.held.token))
@@ -260,9 +284,12 @@ class Command:
         self.emit(event, **fields)
         while not cancelled.is_set():
             try:
-                return outcome(*outcomes.get(timeout=CHECK_INTERVAL_S))
+                result = outcome(*outcomes.get(timeout=CHECK_INTERVAL_S))
             except queue.Empty:
                 continue
+            if result.startswith("nested "):
+                self._call_in_handler(result.split()[1])
+            return result
         return self.emit("cancelled")
 
     def append(self, topic, data, dedup_id=""):

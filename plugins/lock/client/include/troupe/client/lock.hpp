@@ -58,6 +58,9 @@ struct lock_terms {
   /// and gets again what it has.
   std::string owner = {};
   std::string data = {};  ///< of the holder's node, for others to read
+  /// The `nodes` of the locks that stay held until this call returns. If such calls wait for each
+  /// other, the newest fails with `deadlock`. Leave it empty in a call with a timeout.
+  std::vector<std::string> holding = {};
 };
 
 struct held_lock {

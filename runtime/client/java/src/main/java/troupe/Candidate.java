@@ -39,9 +39,9 @@ public final class Candidate extends Loop {
     isHandlerThread.set(true);
     try {
       while (!isStopping()) {
-        try (var term = client.elect(name, value)) {
+        client.elect(name, value).use(term -> {
           if (!isStopping()) handler.lead(term);
-        }
+        });
       }
     } catch (InterruptedException | TroupeException.Interrupted interruption) {
       if (!isStopping()) throw TroupeException.Interrupted.restoringStatus();

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import troupe.api.Call;
 import troupe.api.Caller;
 import troupe.api.Locks;
@@ -26,6 +27,9 @@ public final class Lock implements AutoCloseable {
   /** A lock that is held for less time needs only the calls that acquire and release it. */
   private static final Duration WATCH_DELAY = Duration.ofMillis(50);
 
+  /** The znodes of the locks whose {@link #use} is running in a thread. */
+  private static final ThreadLocal<List<String>> IN_USE = ThreadLocal.withInitial(List::of);
+
   private enum State { HELD, LOST, CLOSED }
 
   private final Session session; // It holds nothing but this lock.
@@ -36,6 +40,7 @@ public final class Lock implements AutoCloseable {
   private final Locks.WantedLock wanted;
   private final boolean hasPermits;
   private final long token;
+  private final List<String> znodes;
   private final AtomicReference<State> state = new AtomicReference<>(State.HELD);
   private final Signal lost = new Signal(); // Never set by a release.
   private final Signal ended = new Signal(); // Set by a loss, a close, or the session's end.
@@ -43,6 +48,12 @@ public final class Lock implements AutoCloseable {
   private final Signal released = new Signal(); // Set when the server no longer has the claim.
   private volatile boolean isRevokeRequested;
   private volatile boolean wasGoneAtRelease;
+
+  /** What {@link #use} runs. */
+  @FunctionalInterface
+  public interface Work<E extends Exception> {
+    void run(Lock lock) throws E, InterruptedException;
+  }
 
   /** A semaphore's size, and how many of its permits a claim takes. */
   record Permits(long total, long count) {}
@@ -79,18 +90,21 @@ public final class Lock implements AutoCloseable {
     this.wanted = wanted;
     this.hasPermits = hasPermits;
     this.token = held.token();
+    this.znodes = held.nodes();
     session.ended.listen(end);
-    threads.execute(() -> watch(held.nodes()));
+    threads.execute(this::watch);
   }
 
   /** {@code permits} is null unless the lock is a semaphore. */
   static Lock acquire(Sessions sessions, String component, Locks.WantedLock wanted, Permits permits,
       byte[] data, Duration timeout) {
     var deadline = Deadline.after(timeout);
+    // A wait with a timeout ends by itself, so it is part of no deadlock.
+    List<String> holding = timeout.equals(Deadline.FOREVER) ? IN_USE.get() : List.of();
     for (Session idle = sessions.idle.take(); ; idle = null) {
       var calls = new Calls(idle != null ? idle : sessions.open(), component);
       try {
-        Locks.HeldLock held = awaitGrant(calls, wanted, permits, data, deadline);
+        Locks.HeldLock held = awaitGrant(calls, wanted, permits, data, deadline, holding);
         if (held != null) {
           return new Lock(sessions, calls, component, wanted, held, permits != null);
         }
@@ -109,12 +123,12 @@ public final class Lock implements AutoCloseable {
 
   /** Returns null if the deadline passes. */
   private static Locks.HeldLock awaitGrant(Calls calls, Locks.WantedLock wanted, Permits permits,
-      byte[] data, Deadline deadline) {
+      byte[] data, Deadline deadline, List<String> holding) {
     String owner = "java-" + UUID.randomUUID(); // The session's earlier locks are other parties.
     do {
       try {
         long waitMs = deadline.remaining().plusNanos(999_999).toMillis();
-        return claim(calls.locks, owner, wanted, permits, data, waitMs).get(0);
+        return claim(calls.locks, owner, wanted, permits, data, waitMs, holding).get(0);
       } catch (TroupeException error) {
         if (!NOT_GRANTED.contains(error.code())) throw error;
       }
@@ -123,13 +137,30 @@ public final class Lock implements AutoCloseable {
   }
 
   private static List<Locks.HeldLock> claim(Locks locks, String owner, Locks.WantedLock wanted,
-      Permits permits, byte[] data, long waitMs) {
+      Permits permits, byte[] data, long waitMs, List<String> holding) {
+    List<String> named = holding.isEmpty() ? null : holding;
     if (permits == null) {
       return locks.acquire(new Locks.AcquireParams().locks(List.of(wanted)).owner(owner).data(data)
-          .waitMs(waitMs)).locks();
+          .waitMs(waitMs).holding(named)).locks();
     }
     return locks.acquirePermits(new Locks.AcquirePermitsParams().path(wanted.path()).owner(owner)
-        .permits(permits.total()).count(permits.count()).data(data).waitMs(waitMs)).locks();
+        .permits(permits.total()).count(permits.count()).data(data).waitMs(waitMs).holding(named))
+        .locks();
+  }
+
+  /**
+   * Runs the work in this thread, and then closes the lock. Without a timeout, a lock that the work
+   * takes fails with the code {@code deadlock} if such calls wait for each other. A {@code try}
+   * statement cannot have that effect, because a lock may also be passed to another thread.
+   */
+  public <E extends Exception> void use(Work<E> work) throws E, InterruptedException {
+    List<String> outer = IN_USE.get();
+    try (Lock lock = this) {
+      IN_USE.set(Stream.concat(outer.stream(), znodes.stream()).toList());
+      work.run(lock);
+    } finally {
+      IN_USE.set(outer);
+    }
   }
 
   /** Returns the lock's whole path. */
@@ -240,11 +271,11 @@ public final class Lock implements AutoCloseable {
     return true;
   }
 
-  private void watch(List<String> znodes) {
+  private void watch() {
     // A release does not show the loss of one of several permits.
     if (znodes.size() == 1) ended.await(WATCH_DELAY);
     if (hasPermits) {
-      watchPermits(znodes);
+      watchPermits();
     } else {
       watchForLoss();
     }
@@ -252,7 +283,7 @@ public final class Lock implements AutoCloseable {
   }
 
   /** Permits cannot be revoked, but an operator can delete their znodes. */
-  private void watchPermits(List<String> znodes) {
+  private void watchPermits() {
     while (!isLost()) {
       try {
         Watch.awaitDeletion(sessions.transport, znodes, ended);

@@ -1,10 +1,13 @@
 package troupe;
 
 import static java.lang.System.Logger.Level.DEBUG;
+import static java.lang.System.Logger.Level.WARNING;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
@@ -33,6 +36,8 @@ public final class Session implements Caller {
   /** The error that requests get after the end. Null before it. */
   private final AtomicReference<Map<String, Object>> reason = new AtomicReference<>();
   private final AtomicBoolean isClosing = new AtomicBoolean();
+  /** The session has created ephemeral znodes, and its end is yet to be reported. */
+  private final AtomicBoolean hasEphemerals = new AtomicBoolean();
   private volatile Deadline deadline; // The server expires the session no earlier.
   /** When {@link #startSpares} next runs, unless the process is blocked. */
   private volatile Deadline wakesAt = Deadline.after(Deadline.FOREVER);
@@ -83,8 +88,13 @@ public final class Session implements Caller {
   @Override
   public byte[] invoke(Call call) {
     Caller direct = each -> send(Request.of(each), transport.timeout).body();
-    return OwnJob.invoke(call, each ->
+    byte[] result = OwnJob.invoke(call, each ->
         Rollouts.invoke(transport.components.withComponent(each), transport.components, direct));
+    if (call.target().equals("/v1/txn") && call.body() != null
+        && new String(call.body(), UTF_8).contains("\"ephemeral\":true")) {
+      hasEphemerals.set(true);
+    }
+    return result;
   }
 
   /** Makes a call that is safe to repeat, so the server need not keep its result. */
@@ -103,9 +113,19 @@ public final class Session implements Caller {
             transport.timeout, stop).body();
   }
 
-  /** Like {@link #invoke}, but shortens a wait that a member of release 0.3.0 refuses. */
+  /** Like {@link #invoke}, but omits {@code holding} for a member before release 0.8.0. */
   Transport.Response claim(Call call) {
     var request = Request.of(call);
+    try {
+      return claim(request);
+    } catch (TroupeException error) {
+      if (!Set.of("unknown_field", "unimplemented").contains(error.code())) throw error;
+    }
+    return claim(request.without("holding").with("Troupe-Retry", "1"));
+  }
+
+  /** Shortens a wait that a member of release 0.3.0 refuses. */
+  private Transport.Response claim(Request request) {
     try {
       return send(request, transport.timeout);
     } catch (TroupeException error) {
@@ -197,6 +217,10 @@ public final class Session implements Caller {
     }
     reason.compareAndSet(null, problem);
     ended.set();
+    if (hasEphemerals.getAndSet(false) && !"closed".equals(reason.get().get("code"))) {
+      Transport.LOG.log(WARNING, "session " + id() + " is lost, and the server deletes its "
+          + "ephemeral znodes; create those that you still need again");
+    }
   }
 
   private void keepAlive() {

@@ -23,12 +23,16 @@ public final class Locks {
 
   /**
    * Takes all of these locks, or none. A party that holds a lock gets it again with the same token.
+   * `holding` lists the `nodes` of earlier grants that stay held until this call returns. If such
+   * calls wait for each other, the newest fails with `deadlock`. Omit it if the wait has a timeout.
    */
   public AcquireResult acquire(AcquireParams params) {
     return route("acquire", true).send(caller, params, AcquireResult.class);
   }
 
-  /** Takes `count` permits of a semaphore that has `permits` in total. */
+  /**
+   * Takes `count` permits of a semaphore that has `permits` in total. `holding` is as in `acquire`.
+   */
   public AcquirePermitsResult acquirePermits(AcquirePermitsParams params) {
     return route("acquire_permits", true).send(caller, params, AcquirePermitsResult.class);
   }
@@ -112,11 +116,13 @@ public final class Locks {
 
   public static final class AcquireParams {
     private byte[] data;
+    private List<String> holding;
     private List<WantedLock> locks;
     private String owner;
     private Long waitMs;
     /** The data of the claim's znode, for other clients. At most 64 KiB. */
     public AcquireParams data(byte[] value) { data = value; return this; }
+    public AcquireParams holding(List<String> value) { holding = value; return this; }
     /** Required. */
     public AcquireParams locks(List<WantedLock> value) { locks = value; return this; }
     /** Distinguishes the contenders of one session. At most 1,024 bytes. */
@@ -163,6 +169,7 @@ public final class Locks {
   public static final class AcquirePermitsParams {
     private Long count;
     private byte[] data;
+    private List<String> holding;
     private String owner;
     private String path;
     private Long permits;
@@ -171,6 +178,7 @@ public final class Locks {
     public AcquirePermitsParams count(long value) { count = value; return this; }
     /** The data of the claim's znode, for other clients. At most 64 KiB. */
     public AcquirePermitsParams data(byte[] value) { data = value; return this; }
+    public AcquirePermitsParams holding(List<String> value) { holding = value; return this; }
     /** Distinguishes the contenders of one session. At most 1,024 bytes. */
     public AcquirePermitsParams owner(String value) { owner = value; return this; }
     /** Required. */
