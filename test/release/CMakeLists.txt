@@ -131,6 +131,7 @@ troupe_process_test(compat:installed_api compat/test_installed_api.py 900 BUSY T
                     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}"
                                 "TROUPE_COMPILER_ID=${CMAKE_CXX_COMPILER_ID}")
 if(TARGET plugin_scheduler)
+  troupe_process_test(compat:matched_texts compat/test_matched_texts.py 120)
   troupe_process_test(install:faulty_plugin plugins/test_faulty_plugin.py 600 TIER long
                       ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(compat:stored_state compat/test_stored_state.py 120)

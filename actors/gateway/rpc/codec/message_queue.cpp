@@ -72,6 +72,7 @@ void message_queue::find_next() {
 void message_queue::find_unusual() {
   const std::uint64_t segments = std::uint64_t{number_at(rest_, 0)} + 1;
   if (segments > most_segments) {
+    // The released HTTP libraries recognise this port by "Cap'n Proto" in the first 128 bytes.
     problem_ = "invalid Cap'n Proto message: it claims " + std::to_string(segments) +
                " segments; check that the client uses the native protocol on this port";
     return;

@@ -32,7 +32,8 @@ constexpr std::size_t max_sorted_names = 8'000;
 constexpr std::size_t folders_per_page = 100;
 
 /// Where a page stands: "<job>/r/<run>" among the runs that are there, "<job>/h/<day>/<run>" in the
-/// history. With `newest_first`, <run> is an entry by time.
+/// history. With `newest_first`, <run> is an entry by time. The released libraries stop at a cursor
+/// with "/h/" when they list the active runs, so that part cannot change.
 struct page_cursor {
   std::string job;
   bool history = false;

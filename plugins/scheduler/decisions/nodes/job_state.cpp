@@ -86,6 +86,10 @@ void require_run_order(book& with, const std::string& job) {
              "tree, the mount and the job's quota have room");
 }
 
+void refuse_as_full(const std::string& job, const std::string& excess) {
+  refuse(troupe::error_code::quota_exceeded, "job \"" + job + "\" has " + excess);
+}
+
 void require_quota(book& with, const std::string& job) {
   const auto path = with.paths().job(job);
   if (!with.tree().is_quota_full(path)) return;

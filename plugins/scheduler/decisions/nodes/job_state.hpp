@@ -28,6 +28,10 @@ bool has_too_many_runs(book& with, const std::string& job);
 /// The same, or a hard quota of the job is full.
 bool is_full(book& with, const std::string& job);
 
+/// Refuses a run with `job "JOB" has EXCESS`. The released libraries raise `JobFull` only if the
+/// error has that beginning and the code `quota_exceeded`, so neither can change.
+[[noreturn]] void refuse_as_full(const std::string& job, const std::string& excess);
+
 /// Completes the `run_order` of a job whose runs began below level 7. If they are too many for one
 /// decision, it refuses, and requests a compaction.
 void require_run_order(book& with, const std::string& job);

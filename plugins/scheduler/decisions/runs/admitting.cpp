@@ -178,9 +178,7 @@ std::int32_t rank_of(const job_definition& definition, const run_offer& offer) {
 void require_room_in_backlog(book& with, const std::string& job, std::size_t run_bytes) {
   const auto& backlog = trigger_of(with, job).backlog;
   const auto refuse_run = [&](const char* reason) {
-    refuse(troupe::error_code::quota_exceeded, "job \"" + job + "\" has " +
-                                                   std::to_string(backlog.total()) +
-                                                   " runs in its backlog, which " + reason);
+    refuse_as_full(job, std::to_string(backlog.total()) + " runs in its backlog, which " + reason);
   };
   if (backlog.total() >= with.common().counts.backlog)
     refuse_run("is the limit; try again when some have started, or spread them over several jobs");

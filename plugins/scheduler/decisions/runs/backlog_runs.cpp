@@ -143,9 +143,8 @@ bool start_from_backlog_now(book& with, const std::string& job, const std::strin
   const auto found = find_after_due_runs(with, job, run);
   if (!found) return false;
   if (has_too_many_runs(with, job)) {
-    refuse(troupe::error_code::quota_exceeded,
-           "job \"" + job + "\" has " + std::to_string(with.common().counts.runs) +
-               " active runs, which is the limit; try again when some have ended");
+    refuse_as_full(job, std::to_string(with.common().counts.runs) +
+                            " active runs, which is the limit; try again when some have ended");
   }
   create_out_of_turn(with, job, *found, due_at_start(with, *found));
   return true;

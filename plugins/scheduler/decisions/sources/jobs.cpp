@@ -80,24 +80,23 @@ bool may_join_line(const overlap_rules& rules, const run_request& request) {
 
 [[noreturn]] void refuse_at_limit(book& with, const run_request& request) {
   const auto& rules = newest_definition(with, request.job).overlap;
-  const auto job = "job \"" + request.job + "\" has ";
   if (may_join_line(rules, request)) {
-    refuse(error_code::quota_exceeded,
-           job + "reached its limit of " + std::to_string(rules.most_active + rules.backlog) +
-               " unfinished runs (max_active " + std::to_string(rules.most_active) +
-               " and backlog " + std::to_string(rules.backlog) +
-               "); try again when some have ended, add workers" +
-               (rules.backlog < max_backlog ? ", or raise `backlog`, up to 1000000" : ""));
+    const auto limit = std::to_string(rules.most_active + rules.backlog);
+    const auto* const cure =
+        rules.backlog < max_backlog ? ", or raise `backlog`, up to 1000000" : "";
+    refuse_as_full(request.job, "reached its limit of " + limit + " unfinished runs (max_active " +
+                                    std::to_string(rules.most_active) + " and backlog " +
+                                    std::to_string(rules.backlog) +
+                                    "); try again when some have ended, add workers" + cure);
   }
   std::string cure;
   if (rules.most_active < max_active_limit)
     cure = ", or raise the limit, up to " + std::to_string(max_active_limit);
   if (rules.backlog == 0 && with.tree().has_level(troupe::feature_level::v0_7))
     cure += ", or give the job a `backlog`";
-  refuse(error_code::quota_exceeded,
-         job + "reached its limit of " + std::to_string(rules.most_active) +
-             (rules.most_active == 1 ? " active run" : " active runs") +
-             " (max_active); try again when fewer runs are active" + cure);
+  refuse_as_full(request.job, "reached its limit of " + std::to_string(rules.most_active) +
+                                  (rules.most_active == 1 ? " active run" : " active runs") +
+                                  " (max_active); try again when fewer runs are active" + cure);
 }
 
 enum class key_place : std::uint8_t { free, runs, backlog, history };
@@ -253,10 +252,9 @@ run_reply request_run(book& with, const run_request& request) {
   wanted.is_scheduled = request.delay > 0 || request.start_at > with.now();
   const bool may_join = wanted.is_scheduled || may_join_line(definition.overlap, request);
   if (!may_join && is_full(with, request.job)) {
-    refuse(error_code::quota_exceeded, "job \"" + request.job + "\" has " +
-                                           std::to_string(with.common().counts.runs) +
-                                           " runs, which is the limit; try again in a minute, when "
-                                           "ended runs have moved to the history");
+    refuse_as_full(request.job, std::to_string(with.common().counts.runs) +
+                                    " runs, which is the limit; try again in a minute, when ended "
+                                    "runs have moved to the history");
   }
   run_offer offer{wanted, run, with.now(), request.parameters, request.user, request.priority};
   offer.allow_empty = request.allow_empty;

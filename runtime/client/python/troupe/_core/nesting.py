@@ -39,7 +39,7 @@ def statement_frame() -> FrameType | None:
 
 @contextlib.contextmanager
 def holding(frame: FrameType | None, znodes: list[str]) -> Iterator[None]:
-    """Records that only a block in this frame releases the znodes. Without a frame, does nothing."""
+    """Records that only a block in this frame releases the znodes, if there is a frame."""
     if frame is None:
         yield
         return

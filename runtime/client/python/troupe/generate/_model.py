@@ -21,7 +21,7 @@ COMMAND_FIELDS = {"cron_environment", "result_use", "started", "stdout_masking",
 # Programs that construct such a type, as tests do, need not give them.
 ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"details"}, {"brief"}],
                 "AssignmentResult": [{"members"}],
-                "BacklogFacts": [{"postponed"}],
+                "BacklogFacts": [{"deleting", "postponed"}],
                 "CallerType": [{"grants"}],
                 "CheckBackfillResult": [{"left_out", "left_out_until_ms"}],
                 "ControlResult": [{"followers", "waiting"}],

@@ -183,8 +183,7 @@ class Command:
         if apart:
             outer = lock(path)
             self.emit("held", token=str(outer.__enter__().token))
-            threading.Thread(target=lambda: self.stopping.wait() and outer.__exit__(None, None, None),
-                             daemon=True).start()
+            self.on_stop = lambda: outer.__exit__(None, None, None)
             with lock(inner):
                 return
         with lock(path) as self.held:
