@@ -38,7 +38,7 @@ sections:
       meaning: A failed run has not reached its job's [`on_failure`](../recipes/scheduler.md#undelivered-events).
       action: Follow `reason`, and look at the run.
     scheduler_follower_not_started:
-      meaning: A run did not start a job that follows it, after a repair or an eviction, or in quarantine.
+      meaning: A run did not start a job that follows it, because a history has lost a run that it needs, or because no further run could wait for it.
       action: Follow `reason`.
     scheduler_instant_dropped:
       meaning: The scheduler began to skip a job's fire times, or dropped an event or a followed run.

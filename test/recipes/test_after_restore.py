@@ -134,6 +134,16 @@ class AfterRestore(CommandCase):
         wait_until(lambda: "also if you backfill" in self.troupe(
             "doctor", "--ignore", "open_port").stdout, "doctor's advice", poll_s=0.2)
 
+    def test_a_run_does_not_overlap_one_of_the_lost_interval(self):
+        self.define("sync", {"name": "t", "command": "true"}, overlap="forbid", cancel_grace="1h")
+        self.addCleanup(self.troupe, "tasks", "delete", "sync")
+        self.back_up()
+        self.troupe("tasks", "run", "sync", "--key", "lost")
+        self.restore()
+        self.troupe("tasks", "run", "sync", "--key", "next")
+        self.assertIn("a run that the restore has lost",
+                      self.call("tasks", "describe_run", job="sync", run="k-next")["waiting"])
+
     def test_a_paused_job_backfills_lost_fire_times_with_force(self):
         self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s")
         self.addCleanup(self.troupe, "tasks", "delete", "bill")

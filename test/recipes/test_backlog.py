@@ -260,7 +260,7 @@ class Restore(BacklogCase):
     api = Api(free_port())
     options = {"http.listen": f"127.0.0.1:{api.port}"}
 
-    def test_start_times_of_the_lost_interval_are_held(self) -> None:
+    def test_the_runs_of_the_lost_interval_are_held(self) -> None:
         job = Submitter(self.api, "pay", max_active=1, backlog=5)
         for key in "ab":
             job.start(key).ok()
@@ -275,10 +275,10 @@ class Restore(BacklogCase):
         restore = self.troupe("backup", "restore", "saved", "--replace",
                               "--data-dir", str(self.server.data_dir))
         self.server.start()
-        wait_until(lambda: self.api.serves() and "3 runs" in self.finding("scheduler_runs_held"),
+        wait_until(lambda: self.api.serves() and "4 runs" in self.finding("scheduler_runs_held"),
                    "the finding", poll_s=0.1)
-        self.assertIn("pay (runs at the restore: 1; not all have left",
-                      self.finding("scheduler_backlog_restored"))
+        self.assertEqual(self.finding("scheduler_backlog_restored"), "")
+        self.assertIn("held", job.call("describe_run", run="k-b")["waiting"])
         dismissal = self.troupe("tasks", "dismiss", "pay", "k-ran")
         self.assertIn("cancelled 1 held run", dismissal.stderr)
         for key, advice in (("missed", job.call("describe_run", run="k-missed")["waiting"]),
@@ -286,7 +286,7 @@ class Restore(BacklogCase):
             [command] = re.findall(r"`troupe (tasks backfill pay [^`]+)`", advice)
             self.troupe(*command.split())
             self.assertNotIn("held", job.call("describe_run", run=f"k-{key}")["waiting"])
-        self.assertEqual(job.execute(4), ["a", "b", "missed", "other"])
+        self.assertEqual(job.execute(4), ["a", "missed", "b", "other"])
         self.assertIn("workers reconnect by themselves", restore.stdout + restore.stderr)
 
 

@@ -64,7 +64,7 @@ backup:
 # Stops the ensemble and restores `latest`, a file in backup.claim or backup.copyTo, or the data of a
 # surviving voter such as NAME-1. The ensemble starts when the value is empty again.
 restore: ""
-# With restore, for a planned move: starts the missed fire times instead of holding them.
+# With restore, for a planned move: starts the runs that a restore would hold.
 runMissed: false
 
 # Needs the Prometheus Operator.

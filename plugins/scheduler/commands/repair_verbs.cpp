@@ -147,7 +147,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
                             .force = needs_force && wish.force});
   if (held > 0)
     at.err << "troupe: a restore has held " << count_of(held, "run")
-           << " with a start time; those in this range are released\n";
+           << " of the backlog; those in this range are released\n";
   if (waits)
     at.err << "troupe: the backfill waits its turn: a run is active, and the job's runs must not "
               "overlap\n";

@@ -6,8 +6,10 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/sources/triggers.hpp"
+#include "decisions/tasks/promises.hpp"
 
 namespace scheduler {
 namespace {
@@ -45,9 +47,9 @@ std::string hang_problem_of(book& with, const std::string& worker) try {
 
 void survey_backlog(book& with, const std::string& job, job_health& health) {
   const auto& backlog = health.backlog = status_of_backlog(with, job);
-  if (backlog.held > 0) {
-    health.held += (health.held.empty() ? "" : ", and ") + std::to_string(backlog.held) +
-                   (backlog.held == 1 ? " run" : " runs") + " with a start time, which " +
+  if (const auto held = count_held_runs(with, job); held > 0) {
+    health.held += (health.held.empty() ? "" : ", and ") + std::to_string(held) +
+                   (held == 1 ? " run" : " runs") + " of the backlog, which " +
                    release_command(with, job) + " releases";
   }
   const auto& rules = newest_definition(with, job).overlap;
@@ -78,8 +80,10 @@ job_health health_of_job(book& with, const std::string& job) {
   health.held = held_range(*trigger);
   if (trigger->backlog.sequence != 0) survey_backlog(with, job, health);
   const auto& incidents = trigger->incidents;
-  health.is_overdue = is_recent_incident(with, incidents.overdue_at) ||
-                      (incidents.overdue_at != 0 && has_overdue_run(with, job));
+  health.is_overdue =
+      is_recent_incident(with, incidents.overdue_at) ||
+      (incidents.overdue_at != 0 && has_overdue_run(with, job)) ||
+      (health.backlog.in_line > 0 && is_overdue_in_line(with, job, health.backlog.oldest));
   health.is_unannounced = is_recent_incident(with, incidents.unannounced_at);
   health.is_always_replaced = incidents.replaced_runs >= 3 && !record->paused;
   if (const auto* const dropped = with.dropped(job)) {

@@ -243,7 +243,7 @@ TEST_CASE("explain gives the length, the tenants, and the slots that max_active 
 
 TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   backlog_desk f{1};
-  f.start_many("line", 3);
+  f.start("active");
   const auto saved = f.tree.now().ms;
   f.start_many("lost", 150, {"j", "", "", false, "", no_priority, false, "", one_hour});
   f.start_later("late", 0, saved + 2 * one_hour);
@@ -253,10 +253,9 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   restored.last_zxid = troupe::zxid::of(7, 1).value;
   f.tree.restore(std::move(restored));
   f.decide([&](book& with) { handle_restore(with, {.epoch = 7, .time = f.tree.now()}, {}); });
-  CHECK((f.status().restored == 2 && f.status().has_restored_runs));
   f.ring();
   CHECK((f.status().held == 151 && f.status().scheduled == 1));
-  CHECK(f.execute(9).size() == 3);
+  CHECK(f.execute(9).size() == 1);
   CHECK_THAT(f.summary("late").waiting,
              Contains("lost interval") && Contains("`troupe tasks run j --key late --now`"));
   const auto second = (saved + one_hour) / 1000 * 1000;
@@ -274,10 +273,28 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   f.ring();
   CHECK(f.status().held == (releases ? 1 : 0));
   CHECK(f.execute(200).size() == (releases ? 149 : 0));
-  CHECK((f.status().restored == 2 && !f.status().has_restored_runs));
   f.pass(one_hour);
   f.ring();
   CHECK(f.execute(9) == run_keys{"future"});
+}
+
+TEST_CASE("a backlog counts its restored runs if an older leader has not held them", "[backlog]") {
+  backlog_desk f{1};
+  f.start_many("line", 3);
+  f.pass(1);
+  auto restored = f.tree.contents();
+  restored.last_zxid = troupe::zxid::of(7, 1).value;
+  f.tree.restore(std::move(restored));
+  f.decide([](book& with) {
+    auto mount = with.mount_trigger();
+    mount.fence = troupe::zxid::of(7, 0).value;
+    mount.lost_until = with.now();
+    with.set_mount_trigger(mount);
+  });
+  CHECK((f.status().restored == 2 && f.status().has_restored_runs));
+  CHECK(f.execute(9).size() == 3);
+  CHECK((f.status().restored == 2 && !f.status().has_restored_runs));
+  f.pass(one_hour);
   CHECK(f.status().restored == 0);
 }
 

@@ -77,21 +77,6 @@ TEST_CASE("counts: a follower's backlog holds the runs that it has yet to follow
   CHECK(mount.has_node(order) == (level == troupe::feature_level::v0_8));
 }
 
-TEST_CASE("counts: a follower is named if a decision cannot search the history", "[counts]") {
-  followed_job mount{0, {"j", "other"}};
-  const auto notices = [&](std::size_t spent) {
-    return mount.decide([&](book& with) {
-      with.budget.spend(work_kind::search, spent);
-      tell_followers(with, "j", run_of(1'600'000'000'000));
-      return with.seen.notices;
-    });
-  };
-  CHECK(notices(0).empty());
-  const auto named = notices(10'000);
-  REQUIRE(named.size() == 1);
-  CHECK(std::string{named[0].event} == "scheduler_follower_not_started");
-}
-
 TEST_CASE("counts: the head of a list costs the same at any length", "[counts]") {
   desk mount;
   for (int chunk = 1'000; chunk < 2'000; ++chunk)

@@ -33,7 +33,7 @@ struct job_load {
   std::size_t backfills = 0, max_backfills = 0;
   bool catching_up = false;  ///< A backfill has delayed the job's other runs.
   bool can_wait = true;      ///< False while a leader of release 0.4 could strand a waiting run.
-  bool is_stopping = false;  ///< Workers may still run the tasks of a deleted run.
+  bool is_stopping = false;  ///< Workers may still run the tasks of a deleted or lost run.
   bool executes_backfill = false;  ///< A backfill's run has the turn.
   std::size_t deferred = 0;        ///< The executing runs that only wait for RetryLater.
   std::size_t in_line = 0;         ///< The runs in the backlog that wait for their turn.

@@ -180,6 +180,10 @@ timer_owner owner_of(std::string_view entry) {
     if (is_run(run)) owner.run = {std::string{entry.substr(2, dot - 2)}, std::string{run}};
   }
   if (entry.starts_with("j.") && is_name(entry.substr(2))) owner.job = entry.substr(2);
+  if (const auto dot = entry.find('.', 2); entry.starts_with("f.") && dot != entry.npos) {
+    owner.job = entry.substr(2, dot - 2);
+    owner.followed_job = entry.substr(dot + 1);
+  }
   return owner;
 }
 

@@ -13,6 +13,7 @@
 ///           /triggers/<job>/keys/<run>       the history's folders that have a keyed run
 ///           /triggers/<job>/followed/<run>   runs to follow, beyond the 1,000 in the record
 ///           /triggers/<job>/followed_order/<entry>   the same, in the order of their ends
+///           /triggers/<job>/undecided/<follower>/<entry>   ends that a follower has yet to judge
 ///           /triggers/<job>/rerun            the progress of `rerun_failed`
 ///           /runs/<job>/<run>                a run
 ///           /runs/<job>/<run>/<task>         a task
@@ -126,6 +127,7 @@ struct timer_owner {
   std::optional<task_name> task;
   std::optional<run_name> run;
   std::optional<std::string> job;
+  std::string followed_job;  ///< With `job`, if the entry is for that job's undecided ends.
 };
 
 /// Nobody's, for other texts.

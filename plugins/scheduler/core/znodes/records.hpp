@@ -152,7 +152,8 @@ struct trigger_record {
   instant last_success = 0;          ///< When a run last ended with success.
   bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
   backfill_options backfill = {};
-  instant stopping_until = 0;  ///< The end of the job's `stops`, for a leader of release 0.5.
+  /// The end of the wait after a restore. Below level 6, also the end of the job's `stops`.
+  instant stopping_until = 0;
   /// In the parent znode: the end of the newest lost interval. In a job's znode: the parent's
   /// value when the job's newest backfill began.
   instant lost_until = 0;

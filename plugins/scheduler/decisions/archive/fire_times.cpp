@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -102,9 +102,9 @@ std::string release_command(const std::string& job, instant from, instant until)
 }
 
 std::string release_command(book& with, const std::string& job) {
-  const auto first = first_held_run(with, job, 0);
+  const auto first = first_held_date(with, job, 0);
   if (!first) refuse_unreadable(with.paths().backlog(job) + "/index");
-  return release_command(job, first->time, std::max(first->time, with.mount_trigger().lost_until));
+  return release_command(job, *first, std::max(*first, with.mount_trigger().lost_until));
 }
 
 }  // namespace scheduler

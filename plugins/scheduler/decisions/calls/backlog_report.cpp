@@ -8,16 +8,19 @@
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/backlog_runs.hpp"
+#include "decisions/tasks/promises.hpp"
 #include "decisions/workers/roster.hpp"
 
 namespace scheduler {
 namespace {
 
 constexpr const char* held_run_reason =
-    "held, because the start time lies in the lost interval of a restore; ";
+    "held, because of possible execution in the lost interval of a restore; ";
 
 std::string backlog_count(std::size_t count, const char* noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
@@ -59,11 +62,12 @@ std::string key_in_command(const std::string& key) {
 }
 
 std::string why_run_is_held(const run_facts& run) {
-  return std::string{"it is "} + held_run_reason + "`troupe tasks run " + run.job + " --key " +
-         key_in_command(run.key) + " --now` starts it, " +
+  const auto start =
+      "`troupe tasks run " + run.job + " --key " + key_in_command(run.key) + " --now` starts it, ";
+  return std::string{"it is "} + held_run_reason + (due_of(run.run) ? "" : start) +
          release_command(run.job, run.due, run.due) +
-         " releases all runs with its start time, and `troupe tasks dismiss " + run.job + " " +
-         run.run + "` cancels it";
+         " releases all runs of that second, and `troupe tasks dismiss " + run.job + " " + run.run +
+         "` cancels it";
 }
 
 /// `in_line` caches the reason of the runs in line.
@@ -84,6 +88,7 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
   } else {
     if (in_line.empty()) in_line = why_in_line(with, job);
     summary.waiting = in_line;
+    summary.overdue = !with.job(job)->deleted && is_overdue_in_line(with, job, summary.due);
   }
   return summary;
 }
@@ -107,6 +112,8 @@ std::size_t idle_slots(book& with, const std::string& job) {
 std::string explain_line(book& with, const std::string& job, const backlog_status& status) {
   auto text = "backlog: " + backlog_count(status.in_line, "run") + " in line, the oldest since " +
               local_time_text({}, status.oldest) + "; " + backlog_obstacle(with, job) + "\n";
+  if (is_overdue_in_line(with, job, status.oldest))
+    text += "backlog: the oldest run in line has missed its SLA\n";
   if (with.job(job)->paused || !is_at_max_active(line_of_job(with, job))) return text;
   if (const auto slots = idle_slots(with, job); slots > 0)
     text += "backlog: max_active leaves " + backlog_count(slots, "slot") + " idle; raise it\n";
@@ -114,11 +121,13 @@ std::string explain_line(book& with, const std::string& job, const backlog_statu
 }
 
 std::string explain_retry_later(book& with, const std::string& job, const backlog_status& status) {
-  const auto runs = trigger_of(with, job).deferred + status.postponed;
+  const auto postponed =
+      status.postponed - std::min(status.postponed, count_held_postponed(with, job));
+  const auto runs = trigger_of(with, job).deferred + postponed;
   if (runs == 0) return {};
   const auto text = "backlog: " + backlog_count(runs, "active run") +
                     " waiting for RetryLater, outside max_active";
-  if (status.postponed == 0) return text + "\n";
+  if (postponed == 0) return text + "\n";
   const auto due = local_time_text({}, status.postponed_due);
   if (status.postponed_due > with.now()) return text + "; the next is due at " + due + "\n";
   return text + "; the first has been due since " + due + "; " + backlog_obstacle(with, job) + "\n";
@@ -142,6 +151,8 @@ std::string backlog_obstacle(book& with, const std::string& job) {
     return "the job has reached its limit of " +
            backlog_count(line.rules.most_active, "active run") + " (max_active)";
   }
+  if (line.rules.policy != overlap_policy::allow && waits_after_restore(with, job))
+    return restore_wait_reason;
   if (line.rules.policy != overlap_policy::allow && !line.load.is_idle())
     return "another run is active, and the job's runs must not overlap";
   if (!has_room_to_leave(with, job)) {
@@ -151,6 +162,13 @@ std::string backlog_obstacle(book& with, const std::string& job) {
   if (count_ready(with, job, 1) > 0)
     return why_earlier_tasks_wait(with, job) + " (see `troupe tasks waiting`)";
   return "the next runs are about to start";
+}
+
+std::string why_postponed_run_is_held(const run_name& name, const run_record& run) {
+  run_facts summary{name.run, run.state, held_date(run.postponed)};
+  summary.job = name.job;
+  summary.key = key_of_run(name.run, run.key);
+  return why_run_is_held(summary);
 }
 
 std::optional<run_facts> backlog_summary(book& with, const std::string& job,
@@ -187,8 +205,8 @@ std::string explain_backlog(book& with, const std::string& job) {
     text += "backlog: " + backlog_count(status.scheduled, "run") + " with a start time, the next " +
             local_time_text({}, next->at + with.clock_offset()) + "\n";
   }
-  if (status.held > 0) {
-    text += "backlog: " + backlog_count(status.held, "run") + " " + held_run_reason +
+  if (const auto held = count_held_runs(with, job); held > 0) {
+    text += "backlog: " + backlog_count(held, "run") + " " + held_run_reason +
             release_command(with, job) + " releases all, `troupe tasks run " + job +
             " --key KEY --now` starts one, and `troupe tasks dismiss " + job + "` cancels all\n";
   }

@@ -5,6 +5,7 @@
 #include <troupe/base/text.hpp>
 
 #include "core/znodes/text.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/rights.hpp"
@@ -74,7 +75,7 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
     status.failing = trigger->failing;
     status.last_success = trigger->last_success;
     status.held_fire_times = static_cast<std::uint32_t>(trigger->held.size());
-    status.held_fire_times += trigger->backlog.held;
+    status.held_fire_times += count_held_runs(with, job);
     status.backlog = status_of_backlog(with, job);
     status.repairable_runs = static_cast<std::uint32_t>(with.order_of(job).size(run_list::failed));
   }

@@ -10,6 +10,7 @@
 #include "core/runs/attempt.hpp"
 #include "decisions/calls/backlog_report.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -57,7 +58,10 @@ private:
     if (!task_.deferred)
       return subject_ + " has failed, and its backoff lasts until " + end_of_wait();
     auto text = subject_ + " has asked to be retried at " + end_of_wait();
-    if (task_.until <= with_.elapsed() && with_.run(name_.job, name_.run)->is_postponed())
+    const auto& run = *with_.run(name_.job, name_.run);
+    if (is_held_by_restore(run.postponed))
+      return text + "; " + why_postponed_run_is_held({name_.job, name_.run}, run);
+    if (task_.until <= with_.elapsed() && run.is_postponed())
       text += ", and waits for its turn; " + backlog_obstacle(with_, name_.job);
     return text;
   }

@@ -230,6 +230,7 @@ std::string waiting_reason(book& with, const std::string& job, const std::string
   const auto line = line_of_job(with, job);
   if (line.load.executing > 0)
     return "run " + line.last_executing + " is active, and the job's runs must not overlap";
+  if (waits_after_restore(with, job)) return restore_wait_reason;
   if (line.load.is_stopping) return "a worker is stopping a deleted run, for at most cancel_grace";
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
   return "the job's runs start one at a time, in the order of their requests";

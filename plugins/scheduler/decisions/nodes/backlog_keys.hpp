@@ -63,6 +63,25 @@ bool take(std::string_view& bytes, age& field);
 bool take(std::string_view& bytes, descending& field);
 inline bool take(std::string_view& /*bytes*/, no_value& /*field*/) { return true; }
 
+/// A postponed run that a restore has held is due at this time plus the date at which it was due.
+/// So it stays behind its lane's other runs, and the lane never wakes for it.
+inline constexpr instant held_due_base = instant{1} << 60U;
+
+/// The number of those runs, unless it is 0.
+struct held_postponed_count {
+  static constexpr char tag = 'g';
+  using value = std::uint64_t;
+  static auto fields() { return std::tie(); }
+};
+
+/// The lanes of those runs, by their dates.
+struct held_postponed {
+  static constexpr char tag = 'h';
+  using value = lane;
+  age due = {};  ///< As in the run's `postponed` key.
+  auto fields() { return std::tie(due); }
+};
+
 /// The turn of a lane that is in the ring.
 struct turn_of_lane {
   static constexpr char tag = 'l';

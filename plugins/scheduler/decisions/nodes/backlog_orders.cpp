@@ -95,6 +95,10 @@ void backlog_orders::insert(const backlog_keys::postponed& key, const std::strin
   const auto before = first_postponed_age(key.owner);
   index_.set(key, run);
   ++record_.postponed;
+  if (key.due.time >= backlog_keys::held_due_base) {
+    index_.set(backlog_keys::held_postponed{key.due}, key.owner);
+    count_held_postponed(1);
+  }
   replace_postponed_head(key.owner, before);
 }
 
@@ -103,6 +107,10 @@ bool backlog_orders::erase(const backlog_keys::postponed& key) {
   const auto before = first_postponed_age(key.owner);
   index_.erase(key);
   if (record_.postponed-- == 0) refuse_unreadable(index_.path());
+  if (key.due.time >= backlog_keys::held_due_base) {
+    index_.erase(backlog_keys::held_postponed{key.due});
+    count_held_postponed(-1);
+  }
   replace_postponed_head(key.owner, before);
   return true;
 }
@@ -153,8 +161,15 @@ void backlog_orders::replace_head(std::optional<age> before, std::optional<age> 
 
 std::optional<backlog_keys::age> backlog_orders::first_postponed_age(const lane& owner) {
   const auto first = index_.first<backlog_keys::postponed>(owner);
-  if (!first) return std::nullopt;
+  if (!first || first->key.due.time >= backlog_keys::held_due_base) return std::nullopt;
   return first->key.due;
+}
+
+void backlog_orders::count_held_postponed(int change) {
+  const backlog_keys::held_postponed_count key;
+  const auto before = index_.find(key).value_or(0);
+  if (change < 0 && before <= 1) return index_.erase(key);
+  index_.set(key, change > 0 ? before + 1 : before - 1);
 }
 
 bool backlog_orders::is_due(const lane& owner) {

@@ -12,7 +12,7 @@ namespace scheduler {
 
 backlog_keys::typed_index index_of_backlog(book& with, const std::string& job);
 
-/// A restore visits no job, so a backlog notices it at its next change.
+/// Counts the runs that were in line at a restore, unless the restore hook has handled this job.
 void notice_restore(book& with, backlog_record& record);
 
 /// Replaces the lane of the same priority in the record's `last_turn`.
@@ -53,7 +53,9 @@ private:
   std::uint32_t& count_of(backlog_state state);
   std::optional<age> first_age(const lane& owner);
   void replace_head(std::optional<age> before, std::optional<age> after);
+  /// Leaves out the held runs.
   std::optional<age> first_postponed_age(const lane& owner);
+  void count_held_postponed(int change);
   bool is_due(const lane& owner);
   void replace_postponed_head(const lane& owner, std::optional<age> before);
   candidate first_of(const lane& owner);

@@ -140,8 +140,7 @@ void remove_from_backlog(book& with, const std::string& job, const backlog_run& 
 
 void move_in_backlog(book& with, const std::string& job, backlog_run run, backlog_state to,
                      instant time) {
-  TROUPE_CHECK(run.state != backlog_state::in_line && to != backlog_state::scheduled,
-               "a run in line stays there, and a start time comes only once");
+  TROUPE_CHECK(run.state != to && to != backlog_state::scheduled, "a start time comes only once");
   with.common().touched->queues.insert(job);
   backlog_orders orders{with, job};
   orders.erase(run);
@@ -172,6 +171,14 @@ void remove_postponed(book& with, const std::string& job, const postponed_run& r
   if (!orders.erase(key_of_postponed(run))) return;
   orders.resize_tenant(run.tenant, -1);
   count_against_cutoff(with, job, run.tenant, run.place.sequence);
+}
+
+void move_postponed(book& with, const std::string& job, postponed_run run, instant until) {
+  with.common().touched->queues.insert(job);
+  backlog_orders orders{with, job};
+  orders.erase(key_of_postponed(run));
+  run.place.until = until;
+  orders.insert(key_of_postponed(run), run.run);
 }
 
 void end_postponement(book& with, const std::string& job, const std::string& run,
@@ -223,12 +230,17 @@ run_in_line take_next_in_line(book& with, const std::string& job) {
   return run;
 }
 
-postponed_run take_oldest_due(book& with, const std::string& job) {
+std::optional<postponed_run> oldest_due_run(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.due_lanes == 0) return std::nullopt;
   auto index = index_of_backlog(with, job);
   const auto lane = index.first<backlog_keys::due_lane>();
   const auto first = lane ? index.first<backlog_keys::postponed>(lane->value) : std::nullopt;
   if (!first) refuse_unreadable(index.path());
-  auto run = postponed_run_at(first->key, first->value);
+  return postponed_run_at(first->key, first->value);
+}
+
+postponed_run take_oldest_due(book& with, const std::string& job) {
+  auto run = oldest_due_run(with, job).value();
   remove_postponed(with, job, run);
   return run;
 }
@@ -255,6 +267,14 @@ std::optional<backlog_run> first_held_run(book& with, const std::string& job, in
   const auto first = index_of_backlog(with, job).scan_from(start, 1);
   if (first.empty()) return std::nullopt;
   return indexed_run(with, job, first.front().value);
+}
+
+std::optional<backlog_run> first_run_in_line(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.in_line == 0) return std::nullopt;
+  auto index = index_of_backlog(with, job);
+  const auto first = index.first<backlog_keys::in_line>();
+  if (!first) refuse_unreadable(index.path());
+  return indexed_run(with, job, first->value);
 }
 
 backlog_page list_backlog(book& with, const std::string& job, const std::string& after,

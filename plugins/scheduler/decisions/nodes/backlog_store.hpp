@@ -53,6 +53,8 @@ struct postponed_run {
 postponement add_postponed(book& with, const std::string& job, const postponed_run& run);
 /// Does nothing if the entry is missing.
 void remove_postponed(book& with, const std::string& job, const postponed_run& run);
+/// Gives an existing entry another time. It keeps its `sequence`, so a cut-off still covers it.
+void move_postponed(book& with, const std::string& job, postponed_run run, instant until);
 /// Removes the entry of a run that is postponed, and clears `postponed` in its record.
 void end_postponement(book& with, const std::string& job, const std::string& run,
                       run_record& record);
@@ -67,7 +69,9 @@ bool wake_next_lane(book& with, const std::string& job);
 using run_in_line = std::variant<backlog_run, postponed_run>;
 /// Removes and returns the run whose turn it is. The line must not be empty.
 run_in_line take_next_in_line(book& with, const std::string& job);
-/// The same for the postponed run that has been due for the longest time, out of turn.
+/// Returns the postponed run that has been due for the longest time.
+std::optional<postponed_run> oldest_due_run(book& with, const std::string& job);
+/// Removes and returns that run, out of turn. There must be one.
 postponed_run take_oldest_due(book& with, const std::string& job);
 /// Notes the turn of a run that starts without having been in line.
 void note_turn(book& with, const std::string& job, std::int32_t rank, const std::string& tenant);
@@ -80,6 +84,8 @@ struct start_time {
 std::optional<start_time> next_start_time(book& with, const std::string& job);
 /// Returns the held run with the earliest start date from `from` on.
 std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from);
+/// Returns the first run in line by priority and tenant, regardless of the turns.
+std::optional<backlog_run> first_run_in_line(book& with, const std::string& job);
 
 struct backlog_page {
   std::vector<backlog_run> runs;

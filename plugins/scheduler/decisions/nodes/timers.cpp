@@ -51,6 +51,8 @@ bool is_aside(book& with, std::string_view entry) {
   const auto owner = owner_of(troupe::base_name(entry));
   if (owner.task) return with.aside().has_run(with.paths(), owner.task->job, owner.task->run);
   if (owner.run) return with.aside().has_run(with.paths(), owner.run->job, owner.run->run);
+  if (!owner.followed_job.empty() && with.aside().has_job(with.paths(), owner.followed_job))
+    return true;
   return owner.job && with.aside().has_job(with.paths(), *owner.job);
 }
 

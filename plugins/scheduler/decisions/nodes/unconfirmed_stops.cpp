@@ -69,4 +69,9 @@ instant stopping_until(book& with, const std::string& job) {
   return until;
 }
 
+bool waits_after_restore(book& with, const std::string& job) {
+  return trigger_of(with, job).stopping_until > with.elapsed() &&
+         with.mount_trigger().lost_until != 0;
+}
+
 }  // namespace scheduler

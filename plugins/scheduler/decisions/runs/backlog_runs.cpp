@@ -7,8 +7,10 @@
 #include <troupe/base/check.hpp>
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
@@ -89,6 +91,21 @@ std::optional<backlog_run> find_after_due_runs(book& with, const std::string& jo
   admit_due_runs(with, job);
   with.events.freed_jobs.push_back(job);
   return find_in_backlog(with, job, run);
+}
+
+/// Ends the operator's decision if no held run is left in its range. Returns false if the next run
+/// does not fit this transaction.
+bool apply_to_next_postponed(book& with, const std::string& job, held_decision& decided) {
+  const auto run = first_held_postponed(with, job, decided.from);
+  if (!run || held_date(run->place) > decided.until)
+    decided = {};
+  else if (!decided.dismisses)
+    release_postponed(with, job, *run);
+  else if (may_leave_in_decision(with, job))
+    dismiss_postponed(with, job, *run);
+  else
+    return false;
+  return true;
 }
 
 }  // namespace
@@ -174,13 +191,30 @@ bool cancel_in_backlog(book& with, const std::string& job, const std::string& ru
   return true;
 }
 
+void continue_held_now(book& with, const std::string& job, const std::string& run) {
+  const auto* record = with.run(job, run);
+  if (record == nullptr || !is_held_by_restore(record->postponed)) return;
+  continue_postponed(with, job, {run, record->tenant, record->postponed});
+}
+
+void dismiss_postponed(book& with, const std::string& job, const postponed_run& run) {
+  const auto* record = readable_run(with, job, run.run);
+  // The clean-up of a deleted run finds that run through its entry.
+  if (record != nullptr && is_cut_off(with, job, *record))
+    return remove_if_cut_off(with, job, run.run);
+  remove_postponed(with, job, run);
+  if (record == nullptr || !is_held_by_restore(record->postponed)) return;
+  with.budget.spend(work_kind::backlog_start);
+  cancel_run(with, job, run.run, reason::cancel_requested);
+}
+
 void apply_held_decision(book& with, const std::string& job) {
   auto& decided = trigger_of(with, job).backlog.decided;
   for (; decided.until != 0 && may_move_in_backlog(with);
        with.budget.spend(work_kind::backlog_move)) {
     auto run = first_held_run(with, job, decided.from);
     if (!run || run->time > decided.until) {
-      decided = {};
+      if (!apply_to_next_postponed(with, job, decided)) return;
     } else if (is_cut_off(with, job, *run)) {
       remove_from_backlog(with, job, *run);
     } else if (!decided.dismisses) {

@@ -36,6 +36,11 @@ bool cancel_in_backlog(book& with, const std::string& job, const std::string& ru
 /// if it is held or not due, if the job is paused, or if the job or this decision has no room.
 bool leave_line_early(book& with, const std::string& job, const run_in_line& run);
 
+/// Continues a postponed run at once if a restore has held it. Any other run stays as it is.
+void continue_held_now(book& with, const std::string& job, const std::string& run);
+/// Cancels a postponed run that a restore has held.
+void dismiss_postponed(book& with, const std::string& job, const postponed_run& run);
+
 /// Applies the next part of the job's `held_decision`.
 void apply_held_decision(book& with, const std::string& job);
 

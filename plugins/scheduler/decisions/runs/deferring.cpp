@@ -7,6 +7,7 @@
 
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/tasks/life.hpp"
@@ -70,7 +71,8 @@ postponement postponement_of(const task_list& tasks) {
 }
 
 void postpone(book& with, const run_name& name, run_record& run, const task_list& tasks) {
-  const auto place = postponement_of(tasks);
+  auto place = postponement_of(tasks);
+  if (is_held_by_restore(run.postponed)) place.until = run.postponed.until;
   if (!run.is_postponed()) {
     remove_active_run(with, name.job, name.run);
   } else if (place.until == run.postponed.until && place.rank == run.postponed.rank) {

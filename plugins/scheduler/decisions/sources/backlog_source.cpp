@@ -5,6 +5,7 @@
 
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/backlog_runs.hpp"
@@ -67,13 +68,17 @@ void feed_class(book& with, const class_record& kind, std::size_t free_slots) {
 
 std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run) {
   const auto& trigger = trigger_of(with, job);
-  const auto runs = run.empty() ? trigger.backlog.held : 0;
+  const auto runs = run.empty() ? count_held_runs(with, job) : 0;
   if (runs > 0) {
     decide_held_runs(with, job, {1, std::numeric_limits<instant>::max(), true});
     if (trigger.held.empty()) return runs;
   } else if (const auto found = run.empty() ? std::nullopt : find_in_backlog(with, job, run);
              found && found->state == backlog_state::held) {
     cancel_in_backlog(with, job, run);
+    return 1;
+  } else if (const auto* record = run.empty() ? nullptr : with.run(job, run);
+             record != nullptr && is_held_by_restore(record->postponed)) {
+    dismiss_postponed(with, job, {run, record->tenant, record->postponed});
     return 1;
   }
   dismiss_held(with, job, run);

@@ -1,15 +1,13 @@
 #include "decisions/sources/following.hpp"
 
 #include <algorithm>
-#include <optional>
 
-#include "core/runs/dependency.hpp"
-#include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/followed_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
+#include "decisions/sources/follow_rule.hpp"
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
@@ -18,36 +16,6 @@ using troupe::error_code;
 
 namespace {
 
-
-/// The state of a job's run of this name, or nothing if it has none. A keyed run that has freed its
-/// key counts only for a `repaired` run, and only if it had not freed the key when that run began.
-std::optional<run_state> state_of_namesake(book& with, const std::string& job,
-                                           const std::string& run, const run_record* repaired) {
-  if (const auto* record = current_run(with, job, run)) return record->state;
-  const bool finds_freed = repaired != nullptr && !due_of(run);
-  const instant since = finds_freed ? repaired->begun - with.common().keep_runs : 0;
-  if (const auto* retained = with.run(job, run))
-    return finds_freed && retained->ended >= since ? std::optional{retained->state} : std::nullopt;
-  if (!with.budget.allows_from_reserve(work_kind::search)) return std::nullopt;
-  auto archived = archived_key_holder(with, job, run);
-  if (archived) return archived->summary.state;
-  if (finds_freed || due_of(run))
-    archived = find_archived(with, job, run, {since, with.now() + one_day});
-  if (!archived || archived->summary.ended < since) return std::nullopt;
-  return archived->summary.state;
-}
-
-/// Whether `state_of_namesake` might have found a run before an eviction.
-bool may_be_evicted(book& with, const std::string& job, const std::string& run,
-                    const run_record* repaired) {
-  if (const auto due = due_of(run)) {
-    const auto evicted = evictions_of(with, job);
-    return *due <= watermark_for(evicted, *due) || is_listed_as_evicted(evicted, *due);
-  }
-  return repaired != nullptr &&
-         evictions_of(with, job).keyed_end >= repaired->begun - with.common().keep_runs;
-}
-
 void note_not_started(book& with, const std::string& follower, const std::string& run,
                       const std::string& cause) {
   with.seen.notices.push_back({"scheduler_follower_not_started", follower, run, "",
@@ -55,57 +23,57 @@ void note_not_started(book& with, const std::string& follower, const std::string
                                    "; start it with `troupe tasks run` or `backfill` if needed"});
 }
 
-/// Whether the follower's rule is met, and it has not had this run yet.
-bool is_due_to_follow(book& with, const job_definition& follower, const std::string& run,
-                      const run_record* repaired) {
-  upstream_counts counts{static_cast<std::uint32_t>(follower.follows.size()), 0, 0, 0};
-  std::string absent;
-  for (const auto& job : follower.follows) {
-    const bool is_searched = !due_of(run) || with.budget.allows_from_reserve(work_kind::search);
-    const auto state = state_of_namesake(with, job, run, repaired);
-    if (!state && (repaired != nullptr || !is_searched || may_be_evicted(with, job, run, nullptr)))
-      absent = job;
-    if (!state || *state == run_state::active) continue;
-    counts.add(*state == run_state::succeeded ? task_state::succeeded : task_state::dead);
-  }
-  const auto verdict = judge(follower.follow_rule, counts);
-  const bool lacks_run = verdict == readiness::wait && !absent.empty();
-  if (verdict != readiness::go && !lacks_run) return false;
-  const bool may_search = with.budget.allows_from_reserve(work_kind::search);
-  if (state_of_namesake(with, follower.name, run, repaired)) return false;
-  const auto remembered =
-      std::max(with.common().keep_runs, duration{86'400'000} * follower.days_kept);
-  const bool is_remembered =
-      repaired == nullptr || (may_search && with.now() - repaired->begun <= remembered);
-  if (!lacks_run && is_remembered && !may_be_evicted(with, follower.name, run, repaired))
-    return true;
-  note_not_started(with, follower.name, run,
-                   lacks_run ? "no such run of job \"" + absent + "\" was found"
-                             : std::string{"its history cannot show whether it has run already"});
-  return false;
+follow_verdict verdict_for(book& with, const std::string& job, const std::string& follower,
+                           const run_end& end) {
+  const auto* record = with.job(follower);
+  if (record == nullptr || record->deleted) return {};
+  const auto& definition = with.definition(follower, record->revision).job;
+  if (std::ranges::count(definition.follows, job) == 0) return {};  // See `first_follower`.
+  if (current_run(with, follower, end.run) != nullptr || has_followed_run(with, follower, end.run))
+    return {};
+  return judge_follower(with, definition, end);
 }
 
-void tell_follower(book& with, const std::string& job, const std::string& follower,
-                   const std::string& run) {
-  const auto* record = with.job(follower);
-  if (record == nullptr || record->deleted) return;
-  const auto& definition = with.definition(follower, record->revision).job;
-  if (std::ranges::count(definition.follows, job) == 0) return;  // See `first_follower`.
-  const bool known =
-      current_run(with, follower, run) != nullptr || has_followed_run(with, follower, run);
-  const auto* ended = with.run(job, run);
-  const auto* repaired = ended != nullptr && ended->repaired != 0 ? ended : nullptr;
-  if (known || !is_due_to_follow(with, definition, run, repaired)) return;
-  if (!push_followed_run(with, follower, run)) {
+void apply_verdict(book& with, const std::string& follower, const run_end& end,
+                   const follow_verdict& verdict) {
+  if (!verdict.problem.empty()) note_not_started(with, follower, end.run, verdict.problem);
+  if (!verdict.starts) return;
+  if (!push_followed_run(with, follower, end.run)) {
     ++with.seen.dropped;
-    const auto due = due_of(run).value_or(with.now());
+    const auto due = due_of(end.run).value_or(with.now());
     dropped_range dropped{due, due, 0, drop_reason::queue_full, ""};
-    dropped.run = run;
+    dropped.run = end.run;
     return note_dropped(with, follower, std::move(dropped));
   }
-  if (ended != nullptr && ended->cause == run_cause::backfill)
+  if (end.is_backfill)
     note_request(with, follower, {.source = run_source::follows, .from_backfill = true});
   arm_trigger(with, follower);
+}
+
+/// As many ends may be undecided as followed runs may wait.
+std::size_t max_undecided_ends(book& with, const std::string& follower) try {
+  return std::max<std::size_t>(max_listed_followed,
+                               newest_definition(with, follower).overlap.backlog);
+} catch (const troupe::decision_refused&) {
+  return max_listed_followed;
+}
+
+/// `may_have_earlier` is false if the job has no undecided ends, which `end` must not overtake.
+void tell_follower(book& with, const std::string& job, const std::string& follower,
+                   const run_end& end, bool may_have_earlier) {
+  undecided_ends undecided{with, job, follower};
+  const auto decide_later = [&] { return undecided.push(end, max_undecided_ends(with, follower)); };
+  if (with.aside().has_job(with.paths(), follower)) {
+    if (decide_later()) return;
+    ++with.seen.dropped;
+    return note_not_started(with, follower, end.run,
+                            "the job is quarantined, and no further run can wait for it");
+  }
+  if (may_have_earlier && undecided.size() > 0 && decide_later()) return;
+  on_behalf_of(with.paths().job(follower), [&] {
+    const auto verdict = verdict_for(with, job, follower, end);
+    if (verdict.is_complete || !decide_later()) apply_verdict(with, follower, end, verdict);
+  });
 }
 
 /// Whether `job` follows `wanted`, itself or by others.
@@ -129,15 +97,36 @@ bool leads_to(book& with, const std::string& job, const std::string& wanted, std
 }  // namespace
 
 void tell_followers(book& with, const std::string& job, const std::string& run) {
-  for (const auto& follower : with.job(job)->followers) {
-    if (with.aside().has_job(with.paths(), follower)) {
-      ++with.seen.dropped;
-      with.seen.notices.push_back({"scheduler_follower_not_started", follower, run, "",
-                                   "the job is quarantined; start its run when it is restored"});
+  const auto& followers = with.job(job)->followers;
+  if (followers.empty()) return;
+  const auto end = end_of_run(with, job, run);
+  const bool may_have_earlier = has_undecided_ends(with, job);
+  for (const auto& follower : followers)
+    tell_follower(with, job, follower, end, may_have_earlier);
+}
+
+void decide_undecided_ends(book& with, const std::string& job, const std::string& follower) {
+  constexpr std::size_t page_ends = 64, accesses_per_end = 12;
+  constexpr duration quarantined_run_delay = 10'000;
+  undecided_ends undecided{with, job, follower};
+  if (!may_look_back(with)) return undecided.rearm(with.elapsed());
+  auto next = with.elapsed() + quarantined_run_delay;
+  // An end that even an unused budget cannot decide would otherwise block the list.
+  bool is_first = with.budget.spent(work_kind::search) == 0;
+  for (const auto& end : undecided.first(page_ends)) {
+    if (with.aside().has_run(with.paths(), job, end.run) ||
+        with.aside().has_run(with.paths(), follower, end.run))
       continue;
-    }
-    on_behalf_of(with.paths().job(follower), [&] { tell_follower(with, job, follower, run); });
+    next = with.elapsed();
+    if (!may_look_back(with)) break;
+    const auto verdict = verdict_for(with, job, follower, end);
+    if (!verdict.is_complete && !is_first) break;
+    is_first = false;
+    with.budget.spend(work_kind::search, accesses_per_end);
+    undecided.erase(end);
+    apply_verdict(with, follower, end, verdict);
   }
+  undecided.rearm(next);
 }
 
 std::vector<std::string> followers_of_run(book& with, const std::string& job,
@@ -145,7 +134,7 @@ std::vector<std::string> followers_of_run(book& with, const std::string& job,
   auto followers = with.job(job)->followers;
   std::erase_if(followers, [&](const std::string& follower) {
     return with.aside().has_run(with.paths(), follower, run) ||
-           !state_of_namesake(with, follower, run, with.run(job, run));
+           !has_followed(with, follower, end_of_run(with, job, run));
   });
   return followers;
 }

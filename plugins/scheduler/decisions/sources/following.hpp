@@ -25,9 +25,12 @@ std::string first_follower(book& with, const std::string& job);
 void follow(book& with, const job_definition& job);
 void unfollow(book& with, const job_definition& job);
 
-/// A run of a job that others follow is over: theirs may begin, in decisions of their own. Those
-/// that are set aside do not hear of it, or this job would have to wait for them.
+/// Hands the end of a run to the job's followers, which start their runs in later decisions. The end
+/// stays undecided for a follower that is quarantined, or whose search does not fit this decision.
 void tell_followers(book& with, const std::string& job, const std::string& run);
+
+/// Handles the timer of such ends: decides the oldest ones.
+void decide_undecided_ends(book& with, const std::string& job, const std::string& follower);
 
 /// Returns the jobs that have followed this run already. A repair does not start them again.
 std::vector<std::string> followers_of_run(book& with, const std::string& job,

@@ -237,6 +237,7 @@ run_reply request_run(book& with, const run_request& request) {
     auto reply = reply_for_held_key(with, request, run, key);
     if (reply.begun || !now) return reply;
     if (key.place == key_place::runs) release_run(with, request.job, run);
+    if (key.place == key_place::runs && request.now) continue_held_now(with, request.job, run);
     if (key.place == key_place::backlog) start_from_backlog_now(with, request.job, run);
     return reply;
   }

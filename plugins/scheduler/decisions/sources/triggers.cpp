@@ -10,6 +10,7 @@
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/followed_runs.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
@@ -93,9 +94,10 @@ bool schedule_is_paused(book& with, const std::string& job) {
 void decide_lost_fire_times(book& with, const std::string& job, const job_definition& definition) {
   auto& trigger = trigger_of(with, job);
   const auto lost = undecided_lost_fire_times(with, job);
-  if (!lost.newest || trigger.backfill_from > *lost.newest ||
-      trigger.backfill_until <= trigger.last)
-    return;
+  if (!lost.newest) return;
+  const auto covered =
+      next_after(*schedule_of(with, definition), std::max(trigger.backfill_from - 1, trigger.last));
+  if (!covered || *covered > std::min(*lost.newest, trigger.backfill_until)) return;
   if (lost.dropped) {
     const auto [first, last] = *lost.dropped;
     note_missed(with, job, *schedule_of(with, definition),
@@ -388,15 +390,15 @@ void backfill(book& with, const std::string& job, instant from, instant until,
               std::uint32_t at_a_time, const backfill_options& options) {
   const auto& definition = newest_definition(with, job);
   auto& trigger = trigger_of(with, job);
-  if (trigger.backlog.held > 0 && !with.job(job)->deleted && from > 0 && until >= from) {
+  if (!with.job(job)->deleted && count_held_runs(with, job) > 0 && from > 0 && until >= from) {
     // Start times are shown without their milliseconds, so the range includes its last second.
     const auto end = std::min(until, std::numeric_limits<instant>::max() - 999) / 1000 * 1000 + 999;
-    if (const auto first = first_held_run(with, job, from); first && first->time <= end) {
+    if (const auto first = first_held_date(with, job, from); first && *first <= end) {
       decide_held_runs(with, job, {from, end, false});
       if (definition.schedule.empty()) return;
     } else if (definition.schedule.empty()) {
       refuse(error_code::bad_arguments,
-             "job \"" + job + "\" has no held run with a start time in this range; " +
+             "job \"" + job + "\" has no held run in this range; " +
                  release_command(with, job) + " releases all of its held runs");
     }
   }

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "core/runs/attempt.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 
 namespace scheduler {
@@ -66,6 +67,11 @@ void check_promise(book& with, const task_name& name, task_record& task) {
   if (is_held(task.state)) why += " on " + task.attempts.back().worker;
   why += "; see `troupe tasks explain " + name.job + " " + name.run + "`";
   note_overdue(with, name, why);
+}
+
+bool is_overdue_in_line(book& with, const std::string& job, instant since) {
+  const auto sla = newest_definition(with, job).promise;
+  return sla != 0 && since + sla <= with.now();
 }
 
 }  // namespace scheduler

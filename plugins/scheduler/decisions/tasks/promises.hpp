@@ -17,4 +17,7 @@ void check_promise(book& with, const std::string& job, const std::string& run, r
 /// The same for a task, whose promise shares the timer of its timeouts.
 void check_promise(book& with, const task_name& name, task_record& task);
 
+/// Whether a run that has been in line since the date `since` is overdue. Such a run has no timer.
+bool is_overdue_in_line(book& with, const std::string& job, instant since);
+
 }  // namespace scheduler

@@ -4,8 +4,12 @@
 #include <utility>
 
 #include "core/znodes/text.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/timers.hpp"
+#include "decisions/runs/start_times.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/workers/watching.hpp"
 
 namespace scheduler {
 namespace {
@@ -61,6 +65,72 @@ std::string revoke_assignments(book& with, const std::string& position) {
   return next.empty() ? std::string{} : next.front() + "/";
 }
 
+/// A position in the first phase is this mark, and the last job that is done.
+constexpr char job_phase_mark = '/';
+
+/// Holds the runs that may have left the backlog in the lost interval. The recipe has served no
+/// call since then, so that includes all runs in line. Returns false if that needs another step.
+bool hold_backlog(book& with, const std::string& job) {
+  const auto& mount = with.mount_trigger();
+  const auto lost_until = mount.lost_until - mount.gaps.clock_offset;  // In elapsed time.
+  auto& backlog = trigger_of(with, job).backlog;
+  if (backlog.sequence == 0) return true;
+  backlog.decided = {};  // It would apply to runs that the operator has not seen.
+  for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
+    if (auto run = first_run_in_line(with, job)) {
+      const auto date = std::min(run->time, lost_until) + with.clock_offset();
+      move_in_backlog(with, job, std::move(*run), backlog_state::held, date);
+    } else if (!wake_next_lane(with, job)) {
+      const auto due = oldest_due_run(with, job);
+      if (!due || due->place.until > lost_until) return true;
+      hold_postponed(with, job, *due);
+    }
+  }
+  return false;
+}
+
+/// A worker stops a run of the lost interval when it reconnects. No report can confirm that stop.
+void wait_for_lost_runs(book& with, const std::string& job) {
+  const auto& definition = newest_definition(with, job);
+  if (definition.overlap.policy == overlap_policy::allow) return;
+  auto& trigger = trigger_of(with, job);
+  trigger.stopping_until = std::max(trigger.stopping_until,
+                                    with.elapsed() + worker_return_time + definition.cancel_grace);
+}
+
+/// Returns false if the job needs another step.
+bool restore_job(book& with, const std::string& job, const troupe::restore_info& restore) try {
+  const auto* record = with.job(job);
+  if (record == nullptr || record->deleted || record->revision == 0) return true;
+  auto& trigger = trigger_of(with, job);
+  if (!restore.run_missed) {
+    if (!hold_backlog(with, job)) return false;
+    wait_for_lost_runs(with, job);
+  }
+  if (trigger.backlog.sequence != 0) {  // No run is left for `scheduler_backlog_restored`.
+    trigger.backlog.restore_epoch = restore.epoch;
+    trigger.backlog.restored = 0;
+    trigger.backlog.restored_at = 0;
+  }
+  // The timer's decision knows the time zones, and arms it again for the end of the wait.
+  if (trigger.stopping_until > with.elapsed() || trigger.backlog.due_lanes > 0)
+    arm(with, timer_of(job), with.elapsed(), trigger.timer);
+  return true;
+} catch (const troupe::decision_refused&) {
+  return true;  // The leader's loop quarantines a corrupt job, and reports it.
+}
+
+/// Handles one page of jobs. The definition of each can be large.
+std::string restore_jobs(book& with, const troupe::restore_info& restore, std::string last_done) {
+  constexpr std::size_t page_jobs = 16;
+  const auto jobs = with.tree().children_after(with.paths().folder("jobs"), last_done, page_jobs);
+  for (const auto& job : jobs) {
+    if (!restore_job(with, job, restore)) return job_phase_mark + last_done;
+    last_done = job;
+  }
+  return jobs.size() < page_jobs ? std::string{} : job_phase_mark + last_done;
+}
+
 }  // namespace
 
 std::string handle_restore(book& with, const troupe::restore_info& restore,
@@ -75,7 +145,11 @@ std::string handle_restore(book& with, const troupe::restore_info& restore,
     }
     with.set_mount_trigger(std::move(shared));
   }
-  return revoke_assignments(with, position);
+  if (!position.empty() && !position.starts_with(job_phase_mark))
+    return revoke_assignments(with, position);
+  // The jobs come first, because a revoked assignment can let a run leave its backlog.
+  auto next = restore_jobs(with, restore, position.empty() ? position : position.substr(1));
+  return next.empty() ? revoke_assignments(with, {}) : next;
 }
 
 }  // namespace scheduler

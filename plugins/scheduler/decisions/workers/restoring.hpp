@@ -1,4 +1,4 @@
-/// After a restore, fences keep growing, and fire times that may have run wait for an operator.
+/// After a restore, fences keep growing, and work that may have run waits for an operator.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,9 @@
 
 namespace scheduler {
 
-/// One step of the restore hook. It raises the fence floor, notes the lost interval, and revokes
-/// the assignments. Returns the next position, or the empty one.
+/// One step of the restore hook. It raises the fence floor, notes the lost interval, holds each
+/// job's backlog, delays the jobs whose runs must not overlap, and revokes the assignments. Returns
+/// the next position, or the empty one.
 std::string handle_restore(book& with, const troupe::restore_info& restore,
                            const std::string& position);
 

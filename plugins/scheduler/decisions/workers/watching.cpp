@@ -12,9 +12,11 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/nodes/undecided_ends.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/sources/events.hpp"
+#include "decisions/sources/following.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -138,6 +140,9 @@ void ring_entry(book& with, const std::string& entry, const troupe::sdk::outages
     ring_task(with, *owner.task, entry, outages);
   } else if (owner.run) {
     ring_run(with, *owner.run, entry);
+  } else if (owner.job && !owner.followed_job.empty() &&
+             undecided_ends{with, owner.followed_job, *owner.job}.timer() == entry) {
+    decide_undecided_ends(with, owner.followed_job, *owner.job);
   } else if (owner.job && with.trigger(*owner.job) != nullptr &&
              with.trigger(*owner.job)->timer == entry) {
     fire(with, *owner.job);

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/znodes/records.hpp"
+#include "decisions/nodes/backlog_keys.hpp"
 
 namespace scheduler_model {
 
@@ -18,6 +18,9 @@ using scheduler::instant;
 
 /// Waiting for this time is worth one priority. It is short, so that runs often overtake others.
 inline constexpr scheduler::duration ageing_period = 2'000;
+
+/// Added to the time of a postponed run while a restore holds it.
+inline constexpr instant never = scheduler::backlog_keys::held_due_base;
 
 struct waiting_run {
   enum class phase : std::uint8_t { scheduled, in_line, held };
@@ -27,6 +30,7 @@ struct waiting_run {
   instant since = 0;  ///< Its start time, or else the time of its submission.
   phase state = phase::scheduled;
   bool has_own_priority = false;
+  std::size_t number = 0;  ///< The order of arrival in the backlog.
 };
 
 class backlog_model {
@@ -60,11 +64,13 @@ public:
   }
 
   /// `run.since` is the time at which the run is due.
-  void postpone(const waiting_run& run, instant now) {
+  void postpone(waiting_run run, instant now) {
     const auto known = std::ranges::find(postponed, run.name, &waiting_run::name);
+    if (known != postponed.end() && known->since >= never) run.since = known->since;
     if (known != postponed.end() && known->since == run.since && known->priority == run.priority)
       return;
     end_postponement(run.name, now);
+    run.number = ++arrivals_;
     postponed.insert(std::ranges::upper_bound(postponed, run.since, {}, &waiting_run::since), run);
     if (first_postponed(lane_of(run))->name == run.name) review_lane(lane_of(run), now);
   }
@@ -79,8 +85,9 @@ public:
   }
 
   void add(waiting_run run, instant now) {
-    auto& added = *runs.insert(std::ranges::upper_bound(runs, run.since, {}, &waiting_run::since),
-                               std::move(run));
+    if (run.number == 0) run.number = ++arrivals_;
+    const auto place = std::ranges::upper_bound(runs, age_of(run), {}, age_of);
+    auto& added = *runs.insert(place, std::move(run));
     if (added.since <= now) join_line(added);
   }
 
@@ -98,12 +105,38 @@ public:
     }
   }
 
+  /// A restore holds all runs that may have left in its lost interval, which ends `now`.
+  void hold_restored(instant now) {
+    for (auto& run : runs)
+      if (run.state == in_line) run.state = held;
+    for (auto& run : postponed)
+      if (run.since <= now) run.since += never;
+    sort_postponed();
+    due_.clear();
+    drop_empty_lanes();
+  }
+
+  [[nodiscard]] std::vector<std::string> held_runs() const {
+    std::vector<std::string> names;
+    for (const auto* list : {&runs, &postponed})
+      for (const auto& run : *list)
+        if (run.state == held || run.since >= never) names.push_back(run.name);
+    return names;
+  }
+
   void release_held(instant from, instant until, instant now) {
     for (auto run : std::vector{runs}) {
       if (run.state != held || run.since < from || run.since / 1'000 > until / 1'000) continue;
       remove(run.name);
       run.since = now;
       add(std::move(run), now);
+    }
+    for (const auto& run : std::vector{postponed}) {
+      const auto date = run.since - never;
+      if (date < from || date / 1'000 > until / 1'000) continue;
+      std::ranges::find(postponed, run.name, &waiting_run::name)->since = date;
+      sort_postponed();
+      review_lane(lane_of(run), now);
     }
   }
 
@@ -150,6 +183,11 @@ private:
   using lane = std::pair<std::int32_t, std::string>;  ///< A priority and a tenant.
 
   static lane lane_of(const waiting_run& run) { return {run.priority, run.tenant}; }
+
+  static std::pair<instant, std::size_t> age_of(const waiting_run& run) {
+    return {run.since, run.number};
+  }
+  void sort_postponed() { std::ranges::sort(postponed, {}, age_of); }
 
   void join_line(waiting_run& run) {
     run.state = in_line;
@@ -199,6 +237,7 @@ private:
   std::map<std::int32_t, lane> last_;  ///< By priority.
   std::set<lane> due_;                 ///< The lanes in which a postponed run is known to be due.
   bool has_overtaken_ = false;
+  std::size_t arrivals_ = 0;
 };
 
 }  // namespace scheduler_model

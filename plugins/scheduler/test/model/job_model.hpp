@@ -78,6 +78,10 @@ public:
       }
     } else if (now) {
       start_out_of_turn(run.name);
+      if (std::ranges::count(backlog.held_runs(), run.name) > 0) {
+        backlog.end_postponement(run.name, clock);
+        runs.at(run.name).graph.end_waits(clock);
+      }
     }
     if (now && runs.contains(run.name) && runs.at(run.name).waiting) start(run.name);
     return true;
@@ -168,12 +172,19 @@ public:
       held.insert(fire_times.extract(fire_times.begin()).mapped());
   }
 
+  /// A restore without --run-missed. Commands of lost runs may execute for `stop_time`.
+  void restore(scheduler::duration stop_time) {
+    lost_until = clock;
+    backlog.hold_restored(clock);
+    if (is_exclusive()) lost_runs_until_ = std::max(lost_runs_until_, clock + stop_time);
+  }
+
   /// Drops all held fire times, and cancels all held runs. Returns false if there are none.
   bool dismiss() {
-    const bool holds_runs = backlog.count(backlog_model::held) > 0;
-    for (const auto& run : std::vector{backlog.runs})
-      if (run.state == backlog_model::held) cancel(run.name);
-    if (held.empty()) return holds_runs;
+    const auto held_runs = backlog.held_runs();
+    for (const auto& name : held_runs)
+      cancel(name);
+    if (held.empty()) return !held_runs.empty();
     dismissed_.emplace_back(*held.begin(), *held.rbegin());
     held.clear();
     return true;
@@ -230,8 +241,11 @@ private:
   /// The newest evicted fire time. The names of keyed runs sort after it.
   [[nodiscard]] std::string watermark() const { return evicted_.empty() ? "" : *evicted_.rbegin(); }
   [[nodiscard]] bool is_exclusive() const { return rules_.policy != overlap_policy::allow; }
+  [[nodiscard]] bool is_stopping() const {
+    return clock < std::max(deleted_until, lost_runs_until_);
+  }
   [[nodiscard]] bool executes() const {
-    return clock < deleted_until ||
+    return is_stopping() ||
            count_active([](const auto& run) { return run.counts && !run.waiting; }) > 0;
   }
   [[nodiscard]] bool must_wait() const { return is_exclusive() && (executes() || !line_.empty()); }
@@ -245,7 +259,7 @@ private:
     const auto takes_turn = [](const auto& run) {
       return run.is_backfill && run.counts && !run.waiting;
     };
-    if (clock < deleted_until || count_active(takes_turn) > 0) return true;
+    if (is_stopping() || count_active(takes_turn) > 0) return true;
     return past_.back() != job_event::idle && past_.back() != job_event::period_outlasted;
   }
   [[nodiscard]] bool is_past_deadline(instant due) const {
@@ -471,7 +485,7 @@ private:
   std::vector<std::pair<std::string, std::string>> dismissed_;
   std::vector<job_event> past_{job_event::idle};
   backfill_model backfill_;
-  instant resumed_at_ = 0;
+  instant resumed_at_ = 0, lost_runs_until_ = 0;
   std::set<std::string> evicted_;
 };
 

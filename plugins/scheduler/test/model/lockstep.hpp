@@ -114,7 +114,7 @@ public:
     server.tree.set_time(source.time);
     pass(info.time.ms - source.time.ms);
     for (auto& [job, model] : state.models)
-      if (!run_missed) model.lost_until = info.time.ms;
+      if (!run_missed) model.restore(worker_return_time + definition_of(job).cancel_grace);
     const auto assigned = held_tasks();
     std::string next;
     do {

@@ -398,7 +398,7 @@ private:
       both_.check();
       bool has_start_times = false;
       for (const auto& [job, model] : both_.state.models) {
-        if (model.backlog.count(backlog_model::held) > 0) both_.dismiss(job);
+        if (!model.backlog.held_runs().empty()) both_.dismiss(job);
         has_start_times = has_start_times || model.backlog.count(backlog_model::scheduled) > 0;
         both_.check();
       }

@@ -41,19 +41,16 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
       "\nAny write between " + since + " and " + utc_text(record.time.ms) +
       " is lost. As a result:\n"
       "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
-      "    This includes each job's backlog, and workers reconnect by themselves. If runs must "
-      "not\n"
-      "    repeat, stop their workers before you start this server, and then pause their jobs.\n"
-      "  - Runs that began since are unknown, so `overlap: forbid` cannot wait for them to stop.\n"
-      "    If they must not overlap with new runs, stop their workers first.\n"
+      "    Their workers reconnect by themselves, so first stop those that must not repeat work.\n"
       "  - A lock's holder from that time works on until it reconnects or its session times out.\n"
       "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
       "  - The states of entities go back, and their alarms that ended since fire again.\n"
       "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n"
       "  - Tokens that were created since are unknown; replace them, and restart their clients.\n";
   text += record.run_missed
-              ? "  - Missed fire times start, even if they have run before (--run-missed).\n"
-              : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n";
+              ? "  - Missed fire times and backlogs start, even if they have run (--run-missed).\n"
+              : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n"
+                "    So are the waiting runs of each job's backlog.\n";
   text += keeps_sessions
               ? "The source's sessions survive, unless their clients have seen a lost write.\n"
               : "No session can resume.\n";
@@ -134,7 +131,7 @@ void declare_restore(command_spec& parent, const runners& run) {
   restore.add_flag("--replace", options.replace,
                    "Move the server's present data into the subdirectory before-restore-TIME");
   restore.add_flag("--run-missed", options.run_missed,
-                   "For a planned move: start missed fire times instead of holding them");
+                   "For a planned move: start the runs that a restore would hold");
   add_file_name(restore, "--config", request->deployment.path,
                 "The server's deployment file or zoo.cfg, which names its directory, id and key")
       ->type_name("FILE");

@@ -1,0 +1,75 @@
+#include "decisions/nodes/held_runs.hpp"
+
+#include <algorithm>
+
+#include <troupe/base/check.hpp>
+
+#include "decisions/nodes/backlog_orders.hpp"
+#include "decisions/nodes/job_state.hpp"
+
+namespace scheduler {
+namespace {
+
+using backlog_keys::held_due_base;
+
+void set_due_time(book& with, const std::string& job, const postponed_run& run, instant until) {
+  move_postponed(with, job, run, until);
+  try {
+    auto* record = with.run(job, run.run);
+    if (record != nullptr && record->postponed == run.place) record->postponed.until = until;
+  } catch (const troupe::decision_refused&) {
+    return;  // The leader's loop quarantines a corrupt run, and reports it.
+  }
+}
+
+}  // namespace
+
+bool is_held_by_restore(const postponement& place) { return place.until >= held_due_base; }
+
+instant held_date(const postponement& place) {
+  TROUPE_CHECK(is_held_by_restore(place), "only a held run has such a date");
+  return place.until - held_due_base;
+}
+
+void hold_postponed(book& with, const std::string& job, const postponed_run& run) {
+  set_due_time(with, job, run, held_due_base + run.place.until + with.clock_offset());
+}
+
+void release_postponed(book& with, const std::string& job, const postponed_run& run) {
+  // A clock step backwards must not delay the run.
+  set_due_time(with, job, run,
+               std::min(held_date(run.place) - with.clock_offset(), with.elapsed()));
+}
+
+std::optional<postponed_run> first_held_postponed(book& with, const std::string& job,
+                                                  instant from) {
+  if (trigger_of(with, job).backlog.postponed == 0) return std::nullopt;
+  auto index = index_of_backlog(with, job);
+  const auto start = held_due_base + std::clamp<instant>(from, 0, held_due_base);
+  const auto found = index.scan_from(backlog_keys::held_postponed{{start, 0}}, 1);
+  if (found.empty()) return std::nullopt;
+  const auto& [key, lane] = found.front();
+  const auto run = index.find(backlog_keys::postponed{lane, key.due});
+  if (!run) refuse_unreadable(index.path());
+  return postponed_run{*run, lane.tenant, {key.due.time, key.due.sequence, lane.rank.value}};
+}
+
+std::uint32_t count_held_postponed(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.postponed == 0) return 0;
+  const auto count = index_of_backlog(with, job).find(backlog_keys::held_postponed_count{});
+  return static_cast<std::uint32_t>(count.value_or(0));
+}
+
+std::uint32_t count_held_runs(book& with, const std::string& job) {
+  return trigger_of(with, job).backlog.held + count_held_postponed(with, job);
+}
+
+std::optional<instant> first_held_date(book& with, const std::string& job, instant from) {
+  std::optional<instant> date;
+  if (const auto run = first_held_postponed(with, job, from)) date = held_date(run->place);
+  if (const auto run = first_held_run(with, job, from))
+    date = std::min(run->time, date.value_or(run->time));
+  return date;
+}
+
+}  // namespace scheduler

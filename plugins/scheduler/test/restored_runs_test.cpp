@@ -1,0 +1,187 @@
+/// After a restore, runs that may have executed wait for an operator, and no run overlaps a lost
+/// one.
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <catch2/catch.hpp>
+
+#include "backlog_desk.hpp"
+#include "decisions/calls/run_status.hpp"
+#include "decisions/nodes/restored_workers.hpp"
+#include "decisions/runs/backlog_deletion.hpp"
+#include "decisions/sources/backlog_source.hpp"
+#include "decisions/surveys.hpp"
+#include "decisions/workers/restoring.hpp"
+
+namespace scheduler_tests::restored_runs {
+namespace {
+
+using Catch::Contains;
+using run_keys = backlog_desk::run_keys;
+
+constexpr duration hour = 3'600'000;
+
+struct restorable_job : backlog_desk {
+  using backlog_desk::backlog_desk;
+
+  void restore(bool run_missed = false) {
+    const troupe::restore_info info{.epoch = ++epoch, .time = tree.now(), .run_missed = run_missed};
+    auto contents = tree.contents();
+    contents.last_zxid = info.token_floor();
+    tree.restore(std::move(contents));
+    std::string position;
+    do {
+      position = decide([&](book& with) { return handle_restore(with, info, position); });
+    } while (!position.empty());
+    decide([](book& with) { confirm_workers_after(with, {}); });
+  }
+  void set_paused(bool paused) {
+    decide([&](book& with) { pause_job(with, "j", paused); });
+  }
+  void postpone(const std::string& key, duration wait) {
+    start(key, key.substr(0, 1));
+    const auto name = take();
+    decide([&, by = claim_of(name)](book& with) { retry_later(with, name, by, wait, ""); });
+  }
+  void release_all() {
+    decide([](book& with) { backfill(with, "j", 1, with.now(), 1); });
+    ring();
+  }
+  job_health health() {
+    const run_keys jobs{"j"};
+    return decide([&](book& with) { return survey_jobs(with, jobs).jobs.front(); });
+  }
+
+  std::uint32_t epoch = 6;
+};
+
+TEST_CASE("a restore holds the runs that were in line, and later runs flow", "[restore]") {
+  restorable_job f;
+  f.set_paused(true);
+  run_keys keys;
+  for (int i = 0; i < 150; ++i) {
+    keys.push_back("r" + std::to_string(i));
+    f.start_later(keys.back(), 1);
+  }
+  f.pass(hour);
+  f.ring();
+  const bool run_missed = GENERATE(false, true);
+  f.restore(run_missed);
+  f.set_paused(false);
+  if (!run_missed) {
+    CHECK_THAT(f.health().held, Contains("150 runs"));
+    f.start("new");
+    f.ring();
+    CHECK(f.execute(200) == run_keys{"new"});
+    f.release_all();
+  }
+  f.ring();
+  CHECK(f.execute(200) == keys);
+  CHECK(f.health().held.empty());
+}
+
+TEST_CASE("a restore holds the postponed runs that came due in its lost interval", "[restore]") {
+  restorable_job f;
+  for (const auto* const key : {"a1", "a2", "a3", "b1"})
+    f.postpone(key, hour);
+  f.postpone("a4", 3 * hour);
+  f.pass(2 * hour);
+  if (GENERATE(false, true)) f.restore();
+  f.restore();
+  f.ring();
+  CHECK(f.execute(9).empty());
+  CHECK_THAT(f.health().held, Contains("4 runs"));
+  CHECK_THAT(f.explain(), Contains("4 runs held") && Contains("1 active run waiting"));
+  CHECK_THAT(f.decide([](book& with) {
+    return status_of_run(with, "j", load_outcome(with, "j", "k-a1"), {}).waiting;
+  }),
+             Contains("lost interval"));
+  f.pass(2 * hour);
+  f.ring();
+  CHECK(f.execute(9) == run_keys{"a4"});
+  CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "k-a1"); }) == 1);
+  CHECK(f.summary("a1").state == run_state::cancelled);
+  f.start({"j", "a2", "", true});
+  CHECK(f.execute(9) == run_keys{"a2"});
+  if (GENERATE(false, true)) {
+    f.release_all();
+    CHECK(f.execute(9) == run_keys{"a3", "b1"});
+  } else {
+    CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", ""); }) == 2);
+    CHECK(f.summary("b1").state == run_state::cancelled);
+  }
+  CHECK(f.trigger().active_count() == 0);
+  CHECK(f.node_names("/tasks/eu/.sdk/data/backlog/j/index").empty());
+}
+
+TEST_CASE("the index of a held postponed run keeps its format", "[restore]") {
+  restorable_job f;
+  f.postpone("a1", hour);
+  f.pass(2 * hour);
+  f.restore();
+  const auto path = std::filesystem::path{__FILE__}.parent_path() / "frozen/backlog-index-3.bin";
+  std::ifstream sample{path, std::ios::binary};
+  const std::vector<int> expected{std::istreambuf_iterator<char>{sample}, {}};
+  const auto stored = f.node_data("/tasks/eu/.sdk/data/backlog/j/index/z");
+  CHECK(std::vector<int>(stored.begin(), stored.end()) == expected);
+}
+
+TEST_CASE("deleting a backlog also deletes the runs that a restore holds", "[restore]") {
+  restorable_job f;
+  for (int i = 0; i < 300; ++i)
+    f.postpone("a" + std::to_string(i), hour);
+  f.pass(2 * hour);
+  f.restore();
+  CHECK(f.decide([](book& with) { return delete_backlog_runs(with, "j", {}); }) == 300);
+  if (GENERATE(false, true))
+    f.release_all();
+  else
+    f.decide([](book& with) { dismiss_held_runs(with, "j", ""); });
+  for (int round = 0; round < 5; ++round)
+    f.ring();
+  CHECK(f.execute(1).empty());
+  CHECK(f.node_names("/tasks/eu/runs/j").empty());
+  CHECK(f.node_names("/tasks/eu/.sdk/data/backlog/j/index").empty());
+}
+
+TEST_CASE("a run waits for one that may have begun before a restore", "[restore]") {
+  restorable_job f{100, 0};
+  f.definition.overlap.policy = GENERATE(overlap_policy::forbid, overlap_policy::allow);
+  f.define();
+  const bool run_missed = GENERATE(false, true);
+  const bool waits = !run_missed && f.definition.overlap.policy == overlap_policy::forbid;
+  f.restore(run_missed);
+  f.start("next");
+  f.pass(f.definition.cancel_grace);
+  f.ring();
+  CHECK(f.execute(1).size() == (waits ? 0U : 1U));
+  if (!waits) return;
+  CHECK_THAT(f.summary("next").waiting, Contains("restore"));
+  f.pass(worker_return_time);
+  f.ring();
+  CHECK(f.execute(1) == run_keys{"next"});
+}
+
+TEST_CASE("a run that passes its SLA in the backlog is a finding", "[backlog]") {
+  restorable_job f;
+  f.definition.promise = hour;
+  f.define();
+  f.set_paused(true);
+  f.start_later("booked", 2 * hour);
+  f.pass(2 * hour + hour / 2);
+  f.ring();
+  CHECK_FALSE(f.health().is_overdue);
+  CHECK_FALSE(f.summary("booked").overdue);
+  f.pass(hour);
+  CHECK(f.health().is_overdue);
+  CHECK(f.summary("booked").overdue);
+  CHECK_THAT(f.explain(), Contains("missed its SLA"));
+}
+
+}  // namespace
+}  // namespace scheduler_tests::restored_runs
