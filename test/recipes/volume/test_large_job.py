@@ -33,6 +33,10 @@ def start_runs(job, kind, count, threads=6):
             done.result()
 
 
+def attempt_of(task):
+    return {key: task[key] for key in ("name", "attempt", "fence")}
+
+
 class BatchWorker:
     """A worker that polls and reports many tasks in a call. `execute` returns a task's report."""
 
@@ -48,19 +52,23 @@ class BatchWorker:
         self.tasks.register(worker="batches", slots=self.slots, jobs=["none"])
 
     def poll(self, wait_ms=200):
-        """Returns the runs of the new assignments."""
+        """Returns the runs of the new assignments.
+
+        It reports them as running, because a worker that keeps unstarted tasks counts as stalled.
+        """
         listed = self.tasks.poll(worker="batches", known=list(self.held), wait_ms=wait_ms)
         new = {task["name"]: task for task in listed["assignments"]
                if task["name"] not in self.held}
         self.held |= new
+        if new:
+            self.tasks.report(worker="batches", reports=list(map(attempt_of, new.values())))
         return [task["run"] for task in new.values()]
 
     def finish(self, count=None):
         tasks = [self.held.pop(name) for name in list(self.held)[:count]]
         if tasks:
             self.tasks.report(worker="batches", reports=[
-                {key: task[key] for key in ("name", "attempt", "fence")} | self.execute(task)
-                for task in tasks])
+                attempt_of(task) | self.execute(task) for task in tasks])
 
 
 class LargeJob(unittest.TestCase):
@@ -123,7 +131,8 @@ class LargeJob(unittest.TestCase):
         run = self.job.start(key=f"probe-{self.probes}", tenant="baker")
         started, deadline = [], time.monotonic() + 90
         while run.name not in started and run.key not in self.effects:
-            self.assertLess(time.monotonic(), deadline, f"{run} does not start")
+            if time.monotonic() > deadline:
+                self.fail(f"{run} does not start:\n{self.ensemble.tails()}")
             if len(worker.held) == worker.slots:
                 worker.finish(1)
             # The run for which the handler waits passes the line.
@@ -145,10 +154,6 @@ class LargeJob(unittest.TestCase):
         print(f"{time.monotonic() - begin:6.1f} s until {what}", flush=True)
 
     def kill_leader(self):
-        """The worker first reports its tasks as running, because unstarted tasks could move."""
-        if held := self.worker.held.values():
-            self.tasks.report(worker="batches", reports=[
-                {key: task[key] for key in ("name", "attempt", "fence")} for task in held])
         self.ensemble.end(self.ensemble.wait())
         self.ensemble.wait()
         self.ensemble.start_all()
