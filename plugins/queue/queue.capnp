@@ -121,8 +121,7 @@ interface Queues {
            permanent :Bool $Recipe.addedIn(8))
        -> (dead :Bool) $Recipe.sessionless;
   # Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
-  # `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0 ignores
-  # `permanent`.
+  # `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
 
   extend @4 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
              receipt :Text $Recipe.jsonRequired, visibilityMs :Int64) -> () $Recipe.sessionless;
