@@ -52,6 +52,26 @@ std::string read_missing_worker(client::blocking_session& session, const std::st
   return scheduler::missing_worker(ready_class, obstacle);
 }
 
+std::optional<label_offer> offered_labels(const std::string& mount, workplace& at) {
+  label_offer offer;
+  if (const auto workers = active_workers(mount, at)) {
+    for (const auto& worker : *workers)
+      offer.labels.insert(worker.labels.begin(), worker.labels.end());
+    return offer;
+  }
+  offer.is_complete = false;
+  tasks::list_workers request{.mount = mount};
+  do {
+    const auto page =
+        at.with.native().call([&](client::session& own) { return send_request(own, request); });
+    if (!page) return std::nullopt;
+    for (const auto& worker : page->workers)
+      if (!worker.draining) offer.labels.insert(worker.labels.begin(), worker.labels.end());
+    request.after = page->next;
+  } while (!request.after.empty());
+  return offer;
+}
+
 void warn_of_missing_workers(const std::vector<scheduler::job_definition>& jobs,
                              const std::string& mount, workplace& at) {
   const auto workers = jobs.empty() ? std::nullopt : active_workers(mount, at);

@@ -21,6 +21,7 @@
 #include "commands/codec/job_file.hpp"
 #include "commands/ineffective_keys.hpp"
 #include "commands/json_output.hpp"
+#include "commands/missing_workers.hpp"
 #include "commands/task_verbs.hpp"
 #include "core/assignment/placement.hpp"
 #include "core/runs/job_inputs.hpp"
@@ -224,16 +225,6 @@ json_value objects_of_table(const table_line& columns, const std::vector<table_l
   return rows;
 }
 
-/// The labels of the workers that take tasks, or nothing if the caller may not read all workers.
-std::optional<std::set<std::string>> offered_labels(const task_wish& wish, workplace& at) {
-  const auto workers = active_workers(wish.mount, at);
-  if (!workers) return std::nullopt;
-  std::set<std::string> labels;
-  for (const auto& worker : *workers)
-    labels.insert(worker.labels.begin(), worker.labels.end());
-  return labels;
-}
-
 /// Names the missing kind of worker on stderr where the released reasons on stdout do not.
 void add_missing_kinds(workplace& at, const std::vector<table_line>& all) {
   std::set<std::string> notices;
@@ -252,18 +243,20 @@ void print_waiting(const task_wish& wish, workplace& at, const table_line& colum
   const auto stored = json_line({{"ready", rows}});
   const std::string vague{scheduler::to_string(scheduler::obstacle::label)};
   const auto is_vague = [&](const table_line& line) { return line.back() == vague; };
-  const auto offered = std::ranges::any_of(all, is_vague) ? offered_labels(wish, at) : std::nullopt;
+  const auto offered =
+      std::ranges::any_of(all, is_vague) ? offered_labels(wish.mount, at) : std::nullopt;
   for (std::size_t i = 0; offered && i < all.size(); ++i) {
     if (!is_vague(all[i])) continue;
     std::vector<std::string> missing;
     std::istringstream labels{rows[i]["labels"].get<std::string>()};
     for (std::string label; std::getline(labels, label, ',');) {
-      if (!offered->contains(label) && !label.starts_with(scheduler::feature_label_prefix))
+      if (!offered->labels.contains(label) && !label.starts_with(scheduler::feature_label_prefix))
         missing.push_back(label);
     }
     if (missing.empty()) continue;
     rows[i]["why"] =
-        (missing.size() == 1 ? "no worker has the label " : "no worker has the labels ") +
+        std::string{offered->is_complete ? "no worker" : "no worker that you may list"} +
+        (missing.size() == 1 ? " has the label " : " has the labels ") +
         joined_by_commas(missing);
   }
   at.show.record(stored, table_text(rows, columns));
@@ -471,8 +464,7 @@ int show_waiting(const task_wish& wish, task_door&, workplace& at) {
                       joined_by_commas(kind.at("labels").get<std::vector<std::string>>()),
                       utc_text(kind.at("since_ms").get<std::int64_t>()), kind.at("reason")});
     }
-    at.show.lines("ready", columns, rows);
-    add_missing_kinds(at, rows);
+    print_waiting(wish, at, columns, rows);
     return exit_ok;
   }
   auto oldest = waits_since(at, wish.mount + "/ready", kinds.names.to_vector());

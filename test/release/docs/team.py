@@ -24,7 +24,7 @@ echo "header = \\"Authorization: Bearer $(cat {site}/team.token)\\"" > ~/.curlrc
 KAZOO_LOGIN = ('KazooClient("127.0.0.1:2181", use_ssl=True, ca={ca!r}, '
                'auth_data=[("digest", "{team}:" + open({token!r}).read().strip())])')
 # The pages show the first text, and a team gets the second.
-TEAM_OUTPUT = {"ip:127.0.0.1": f"user:{TEAM}", "no worker has the label gpu": "a label is missing"}
+TEAM_OUTPUT = {"ip:127.0.0.1": f"user:{TEAM}", "no worker has": "no worker that you may list has"}
 
 
 def access_file(examples: list[Example]) -> str:
