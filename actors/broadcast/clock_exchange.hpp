@@ -26,6 +26,8 @@ public:
   /// Gives the quorum's skew to the tree, which steers the clock while this server leads.
   /// Call it also before the tree begins to lead.
   void tick(const zab::member& core);
+  /// `is_timely` says whether this member serves with a current proof of a quorum.
+  void note_link(bool is_timely) { time_->set_may_lag(!is_timely); }
   [[nodiscard]] observer_staleness& staleness() noexcept { return staleness_; }
 
 private:

@@ -200,6 +200,7 @@ void zab_actor::tick() {
   });
   if (phase_ != phase::running) return;
   deadline_.log_lapse(*core_);
+  clocks_.note_link(serving_.serves() && !deadline_.lacks_proof(deadline_.last_step()));
   clocks_.tick(*core_);
   watches_.tick(*core_);
   // Storage makes one change of the history at a time.

@@ -21,7 +21,10 @@ bool history_guard::has_alarm() const noexcept {
 bool history_guard::review(server_id self, const history_info& own,
                            const std::vector<server_id>& observers) {
   if (verdict_.action == history_action::refuse) return false;
-  auto next = judge_history(evidence::ensemble{self, own, survey_.findings(), observers});
+  // A server that an outdated list of members lacks has no vote here, but may have the only copy.
+  auto non_voters = survey_.unlisted_with_data();
+  non_voters.insert(non_voters.end(), observers.begin(), observers.end());
+  auto next = judge_history(evidence::ensemble{self, own, survey_.findings(), non_voters});
   if (next == verdict_) return false;
   const bool had_alarm = has_alarm();
   verdict_ = std::move(next);

@@ -423,6 +423,8 @@ void peer_actor::report_status(std::uint64_t token) {
     report.facts.emplace_back("open_port", sdk::to_string(listen_));
   for (const auto& [server, reason] : guard_.survey().waiting())
     report.facts.emplace_back("member_waiting:" + std::to_string(server.value), reason);
+  for (const auto& [server, host] : duplicates_.current(now()))
+    report.facts.emplace_back("duplicate_id:" + std::to_string(server.value), host);
   if (!exclusion_.empty()) report.facts.emplace_back("not_a_member", exclusion_);
   if (guard_.has_alarm()) report.facts.emplace_back("alarm", guard_.verdict().reason);
   report.facts = listener_.with_tls_status(std::move(report.facts));

@@ -20,6 +20,7 @@
 #include <troupe/sdk/listener.hpp>
 #include <troupe/sdk/log_budget.hpp>
 
+#include "actors/peer/core/duplicate_ids.hpp"
 #include "actors/peer/core/starts.hpp"
 #include "actors/peer/fault_exchange.hpp"
 #include "actors/peer/history_guard.hpp"
@@ -171,6 +172,7 @@ private:
   const link_limits limits_;
   identity identity_;
   std::map<server_id, starts> starts_;
+  duplicate_ids duplicates_{dial_retry_, 3 * limits_.periods.silence};
   std::map<std::pair<server_id, peer::channel>, route> routes_;
   std::map<server_id, route> probes_;
   std::map<server_id, reverse_dials> reverse_dials_;

@@ -140,7 +140,9 @@ void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string
 void peer_actor::probe_members() {
   if (!started_ || stopping_ || !identity_.knows_history) return;
   auto interval = limits_.periods.silence;
-  if (identity_.affiliation.founder || !guard_.verdict().allows()) interval = dial_retry_;
+  // A server that does not list this one may be about to found a second ensemble.
+  if (identity_.affiliation.founder || unlisted_by_ || !guard_.verdict().allows())
+    interval = dial_retry_;
   if (guard_.verdict().action == history_action::delay) interval = nanoseconds{0};
   for (auto& [server, probe] : probes_) {
     const bool awaits_announcement =

@@ -105,6 +105,7 @@ void peer_actor::link_is_up(link_stream& stream) {
   const auto server = state.server();
   auto& to = *find(server, state.on());
   if (starts_[server].saw(state.instance())) {
+    duplicates_.replaced(server, stream.address.substr(0, stream.address.rfind(':')));
     for (const auto& [number, other] : streams_) {
       const auto& its = other->state();
       if (its.was_up() && its.server() == server && its.instance() != state.instance()) {
@@ -179,6 +180,8 @@ void peer_actor::link_has_ended(link_stream& stream) {
   if (state.is_probe()) return probe_has_ended(stream);
   auto* const to = find(state.server(), state.on());
   if (state.refused()) log_refusal(stream, *state.refused());
+  if (const auto& why = state.refused(); why && why->is_locked_out)
+    duplicates_.refused(why->by_other_end ? identity_.self : state.server(), now());
   if (state.refused() && state.refused()->is_unlisted && !unlisted_by_)
     unlisted_by_ = state.server();
   if (!state.refused() && !stream.told_up && !stopping_) log_link_failure(stream);

@@ -20,7 +20,8 @@ sdk::io_status release_guard::store(feature_level level) {
   auto next = identity_;
   next.required_level = level;
   if (auto bad = write_identity(disk_, next)) return bad;
-  stored_ = level;
+  // The first level of a new directory closes no way back.
+  if (stored_.exchange(level) == feature_level::none && !has_history_) return {};
   if (level > feature_level::v0_3) {
     sdk::log::info(
         "downgrade_blocked",

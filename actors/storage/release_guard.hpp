@@ -15,8 +15,9 @@ namespace troupe::storage {
 /// first, so no transaction can overtake a higher level.
 class release_guard {
 public:
-  release_guard(sdk::disk& disk, const directory_identity& stored)
-      : disk_(disk), identity_(stored), stored_(stored.required_level),
+  /// `has_history` says whether the directory had a transaction or a snapshot at the start.
+  release_guard(sdk::disk& disk, const directory_identity& stored, bool has_history)
+      : disk_(disk), identity_(stored), has_history_(has_history), stored_(stored.required_level),
         wanted_(stored.required_level) {}
 
   /// Never blocks. Returns whether `level` differs from that of the previous call.
@@ -33,6 +34,7 @@ private:
 
   sdk::disk& disk_;
   const directory_identity identity_;
+  const bool has_history_;
   std::mutex storing_;  ///< Only workers take it.
   std::atomic<feature_level> stored_;
   std::atomic<feature_level> wanted_;

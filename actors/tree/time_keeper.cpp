@@ -99,14 +99,14 @@ std::optional<txn> time_keeper::follow_step(milliseconds size, const char* reaso
 
 void time_keeper::log_skew() {
   const auto skew = time_->skew(local_);
+  if (skew > logged_clock_skew && time_->may_lag()) return;
   const bool is_skewed = std::chrono::abs(skew) > logged_clock_skew;
   if (std::exchange(is_skewed_, is_skewed) == is_skewed) return;
   if (!is_skewed) return sdk::log::info("clock_skew_ended");
   sdk::log::warning("clock_skewed", {{"skew_ms", std::int64_t{skew.count()}},
                                      {"effect", "the ensemble's time follows only if a quorum's "
                                                 "clocks differ for a minute"},
-                                     {"do", "check this machine's clock and its NTP service, "
-                                            "unless the link from the leader is slow"}});
+                                     {"do", "check this machine's clock and its NTP service"}});
 }
 
 void time_keeper::report(std::vector<std::pair<std::string, std::string>>& facts) const {

@@ -98,6 +98,21 @@ groups:
           summary: "An absent member holds back the feature level of {{ $labels.job }}."
           description: Run `troupe doctor`. Start that member, or remove it.
 
+      - alert: TroupeDuplicateId
+        expr: max by (job, finding) (troupe_health_finding{finding="duplicate_id"}) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Two servers of {{ $labels.job }} have started with one id."
+          description: Run `troupe doctor`, and follow its advice before you restart either server.
+
+      - alert: TroupeMembersOutdated
+        expr: troupe_health_finding{finding="members_outdated"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The deployment file of {{ $labels.instance }} lacks a voter."
+          description: Add the voter to `members` in that file, and run `troupe reload`.
+
       - alert: TroupeHistoryConflict
         expr: troupe_peer_history_conflict == 1
         labels: { severity: critical, finding: history_conflict }

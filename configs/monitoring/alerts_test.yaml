@@ -456,6 +456,10 @@ tests:
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="level_blocked"}'
         values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="duplicate_id"}'
+        values: 1x70
+      - series: 'troupe_health_finding{job="troupe", instance="a", finding="members_outdated"}'
+        values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="memory_low"}'
         values: 1x70
       - series: 'troupe_health_finding{job="troupe", instance="a", finding="clock_skew"}'
@@ -510,6 +514,8 @@ tests:
           - { labels: '{alertname="TroupeLinkDown", finding="link_down"}', value: 1 }
           - { labels: '{alertname="TroupeQuorumUnproven", finding="quorum_unproven"}', value: 1 }
           - { labels: '{alertname="TroupeLevelBlocked", finding="level_blocked"}', value: 1 }
+          - { labels: '{alertname="TroupeDuplicateId", finding="duplicate_id"}', value: 1 }
+          - { labels: '{alertname="TroupeMembersOutdated", finding="members_outdated"}', value: 1 }
           - { labels: '{alertname="TroupeMemoryLow", finding="memory_low"}', value: 1 }
           - { labels: '{alertname="TroupeClockSkew", finding="clock_skew"}', value: 1 }
           - { labels: '{alertname="TroupeClockStepped", finding="clock_stepped"}', value: 1 }

@@ -8,13 +8,16 @@ std::string first_release_of(feature_level level) { return "0." + to_string(leve
 
 std::string level_obstacle(const level_status& status) {
   const auto member = "member " + std::to_string(status.limited_by.value);
+  const auto removal = "; restart it without that option once all members are upgraded, which ends "
+                       "the way back to release " +
+                       first_release_of(status.level);
   switch (status.limit) {
   case level_limit::older_release:
     return member + " runs an older release; upgrade it";
   case level_limit::max_level:
-    return member + " has max_level; restart it without that option";
+    return member + " has max_level" + removal;
   case level_limit::allow_downgrade:
-    return member + " has allow_downgrade; restart it without that option";
+    return member + " has allow_downgrade" + removal;
   case level_limit::none:
     break;
   }

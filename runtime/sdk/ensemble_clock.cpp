@@ -78,6 +78,16 @@ std::optional<milliseconds> ensemble_clock::quorum_skew() const {
   return quorum_skew_;
 }
 
+void ensemble_clock::set_may_lag(bool value) {
+  const std::lock_guard lock{mutex_};
+  may_lag_ = value;
+}
+
+bool ensemble_clock::may_lag() const {
+  const std::lock_guard lock{mutex_};
+  return may_lag_;
+}
+
 wall_time calendar_now(const component_context& context) {
   const auto& time = context.deployment.time;
   return time ? time->now(context.ports.clock) : context.ports.clock.wall();

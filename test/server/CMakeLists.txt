@@ -82,6 +82,7 @@ troupe_process_test(server:ensemble_plugins ensemble/test_ensemble_plugins.py 12
                     ENVIRONMENT "${hanging_plugin}")
 troupe_process_test(server:foreign_member ensemble/test_foreign_member.py 240 TIER long)
 troupe_process_test(server:leaderless ensemble/test_leaderless.py 120)
+troupe_process_test(server:member_identity ensemble/test_member_identity.py 240)
 troupe_process_test(server:older_history ensemble/test_older_history.py 240 TIER long)
 troupe_process_test(server:read_only ensemble/test_read_only.py 180 TIER long)
 troupe_process_test(server:observers ensemble/test_observers.py 180)

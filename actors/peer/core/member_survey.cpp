@@ -63,6 +63,15 @@ std::vector<evidence::member> member_survey::findings() const {
   return all;
 }
 
+std::vector<server_id> member_survey::unlisted_with_data() const {
+  std::vector<server_id> all;
+  for (const auto& [server, visitor] : visitors_) {
+    const auto& history = visitor.seen.member.history;
+    if (!members_.contains(server) && history && !history->empty) all.push_back(server);
+  }
+  return all;
+}
+
 std::map<server_id, std::string> member_survey::waiting() const {
   std::map<server_id, std::string> all;
   for (const auto& [server, known] : members_) {

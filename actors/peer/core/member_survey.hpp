@@ -38,6 +38,8 @@ public:
   [[nodiscard]] bool is_linked(server_id server) const;
   /// The members in the order of their ids, and then the visitors.
   [[nodiscard]] std::vector<evidence::member> findings() const;
+  /// The visitors that have data and are no members.
+  [[nodiscard]] std::vector<server_id> unlisted_with_data() const;
   /// The members that answer probes but make no link, each with the reason as a predicate.
   [[nodiscard]] std::map<server_id, std::string> waiting() const;
 

@@ -7,7 +7,8 @@ namespace troupe::peer {
 namespace {
 
 /// The one that was kept out stays out, also when the other one is gone.
-constexpr const char* twins_advice = "; stop the wrong one, then restart the other";
+constexpr const char* twins_advice =
+    "; stop the wrong one, and follow docs/operate/membership.md#two-servers-with-one-id";
 
 std::string text_of(server_id id) { return std::to_string(id.value); }
 
@@ -190,7 +191,8 @@ void handshake::on_refusal(std::string_view payload) {
                               "reason");
   state_ = state::refused;
   failure_ = {told(*what, identity_), what->reason != refusal_reason::not_ready, true,
-              what->reason == refusal_reason::not_a_member};
+              what->reason == refusal_reason::not_a_member,
+              what->reason == refusal_reason::same_id && what->server != identity_.self};
   if (is_probe() && side_ == side::dialed) note_refused_probe(*what);
 }
 
@@ -331,6 +333,7 @@ std::optional<handshake::objection> handshake::last_objection() const {
 std::string handshake::refuse(refusal_reason reason, std::string why) {
   state_ = state::refused;
   failure_ = {std::move(why), reason != refusal_reason::not_ready, false};
+  failure_.is_locked_out = reason == refusal_reason::same_id && other_.from != identity_.self;
   return frame_of(frame_kind::refusal,
                   encode(refusal{reason, own_.least_version, own_.newest_version, identity_.self,
                                  identity_.affiliation.ensemble}));

@@ -110,6 +110,8 @@ public:
     bool worth_a_line = true;  ///< false: what is normal while servers start
     bool by_other_end = false;
     bool is_unlisted = false;  ///< The other end does not list this server as a member.
+    /// A later process has taken the id of the refused end.
+    bool is_locked_out = false;
   };
   [[nodiscard]] const failure& why() const noexcept { return failure_; }
 

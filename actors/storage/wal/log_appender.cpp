@@ -23,7 +23,8 @@ log_appender::log_appender(wal_context& context, data_directory& directory,
       writer_(std::make_shared<log_writer>(context.ports.disk, directory.instance, found.log.end,
                                            found.log.last, context.settings.direct_writes,
                                            found.tail, directory.format)),
-      releases_(std::make_shared<release_guard>(context.ports.disk, found.identity)),
+      releases_(std::make_shared<release_guard>(context.ports.disk, found.identity,
+                                                found.snapshot || found.log.last.zxid != zxid{})),
       pace_(context.settings.reactor_sync) {}
 
 void log_appender::append(messages::append& message) {

@@ -211,7 +211,8 @@ history_verdict delay_for_answers(const evidence::ensemble& found) {
   return {};
 }
 
-/// Empty voters begin a new ensemble without asking observers, which may have the only copy.
+/// Empty voters begin a new ensemble without asking observers, which may have the only copy. A
+/// server that the list of members lacks counts as an observer.
 history_verdict judge_observers(const evidence::ensemble& found, const member_pointers& with_data) {
   const auto observes = [&found](const evidence::member* other) {
     return std::ranges::find(found.observers, other->server) != found.observers.end();
@@ -220,11 +221,11 @@ history_verdict judge_observers(const evidence::ensemble& found, const member_po
   if (auto delay = delay_for_answers(found); !delay.allows() || with_data.empty()) return delay;
   const auto name = server_name(with_data.front()->server);
   return {history_action::wait, "only_observer_has_data",
-          "no reachable voter has data, but the observer " + name +
+          "no reachable voter has data, but the observer or unlisted " + name +
               " does. Leave its data as it is. Start the other voters, mount their disks, or "
-              "correct node.data_dir. If their data is lost, follow docs/operate/ensembles.md, "
-              "\"Recover from the loss of a majority\", with " +
-              name + " as the survivor"};
+              "correct node.data_dir and the option members. If their data is lost, follow "
+              "docs/operate/ensembles.md, \"Recover from the loss of a majority\", with " +
+              name + " as the survivor. To begin with an empty tree instead, stop " + name};
 }
 
 history_verdict judge_empty_member(const evidence::ensemble& found) {

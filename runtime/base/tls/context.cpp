@@ -9,6 +9,7 @@
 #include <troupe/base/tls_probe.hpp>
 
 #include "runtime/base/internal/c_locale.hpp"
+#include "runtime/base/internal/revocation_gaps.hpp"
 #include "runtime/base/tls/cipher_suites.hpp"
 #include "runtime/base/tls/decode.hpp"
 
@@ -86,6 +87,20 @@ public:
     if (is_client && names_.ca.empty()) SSL_CTX_set_default_verify_paths(ssl());
     ERR_clear_error();
     return std::make_shared<const context>(std::move(state_));
+  }
+
+  std::vector<std::string> authorities_without_crl() && {
+    std::vector<std::string> found;
+    if (names_.crl.empty() || load_identity() || load_authorities() || load_crls()) return found;
+    for (const auto& authority : authorities_) {
+      auto* const ca = authority.get();
+      if (validity_error(ca, now_) || has_crl(ca) || has_signed_authority(ca)) continue;
+      // Successive CAs often have the same name.
+      found.push_back(java_name(X509_get_subject_name(ca)) + ", valid from " +
+                      format_utc(to_wall_time(X509_get0_notBefore(ca))));
+    }
+    ERR_clear_error();
+    return found;
   }
 
 private:
@@ -266,6 +281,22 @@ private:
     return std::nullopt;
   }
 
+  [[nodiscard]] bool has_crl(X509* ca) const {
+    return std::ranges::any_of(state_->revocation_lists, [&](const auto& list) {
+      return X509_NAME_cmp(X509_CRL_get_issuer(list.get()), X509_get_subject_name(ca)) == 0 &&
+             X509_CRL_verify(list.get(), X509_get0_pubkey(ca)) == 1;
+    });
+  }
+
+  [[nodiscard]] bool has_signed_authority(X509* ca) const {
+    const auto is_intermediate = [&](const certificate_ptr& other) {
+      return X509_check_ca(other.get()) != 0 && X509_self_signed(other.get(), 1) != 1 &&
+             X509_verify(other.get(), X509_get0_pubkey(ca)) == 1;
+    };
+    return std::ranges::any_of(authorities_, is_intermediate) ||
+           std::ranges::any_of(chain_, is_intermediate);
+  }
+
   const settings& names_;
   const settings& contents_;
   wall_time now_;
@@ -314,6 +345,10 @@ result<shared_context> context::load_for_client(const settings& names) {
   if (!read) return read.error();
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return context_loader{*read, {std::chrono::duration_cast<milliseconds>(now).count()}}.load(true);
+}
+
+std::vector<std::string> authorities_without_crl(const files& from, wall_time now) {
+  return context_loader{from, now}.authorities_without_crl();
 }
 
 result<shared_context> load_probe_context() {

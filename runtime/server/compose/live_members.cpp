@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "runtime/server/compose/health/judge.hpp"
 #include "runtime/server/compose/health/wording.hpp"
 
 namespace troupe::compose {
@@ -57,6 +58,19 @@ plan with_live_members(plan running, const plan& edited, const member_report::va
     }
   }
   return running;
+}
+
+std::string unlisted_voters(const plan& running, const member_report::values& status) {
+  const auto* const peers = running.find_type(tcp_peer_type);
+  // The list of a member that does not serve may be the outdated one.
+  if (peers == nullptr || health::text_in(status, "serving") != "true") return {};
+  const auto quorum = health::voters_in(status);
+  std::string ids;
+  for (const auto voter : quorum.voters()) {
+    if (!peers->options.addresses("members").contains(voter.value))
+      ids += (ids.empty() ? "" : ", ") + std::to_string(voter.value);
+  }
+  return ids;
 }
 
 }  // namespace troupe::compose

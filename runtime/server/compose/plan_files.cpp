@@ -1,4 +1,5 @@
 #include "runtime/server/compose/plan_files.hpp"
+#include "runtime/base/internal/revocation_gaps.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -37,20 +38,32 @@ void examine_file(const std::string& option, const std::filesystem::path& path,
   values.set(option + sdk::file_contents_suffix, std::move(contents));
 }
 
-/// Loads the TLS files as a listener would at its start.
+void warn_about_missing_crls(const planned_component& component, const tls::files& files,
+                             wall_time now, findings& found) {
+  for (const auto& authority : tls::authorities_without_crl(files, now)) {
+    found.add(sdk::severity::warning, component,
+              {"tls_crl",
+               component.name + ".tls_crl has no revocation list from the CA (" + authority +
+                   "), so the server rejects every certificate that this CA has signed",
+               "append a list from that CA to the file, or remove the CA from tls_ca"});
+  }
+}
+
+/// Loads the TLS files as a listener would at its start. Adds warnings to `found`.
 std::optional<sdk::option_problem> check_tls_files(const planned_component& component,
-                                                   const std::filesystem::path& data_dir) {
+                                                   const std::filesystem::path& data_dir,
+                                                   findings& found) {
   const auto& values = component.options;
   auto options = sdk::tls_options::of(values);
   if (options.mode == sdk::tls_mode::off) return std::nullopt;
   for (const auto& [option, member] : sdk::tls_file_options)
     if (values.has(option)) options.files.*member = data_dir / values.text(option);
   const auto files = tls::read_files(options.files);
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const auto loaded =
-      files ? tls::context::load(*files, {std::chrono::duration_cast<milliseconds>(now).count()})
-            : files.error();
+  const auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
+  const wall_time now{std::chrono::duration_cast<milliseconds>(since_epoch).count()};
+  const auto loaded = files ? tls::context::load(*files, now) : files.error();
   if (loaded) {
+    warn_about_missing_crls(component, *files, now, found);
     const bool as_client = options.client_certificates != tls::client_certificates::none;
     for (const auto& port : component.declared.ports) {
       if (port.member_host.empty()) continue;
@@ -118,7 +131,7 @@ void check_files(plan& checked, const config::deployment_file& file, named_files
     std::vector<sdk::option_problem> problems;
     if (type.check) problems = type.check(values);
     if (has_listener_options(type)) {
-      if (auto problem = check_tls_files(component, checked.data_dir))
+      if (auto problem = check_tls_files(component, checked.data_dir, found))
         problems.push_back(std::move(*problem));
     }
     if (problems.empty()) warn_about_unreadable_files(component, values, found);

@@ -8,6 +8,7 @@
 
 #include "runtime/server/compose/describe.hpp"
 #include "runtime/server/compose/health/own_verdict.hpp"
+#include "runtime/server/compose/live_members.hpp"
 #include "runtime/server/compose/members/own_report.hpp"
 #include "runtime/server/compose/port_status.hpp"
 #include "runtime/server/compose/supervisor.hpp"
@@ -236,6 +237,11 @@ role::overview::report supervisor::overview(std::uint64_t token,
   reports_.add_status(all.status);
   if (const auto& errors = reloader_.file_errors(); !errors.empty())
     all.status.emplace_back("deployment_errors", errors);
+  for (const auto& one : all.components) {
+    if (one.role != "broadcast") continue;
+    if (auto ids = unlisted_voters(plan_, one.facts); !ids.empty())
+      all.status.emplace_back("unlisted_voters", std::move(ids));
+  }
   return all;
 }
 

@@ -78,6 +78,7 @@ class Rise(LevelCase):
         self.restart(ensemble, 1, TRIMMED_LOG)
         self.restart(ensemble, 2, TRIMMED_LOG)
         self.expect_obstacle(ensemble, "member 3 has max_level")
+        self.expect_obstacle(ensemble, f"ends the way back to release 0.{HELD_LEVEL}.0")
         self.expect_level(ensemble, HELD_LEVEL)
         self.assertEqual(int(self.ask(ensemble, 1, "status")["feature_level"]), HELD_LEVEL)
 
@@ -126,7 +127,19 @@ class Rise(LevelCase):
             self.create(server.address, [])
             self.assertEqual(marked_level(server.data_dir), level)
             self.assertEqual(server.stop(), 0)
+            self.assertEqual(server.log().count("downgrade_blocked"), level - 3)
         self.assertEqual(server.log().count("downgrade_impossible"), 2)
+
+    def test_only_a_rise_logs_the_end_of_the_way_back(self):
+        ensemble = self.ensemble([HOLD])
+        self.create(ensemble.address(1), range(3))
+        self.expect_level(ensemble, HELD_LEVEL)
+        for number in ensemble.ports:
+            self.assertNotIn("downgrade_blocked", ensemble.log_path(number).read_text())
+        for number in ensemble.ports:
+            self.restart(ensemble, number)
+        for number in ensemble.ports:
+            self.wait_for_log(ensemble, number, "downgrade_blocked")
 
     def test_the_removal_of_an_empty_container_marks_a_single_server(self):
         """The decisions of recipes would record the level first."""

@@ -105,7 +105,8 @@ class Teams(FindingsCase):
     def check_doctor(self):
         words = ["doctor", "--ignore", "disk"]
         self.assertRegex(self.access.troupe(*words).stdout,
-                         "(?s)^OK: .*The job ann-etl has failed. The job bob-etl has failed.")
+                         "(?s)^OK: the servers are healthy, but this needs attention: "
+                         ".*The job ann-etl has failed. The job bob-etl has failed.")
         screen, terminal = pty.openpty()
         self.addCleanup(os.close, screen)
         self.addCleanup(os.close, terminal)

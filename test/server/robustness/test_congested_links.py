@@ -145,6 +145,20 @@ class DefaultTimeouts(Congested):
 
     timing = DEFAULT
 
+    def test_a_slow_link_is_not_logged_as_a_wrong_clock(self):
+        def lag_behind(member, direction):
+            def seems_ahead():
+                return int(self.ensemble.facts(member, "tree")["clock_skew_ms"]) > 7000
+            with self.network.congest(member, direction, self.timing.delay_s):
+                wait_until(lambda: seems_ahead() or self.had_election(), "a lagging time",
+                           DEADLINE_S, POLL_S)
+                if self.had_election():
+                    return False
+            self.wait_until_ready()
+            self.assertEqual(self.count_logged("clock_skewed"), 0)
+            return True
+        self.check(lag_behind, "follower", "in")
+
 
 if __name__ == "__main__":
     network.enter()

@@ -293,6 +293,22 @@ class SingleServer(TlsCase):
                 self.assertRegex(checked.stderr, message)
                 self.assertNotIn("hunter2", checked.stderr)
 
+    def test_check_names_a_ca_without_a_revocation_list(self):
+        def warnings():
+            checked = run(servers.troupe_program(), "check", "troupe.yaml", cwd=self.folder)
+            self.assertEqual(checked.returncode, 0, checked.stderr)
+            return re.findall(r"native.tls_crl has no revocation list from the CA \((CN=\w+)",
+                              checked.stdout + checked.stderr)
+        self.assertEqual(warnings(), [])
+        (self.folder / "next").mkdir()
+        added = [Authority(self.folder / "next", name) for name in ("other", "ca")]
+        with self.ca.pem.open("ab") as trusted:
+            trusted.writelines(authority.pem.read_bytes() for authority in added)
+        self.assertEqual(warnings(), ["CN=other", "CN=ca"])
+        with (self.folder / "crl.pem").open("ab") as lists:
+            lists.writelines(authority.crl() for authority in added)
+        self.assertEqual(warnings(), [])
+
 
 class WithIoThreads(SingleServer):
     # These cases test the files and the handshake, in which I/O threads have no part.
@@ -301,6 +317,7 @@ class WithIoThreads(SingleServer):
     test_openssl_connects_with_versions_1_2_and_1_3_only = None
     test_pkcs12_and_encrypted_keys = None
     test_check_reports_faulty_files = None
+    test_check_names_a_ca_without_a_revocation_list = None
 
     def start(self, *settings):
         super().start("runtime.io_threads=4", *settings)

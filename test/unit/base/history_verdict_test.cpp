@@ -205,7 +205,7 @@ std::vector<row> peer_rows() {
       {"incomplete_survey", delay, members(imported(earlier), {silent(contact::untried)})},
       {"", proceed, members(imported(earlier), {silent(contact::loading)})},
       {"incomplete_survey", delay, observed({peer(empty()), silent(contact::untried)})},
-      {"only_observer_has_data", wait, observed({peer(empty()), peer(old)}), "observer server 3"},
+      {"only_observer_has_data", wait, observed({peer(empty()), peer(old)}), "server 3 does"},
       {"", proceed, observed({peer(empty()), gone})},
       {"", proceed, observed({peer(old), peer(old)})},
       {"superseded", refuse, members(old, {gone, proven(replacing)}), "writes after zxid 0x7"},

@@ -333,6 +333,15 @@ TEST_CASE("doctor shows an application's trouble, and stays ok", "[doctor]") {
   CHECK(outline(result) == "info recipe 1");
   CHECK(result.level == severity::ok);
   CHECK(result.findings.at(0).name == "lock_stuck");
+  CHECK_THAT(result.summary, StartsWith("the servers are healthy, but this needs attention: "));
+}
+
+TEST_CASE("doctor words a finding of several members in the singular", "[doctor]") {
+  patient state;
+  state.members[1].report.reset();
+  state.members[2].report.reset();
+  state.members[1].sends_reports = state.members[2].sends_reports = true;
+  CHECK_THAT(diagnose(state).summary, StartsWith("each of members 2, 3: has sent no current"));
 }
 
 TEST_CASE("doctor does not blame TLS if the server closes the connection", "[doctor]") {

@@ -90,6 +90,8 @@ TEST_CASE("health: every kind of finding has a cause and advice", "[health]") {
       {{{"broadcast", "last_current", "unknown"}}, "serving: observer_stale"},
       {{{"process", "member_unlinked:2", "true"}}, "serving: link_down"},
       {{{"process", "member_differences", "2"}}, "serving: members_differ"},
+      {{{"process", "unlisted_voters", "4, 5"}}, "serving: members_outdated"},
+      {{{"peer", "duplicate_id:2", "db-9"}}, "serving: duplicate_id"},
       {{{"tree", "level_awaits", "2"}}, "serving: level_blocked"},
       {{{"recipe", "data_upgrade", "failed"}}, "serving: recipe_upgrade_failed"},
       {{{"recipe", "outdated_members", "2"}}, "serving: recipe_outdated"},

@@ -131,14 +131,17 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
     pair.acceptor.own.self = server_id{3};
     pair.begin();
     at_acceptor = "the other server has the same id as this server, 3; correct node.id or members";
-    at_dialer = "another server also has the id 3; stop the wrong one, then restart the other";
+    at_dialer = "another server also has the id 3; stop the wrong one, and follow "
+                "docs/operate/membership.md#two-servers-with-one-id";
   }
   SECTION("one that was followed by another process of the same id") {
     pair.acceptor.rules.superseded = {1003};
     pair.begin();
     at_acceptor = "two servers have the id 3: the older one is still running, although a newer "
-                  "one has connected; stop the wrong one, then restart the other";
-    at_dialer = "another server also has the id 3; stop the wrong one, then restart the other";
+                  "one has connected; stop the wrong one, and follow "
+                  "docs/operate/membership.md#two-servers-with-one-id";
+    at_dialer = "another server also has the id 3; stop the wrong one, and follow "
+                "docs/operate/membership.md#two-servers-with-one-id";
   }
   talk(pair.dialer, pair.acceptor);
   CHECK(pair.acceptor->why() == at_acceptor);

@@ -41,6 +41,9 @@ public:
   /// The skew that a quorum of the voters has. Without one, the leader's own skew counts.
   void set_quorum_skew(milliseconds skew);
   [[nodiscard]] std::optional<milliseconds> quorum_skew() const;
+  /// Whether the leader's time may have arrived late. The wall clock then seems to be ahead.
+  void set_may_lag(bool value);
+  [[nodiscard]] bool may_lag() const;
 
 private:
   static constexpr milliseconds rounding{1};
@@ -51,6 +54,7 @@ private:
   mutable wall_time latest_;         ///< The latest result of `read` since `set`.
   clock_steps steps_;
   std::optional<milliseconds> quorum_skew_;
+  bool may_lag_ = false;
 };
 
 /// The same as the functions of `deployment.time`. Without one, they read the local wall clock.

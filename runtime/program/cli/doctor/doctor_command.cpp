@@ -18,11 +18,9 @@ std::string readable_headline(const finding& problem) {
   return problem.sentences.empty() ? headline_of(problem) : problem.sentences;
 }
 
-/// The summary begins with the first finding's headline.
 std::string readable_summary(const diagnosis& result) {
   if (result.findings.empty()) return result.summary;
-  const auto& first = result.findings.front();
-  return readable_headline(first) + result.summary.substr(headline_of(first).size());
+  return summary_of(result, readable_headline(result.findings.front()));
 }
 
 std::string diagnosis_text(const diagnosis& result) {

@@ -150,6 +150,32 @@ void check_members(judgement& judged) {
   }
 }
 
+void check_listed_members(judgement& judged) {
+  const auto ids = text_in(judged.report.status, "unlisted_voters");
+  if (ids.empty()) return;
+  judged.add("members_outdated", severity::warning,
+             "`members` in its deployment file lacks voters (" + ids +
+                 "), so with an empty data directory it could found a second ensemble",
+             "list the servers of `troupe member list` in that file, and run `troupe reload` on "
+             "the member. See docs/operate/membership.md#files-and-the-stored-list");
+}
+
+void check_duplicate_ids(judgement& judged) {
+  for (const auto& [name, host] : status_of_role(judged.report, "peer")) {
+    if (!name.starts_with("duplicate_id:")) continue;
+    auto& found = judged.add(
+        "duplicate_id", severity::critical,
+        "is locked out, because a second server has started with its id",
+        "stop the wrong server, such as a cloned host. It may have acknowledged writes that the "
+        "real member lacks, so a restart is not enough: while the other members serve, stop the "
+        "real member, move its data directory away, and start it with an empty one. See "
+        "docs/operate/membership.md#two-servers-with-one-id");
+    found.member = member_in(name);
+    if (!host.empty() && !judged.known.is_public)
+      found.detail = "the second server has connected from " + host;
+  }
+}
+
 /// Only the leader's list of members is certainly in force.
 void check_redundancy(judgement& judged) {
   if (text_in(judged.broadcast, "mode") != "leader") return;
@@ -166,6 +192,8 @@ void judge_ensemble(judgement& judged) {
   check_staleness(judged);
   check_followers(judged);
   check_members(judged);
+  check_listed_members(judged);
+  check_duplicate_ids(judged);
   check_redundancy(judged);
 }
 

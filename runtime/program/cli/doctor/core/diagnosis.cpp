@@ -203,12 +203,17 @@ diagnosis diagnose(const ensemble_state& state, const std::vector<std::string>& 
     result.summary = summary_without_findings(state, ignored, result.level_text);
     return result;
   }
-  result.summary = headline_of(findings.front());
-  if (findings.size() > 1)
-    result.summary += " (and " + count_text(std::ssize(findings) - 1, "more finding") + ")";
   if (findings.front().level != severity::info) result.level = findings.front().level;
   result.findings = std::move(findings);
+  result.summary = summary_of(result, headline_of(result.findings.front()));
   return result;
+}
+
+std::string summary_of(const diagnosis& result, const std::string& headline) {
+  const auto more = std::ssize(result.findings) - 1;
+  return (result.level == severity::ok ? "the servers are healthy, but this needs attention: "
+                                       : "") +
+         headline + (more > 0 ? " (and " + count_text(more, "more finding") + ")" : "");
 }
 
 std::string_view name_of(check source) { return check_names.at(static_cast<std::size_t>(source)); }
@@ -219,7 +224,10 @@ int exit_code_of(severity level) {
 }
 
 std::string headline_of(const finding& problem) {
-  return (problem.members.empty() ? "" : members_text(problem.members) + ": ") + problem.message;
+  if (problem.members.empty()) return problem.message;
+  // A message has one member as its subject.
+  return (problem.members.size() > 1 ? "each of " : "") + members_text(problem.members) + ": " +
+         problem.message;
 }
 
 }  // namespace troupe::cli::doctor

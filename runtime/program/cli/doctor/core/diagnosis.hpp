@@ -30,5 +30,7 @@ std::string_view name_of(check source);
 int exit_code_of(severity level);
 /// The finding's members and its message.
 std::string headline_of(const finding& problem);
+/// The summary of a diagnosis with findings. `headline` words the first one.
+std::string summary_of(const diagnosis& result, const std::string& headline);
 
 }  // namespace troupe::cli::doctor
