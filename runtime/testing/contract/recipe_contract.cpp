@@ -1,6 +1,7 @@
 #include <troupe/testing/recipe_contract.hpp>
 
 #include <algorithm>
+#include <iostream>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -54,6 +55,19 @@ public:
   }
 
 private:
+  /// Runs the checks that `version` of the contract has added. For a recipe with an earlier
+  /// version, their violations become notices.
+  void since_version(unsigned version, const std::function<void()>& checks) {
+    const auto earlier = violations_.size();
+    checks();
+    if (contract_.version >= version) return;
+    for (auto index = earlier; index < violations_.size(); ++index) {
+      std::cerr << "notice: recipe contract of " << contract_.mount << ": " << violations_[index]
+                << " (this fails the test once the contract has `.version = " << version << "`)\n";
+    }
+    violations_.resize(earlier);
+  }
+
   void run(const char* check, const std::function<void()>& body, const std::string& options = {}) {
     check_ = check;
     method_ = "(setup)";

@@ -21,7 +21,8 @@ recipe_contract contract_of(const std::string& plugin, const std::string& option
   return {.plugins = library_of(plugin),
           .mount = "/" + plugin,
           .component = "type: recipe." + plugin + (options.empty() ? "" : ", ") + options,
-          .samples = {}};
+          .samples = {},
+          .version = 2};
 }
 
 void require_contract(const recipe_contract& contract) {

@@ -64,6 +64,9 @@ struct recipe_contract {
   std::vector<std::string> idempotent = {};
   /// Results that are fencing tokens, such as "join/token". They must grow across a restore.
   std::vector<std::string> tokens = {};
+  /// The version of the contract that the recipe must keep. A check of a later version only prints
+  /// a notice to standard error, so that a new release fails no existing test. The latest is 2.
+  unsigned version = 1;
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for
