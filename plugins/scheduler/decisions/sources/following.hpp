@@ -25,8 +25,8 @@ std::string first_follower(book& with, const std::string& job);
 void follow(book& with, const job_definition& job);
 void unfollow(book& with, const job_definition& job);
 
-/// Hands the end of a run to the job's followers, which start their runs in later decisions. The end
-/// stays undecided for a follower that is quarantined, or whose search does not fit this decision.
+/// Hands the end of a run to the job's followers, which start their runs in later decisions. The
+/// end stays undecided for a follower that is quarantined, or whose search exceeds this decision.
 void tell_followers(book& with, const std::string& job, const std::string& run);
 
 /// Handles the timer of such ends: decides the oldest ones.
