@@ -92,6 +92,9 @@ sections:
     recipe_hangs:
       meaning: A [handler](../extend/plugin-faults.md) exceeded its recipe's `watchdog`; the process exits.
       action: Fix the named plugin.
+    recipe_message_anonymous:
+      meaning: The recipe at `mount` sent a message without a sender. Access control refuses such messages.
+      action: Fix the plugin, so that it [names a sender](../extend/handlers.md#acting-in-another-recipe).
     recipe_slow:
       meaning: A handler has run for `limit_ms`, and its thread serves no client meanwhile.
       action: Check the machine's load and swapping, or split the handler's work.

@@ -2,6 +2,7 @@
 
 #include <exception>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include <troupe/base/health.hpp>
@@ -13,6 +14,9 @@ namespace troupe::sdk::faults {
 namespace {
 
 constexpr const char* advice = "fix the plugin, and restart the server";
+constexpr const char* sender_advice =
+    "set the message's `sender` to the caller (`txn.caller()`, or `txn.acting_caller` for a stored "
+    "one) or to `sdk::as_server`";
 
 /// A guard's fault is blamed on the path, so that a repeated write is recognised.
 quarantine::handler_run guard_run(std::string_view name, std::string_view path) {
@@ -71,15 +75,41 @@ public:
     const handler_scope running{*owner_, handler_kind::hook, "receive"};
     const auto& call = running.handler().call;
     gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}});
-    if (!checks_senders_) tree.require(owner_->mount, {}, grant_write, message.sender);
-    if (has_restore_hook_ && !message.check_only)
-      leader::require_restores_handled(tree, owner_->mount);
-    return inner_->receive(tree, message);
+    if (message.sender) return deliver(tree, message);
+    const auto sending_mount = running.outer() ? running.outer()->handler().owner->mount : "";
+    note_anonymous(sending_mount);
+    try {
+      return deliver(tree, message);
+    } catch (const decision_refused& refusal) {
+      if (refusal.error() != error_code::no_auth) throw;
+      throw decision_refused{error_code::no_auth,
+                             "the message from " + sending_mount + " has no sender, so " +
+                                 owner_->mount + " refuses it; " + sender_advice + " (" +
+                                 refusal.what() + ")",
+                             refusal.about()};
+    }
   }
   std::vector<std::string> elsewhere() const override { return elsewhere_; }
   std::string_view name() const noexcept override { return name_; }
 
 private:
+  bool deliver(decision_tree& tree, const recipe_message& message) const {
+    if (!checks_senders_) tree.require(owner_->mount, {}, grant_write, message.sender);
+    if (has_restore_hook_ && !message.check_only)
+      leader::require_restores_handled(tree, owner_->mount);
+    return inner_->receive(tree, message);
+  }
+
+  /// Such a message works only until access control is switched on, so the log names it earlier.
+  void note_anonymous(const std::string& sending_mount) const {
+    if (!anonymous_senders_.insert(sending_mount).second) return;
+    log::warning("recipe_message_anonymous",
+                 {{"mount", sending_mount},
+                  {"receiver", owner_->mount},
+                  {"effect", "with access control, the receiver refuses such messages"},
+                  {"do", sender_advice}});
+  }
+
   /// A restart of the recipe would throw again, and repeated failures stop the server.
   void quarantine_for(const std::string& thrown) {
     failure_ = "the guard of " + owner_->mount +
@@ -104,6 +134,8 @@ private:
   const std::string name_;
   std::vector<std::string> elsewhere_;
   std::string failure_;  ///< Empty unless `elsewhere` has thrown.
+  /// The mounts that the log has named. Only the tree's thread uses it.
+  mutable std::set<std::string> anonymous_senders_;
 };
 
 }  // namespace

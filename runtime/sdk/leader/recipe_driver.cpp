@@ -6,12 +6,12 @@
 #include <kj/common.h>
 
 #include <troupe/sdk/reconfigure.hpp>
+#include <troupe/sdk/txn.hpp>
 
 #include "runtime/sdk/acl_inheritance.hpp"
 #include "runtime/sdk/faults/exception_text.hpp"
 #include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/leader/release_ticket.hpp"
-#include "runtime/sdk/server_identity.hpp"
 
 namespace troupe::sdk::detail {
 
@@ -39,7 +39,7 @@ recipe_driver::recipe_driver(recipe_actor& actor, component_context& context, bl
       lead_(mount_, context.ports.timers,
             [this](read_op op) {
               coordinator_.send(role::coordinator::read{
-                  client_, next_token_, {}, server_identity(), std::move(op)});
+                  client_, next_token_, {}, as_server, std::move(op)});
               return next_token_++;
             }),
       admission_(context.options),

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/sdk/txn.hpp>
 
 #include "runtime/sdk/quarantine/documents.hpp"
 #include "runtime/sdk/quarantine/wording.hpp"
-#include "runtime/sdk/server_identity.hpp"
 
 namespace troupe::sdk::quarantine {
 namespace {
@@ -121,7 +121,7 @@ void keeper::probe_own_faults() {
   if (probed_.empty()) return;
   probe_token_ = link_.next_token();
   link_.coordinator.send(role::coordinator::read{
-      link_.client, probe_token_, {}, server_identity(), exists_op{profile_->mount}});
+      link_.client, probe_token_, {}, as_server, exists_op{profile_->mount}});
 }
 
 /// A stall in a recipe that no client uses leaves the tree unchanged.
@@ -136,7 +136,7 @@ void keeper::replicate() {
   if (!write) return;
   write_token_ = link_.next_token();
   link_.coordinator.send(role::coordinator::write{
-      link_.client, write_token_, {}, server_identity(), *std::move(write)});
+      link_.client, write_token_, {}, as_server, *std::move(write)});
 }
 
 /// The reporter keeps the file of a fatal fault until the znode has the fault.

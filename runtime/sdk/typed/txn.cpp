@@ -264,6 +264,22 @@ void txn::send(recipe_message message) {
   if (!message.check_only) ++writes_;
 }
 
+void txn::log(sdk::log::level level, std::string_view event,
+              std::initializer_list<sdk::log::field> fields) {
+  if (!sdk::log::writes(level)) return;
+  // A field only views its key, which may end with the handler.
+  std::vector<std::pair<std::string, std::string>> copies;
+  for (const auto& [key, value] : fields)
+    copies.emplace_back(key, value);
+  after_commit([level, name = std::string{event}, owned = std::move(copies)] {
+    std::vector<sdk::log::field> views;
+    views.reserve(owned.size());
+    for (const auto& [key, value] : owned)
+      views.emplace_back(key, value);
+    sdk::log::write(level, name, views);
+  });
+}
+
 void txn::follow_tree(bool wanted) {
   const auto cursor = typed::tree_cursor(*this);
   if (!wanted)

@@ -2,6 +2,9 @@
 #include <algorithm>
 #include <utility>
 
+#include <nlohmann/json.hpp>
+
+#include <troupe/base/delegation.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/txn.hpp>
 
@@ -49,6 +52,38 @@ void txn::require_at_parent(const znode& node, permission wanted) {
 
 void txn::require_grant(const znode& node, std::int32_t wanted) {
   require_object(node, {}, wanted);
+}
+
+// ---------------------------------------------------------------- stored callers
+
+/// The text is a JSON array of pairs: `[["token","3f9a1c0b7d2e4a68"],["user","ann"]]`.
+std::string txn::stored_caller() const {
+  auto pairs = nlohmann::json::array();
+  if (caller_) {
+    for (const auto& [scheme, id] : *caller_)
+      if (scheme != delegate_scheme) pairs.push_back(nlohmann::json::array({scheme, id}));
+  }
+  return pairs.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+identities txn::acting_caller(std::string_view stored) const {
+  const auto is_identity = [](const nlohmann::json& pair) {
+    return pair.is_array() && pair.size() == 2 && pair[0].is_string() && pair[1].is_string();
+  };
+  const auto pairs = nlohmann::json::parse(stored, nullptr, false);
+  if (!pairs.is_array() || !std::all_of(pairs.begin(), pairs.end(), is_identity)) {
+    refuse(error_code::marshalling_error,
+           "a stored caller of " + mount_.path() + " is corrupt; delete the record that has it");
+  }
+  std::vector<identity> subjects;
+  for (const auto& pair : pairs)
+    subjects.push_back({pair[0].get<std::string>(), pair[1].get<std::string>()});
+  auto acting = acting_identities(policy(), subjects);
+  if (policy().is_revoked(acting)) {
+    refuse(error_code::no_auth, "the login of the caller that " + mount_.path() +
+                                    " has stored is revoked; repeat its call with a valid login");
+  }
+  return acting;
 }
 
 // ---------------------------------------------------------------- lists

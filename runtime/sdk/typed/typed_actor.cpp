@@ -11,7 +11,6 @@
 #include "runtime/sdk/json/error_results.hpp"
 #include "runtime/sdk/leader/recipe_driver.hpp"
 #include "runtime/sdk/quarantine/recipe_gate.hpp"
-#include "runtime/sdk/server_identity.hpp"
 #include "runtime/sdk/typed/legacy_calls.hpp"
 #include "runtime/sdk/typed/mount_hooks.hpp"
 #include "runtime/sdk/typed/object_survey.hpp"
@@ -289,7 +288,7 @@ std::uint64_t typed_actor::read_changes(const std::set<std::string>& subtrees,
   const bool own = subtrees.size() == 1 && prefix == mount();
   tree_.send(role::tree::read_changes{
       self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
-      server_identity(), own ? page_of_changes_bytes : page_of_tree_bytes,
+      as_server, own ? page_of_changes_bytes : page_of_tree_bytes,
       after ? start::after : start::now,
       std::vector<std::string>(std::next(subtrees.begin()), subtrees.end()), !own, !own});
   return last_token_;

@@ -153,16 +153,23 @@ public:
 };
 
 /// Data that one recipe hands to another within a single transaction: a message for a queue, or the
-/// parameters of a job's run. The views are valid during the call.
+/// parameters of a job's run. The receiver either refuses it in that transaction, or acts on it.
+/// The views are valid during the call.
 struct recipe_message {
   std::string_view mount;   ///< Of the receiving recipe.
-  std::string_view target;  ///< A name that the receiver defines, such as that of a queue.
-  std::string_view id;      ///< Unique for the sender: 1 to 64 letters, digits, `_` and `-`.
-  std::string_view data;
-  identities sender;        ///< The receiver checks its ACLs against these.
-  bool check_only = false;  ///< The receiver only checks the target and the permission.
-  /// The receiver may add functions that run after the commit. May be null.
+  std::string_view target;  ///< The name of the queue, topic, job or other object in that recipe.
+  /// The key of a job's run: UTF-8 text of 1 to 256 bytes. All senders and clients share a job's
+  /// keys, and a key that is in use starts no second run. Queues and topics ignore the id.
+  std::string_view id = {};
+  std::string_view data = {};
+  /// The receiver checks its grants and ACLs against these: `txn.caller()`, `txn.acting_caller` or
+  /// `sdk::as_server`. Null is an anonymous client, also in a timer.
+  identities sender = {};
+  bool check_only = false;  ///< The receiver only checks the target, the permission and the size.
+  /// The receiver may add functions that run after the commit. May be null. `txn::send` sets it.
   std::vector<std::function<void()>>* after_commit = nullptr;
+  /// A job with `overlap: forbid` drops the message while it is busy, instead of letting it wait.
+  bool is_droppable = false;
 };
 
 /// The lowest hard limits among the quotas that are enforced at a path.

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +15,7 @@
 #include <capnp/generated-header-support.h>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/metrics.hpp>
 
 namespace troupe::sdk {
@@ -45,6 +48,11 @@ private:
 [[nodiscard]] std::string sortable_name(std::uint64_t number, std::size_t digits = 20);
 /// Returns a znode name of 32 characters for any key, by a cryptographic hash.
 [[nodiscard]] std::string hashed_name(std::string_view key);
+
+/// The identity of the server, which has every grant and passes every ACL. Use it as the sender of
+/// a message only if no caller chooses the target.
+inline const identities as_server =
+    std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
 
 /// A refusal that tells the caller which limit it has exceeded.
 class limit_refusal : public decision_refused {
@@ -91,8 +99,14 @@ public:
   [[nodiscard]] const znode& mount() const noexcept { return mount_; }
   /// The caller's session. Zero for a call without one, and in handlers of timers and changes.
   [[nodiscard]] session_id session() const noexcept { return session_; }
-  /// The caller's identities. Null in handlers of timers and changes, which act as the server.
+  /// The caller's identities. Null in handlers of timers and changes, which have no caller.
   [[nodiscard]] const identities& caller() const noexcept { return caller_; }
+  /// The caller as a text for later work. Store it below `private_data()`, where no client can
+  /// read or forge it.
+  [[nodiscard]] std::string stored_caller() const;
+  /// The identities with which to act now for a `stored_caller`. They outlive a token that expires
+  /// or is rotated. Refuses with `no_auth` if the token, certificate or user has been revoked.
+  [[nodiscard]] identities acting_caller(std::string_view stored) const;
   /// Calendar time, for dates. It steps when the servers' clocks are set.
   [[nodiscard]] wall_time now() const { return tree_.now(); }
   /// Calendar time without its steps. Use it for stored deadlines and for ages.
@@ -218,7 +232,8 @@ public:
   /// Stores the call's results for its retries even if the call changes nothing, at the cost of a
   /// write. For a call whose delayed copy could do harm after the caller's next call.
   void keep_results() noexcept { keeps_results_ = true; }
-  /// Lets another recipe act on a message in this transaction. Its refusal refuses the call.
+  /// Hands a message to another recipe in this transaction. The receiver's refusal refuses the
+  /// call; a message that commits takes effect. Always set its `sender`.
   void send(recipe_message message);
 
   // ---------------------------------------------------------------- later work
@@ -229,6 +244,12 @@ public:
   void count(const counter& series, std::uint64_t amount = 1) {
     after_commit([series, amount] { series.add(amount); });
   }
+  /// Writes an event to the server's log after the commit: `txn.log("sold", {{"seats", 2}})`.
+  void log(std::string_view event, std::initializer_list<sdk::log::field> fields = {}) {
+    log(sdk::log::level::info, event, fields);
+  }
+  void log(sdk::log::level level, std::string_view event,
+           std::initializer_list<sdk::log::field> fields = {});
   /// Commits the changes so far, and runs the call's handler again at once. Each run must make
   /// progress. For a call that has to clear away more than one transaction can.
   /// A handler that only reads passes its position to the next run as `note`.
