@@ -1,5 +1,4 @@
-#include <troupe/testing/recipe_contract.hpp>
-
+// Runs all checks of the recipe contract.
 #include <algorithm>
 #include <iostream>
 #include <optional>
@@ -8,6 +7,7 @@
 #include <utility>
 
 #include <troupe/sdk/log.hpp>
+#include <troupe/testing/recipe_contract.hpp>
 
 #include "runtime/testing/contract/abandoned_calls.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
