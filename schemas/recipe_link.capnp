@@ -37,6 +37,9 @@ struct RecipeCall {
   # Set if the call accompanies the resume of `session`. The receiver then refuses the call unless
   # the session is alive. Sent from feature level 7 on.
   sessionPassword @14 :Data;
+  # The ensemble's elapsed time in microseconds when the sender received the call. 0: not stated.
+  arrival @15 :UInt64;
+  cancelled @16 :Bool;           # The sender repeats a cancelled call, and `cancel` follows.
 }
 
 struct RecipeCaller {

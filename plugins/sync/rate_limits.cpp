@@ -1,33 +1,15 @@
-#include <map>
+#include <algorithm>
 #include <utility>
 
 #include <troupe/sdk/foreign_znodes.hpp>
 
 #include "core/token_bucket.hpp"
-#include "core/waiting_line.hpp"
 #include "methods.hpp"
 
 namespace synchronization {
 namespace {
 
 constexpr const char* refill_timer = "refill";
-/// Stands for a wait without limit, and cannot overflow a deadline.
-constexpr std::int64_t endless_wait_ms = std::int64_t{1} << 60U;
-
-/// Used only inside transactions, which share one thread. Like the waiting calls themselves, the
-/// lines last for one leader's epoch.
-class waiting_lines {
-public:
-  waiting_line& of(const sdk::txn& txn, const std::string& name) {
-    if (std::exchange(epoch_, txn.id().epoch()) != txn.id().epoch()) lines_.clear();
-    return lines_[name];
-  }
-  void erase(const std::string& name) { lines_.erase(name); }
-
-private:
-  std::uint32_t epoch_ = 0;
-  std::map<std::string, waiting_line> lines_;  ///< By rate limit.
-};
 
 /// One rate limit within one transaction. The public znode only carries the ACL.
 class bucket_store {
@@ -80,18 +62,9 @@ public:
     timer_.clear();
   }
 
-  /// A cancelled call delays no other one before the bucket has a token.
-  [[nodiscard]] std::int64_t next_probe_ms() const {
-    return std::max(txn_.elapsed().ms + waiting_line::probe_period_ms, bucket.time_of(1));
-  }
-
-  void timer_fired(waiting_line& line) {
+  void timer_fired() {
     cancel_timer();
-    line.probe(txn_.elapsed().ms);
-    if (line.empty())
-      save();
-    else
-      wake_by(next_probe_ms());
+    save();
   }
 
   void write_limit(api::Rate::Builder limit) const {
@@ -159,31 +132,24 @@ void set_rate_limit(sdk::txn& txn, const settings& options, Sync::SetRateLimitPa
   store.save();
 }
 
-void acquire(sdk::txn& txn, const settings& options, waiting_lines& lines,
-             Sync::AcquireParams::Reader params, Sync::AcquireResults::Builder results) {
+void acquire(sdk::txn& txn, const settings& options, Sync::AcquireParams::Reader params,
+             Sync::AcquireResults::Builder results) {
   bucket_store store{txn, view_of(params.getName())};
   store.require_exists(troupe::permission_write);
   const auto tokens = checked("tokens", params.getTokens(), "the rate limit's burst",
                               store.bucket.burst, store.root);
-  auto& line = lines.of(txn, store.root.name());
-  const waiting_line::request call{txn.session().value, params.getCall().getRequestId(), tokens};
-  const auto needed = line.tokens_ahead_of(call, txn.elapsed().ms) + tokens;
+  const auto needed = static_cast<std::int64_t>(txn.amount_ahead(store.record)) + tokens;
   results.setGranted(store.bucket.available() >= needed && store.bucket.take(tokens));
   results.setAvailable(store.bucket.available());
   if (results.getGranted()) {
-    line.leave(call);
     txn.count(options.rate_granted);
     return store.save();
   }
   const auto due_ms = store.bucket.time_of(std::min(needed, token_bucket::max_tokens));
   results.setRetryAfterMs(due_ms - txn.elapsed().ms);
-  if (needed > tokens) store.wake_by(store.next_probe_ms());
-  const auto wait_ms = params.getCall().getTimeoutMs();
-  if (wait_ms == 0) return txn.count(options.rate_denied);
-  line.wait(call, txn.elapsed().ms +
-                      (wait_ms < 0 ? endless_wait_ms : std::min(wait_ms, endless_wait_ms)));
+  if (params.getCall().getTimeoutMs() == 0) return txn.count(options.rate_denied);
   if (needed == tokens) store.wake_by(due_ms);
-  txn.wait_for(store.record, sdk::wake::one);
+  txn.wait_for(store.record, sdk::wake::one, static_cast<std::uint64_t>(tokens));
 }
 
 void get_rate_limit(sdk::txn& txn, Sync::GetRateLimitParams::Reader params,
@@ -195,20 +161,18 @@ void get_rate_limit(sdk::txn& txn, Sync::GetRateLimitParams::Reader params,
 }
 
 /// Returns false if the record has more stray children than one transaction removes.
-bool remove_bucket(sdk::txn& txn, waiting_lines& lines, bucket_store& store) {
+bool remove_bucket(sdk::txn& txn, bucket_store& store) {
   store.cancel_timer();
-  lines.erase(store.root.name());
   return txn.remove_some(store.record);
 }
 
-void delete_rate_limit(sdk::txn& txn, waiting_lines& lines,
-                       Sync::DeleteRateLimitParams::Reader params,
+void delete_rate_limit(sdk::txn& txn, Sync::DeleteRateLimitParams::Reader params,
                        Sync::DeleteRateLimitResults::Builder /*results*/) {
   bucket_store store{txn, view_of(params.getName())};
   require_delete(txn, store.root);
   if (!store.is_corrupt) store.require_exists(troupe::permission_delete);
   sdk::require_no_children(txn, store.root);
-  if (!remove_bucket(txn, lines, store)) return txn.run_again();
+  if (!remove_bucket(txn, store)) return txn.run_again();
   txn.remove(store.root);
 }
 
@@ -229,25 +193,19 @@ void list_rate_limits(sdk::txn& txn, Sync::ListRateLimitsParams::Reader params,
 
 orphan_remover serve_rate_limits(sdk::recipe& recipe, const shared_settings& options) {
   using methods = Sync::Client;
-  const auto lines = std::make_shared<waiting_lines>();
   recipe.serve(&methods::setRateLimitRequest, options, set_rate_limit);
-  recipe.serve(&methods::acquireRequest,
-               [options, lines](sdk::txn& txn, auto params, auto results) {
-                 acquire(txn, *options, *lines, params, results);
-               });
+  recipe.serve(&methods::acquireRequest, options, acquire);
   recipe.serve(&methods::getRateLimitRequest, get_rate_limit);
   recipe.serve(&methods::listRateLimitsRequest, list_rate_limits);
-  recipe.serve(&methods::deleteRateLimitRequest, [lines](sdk::txn& txn, auto params, auto results) {
-    delete_rate_limit(txn, *lines, params, results);
+  recipe.serve(&methods::deleteRateLimitRequest, delete_rate_limit);
+  recipe.on_timer(refill_timer, [](sdk::txn& txn, const std::string& name) {
+    if (bucket_store store{txn, name}; store.exists) store.timer_fired();
   });
-  recipe.on_timer(refill_timer, [lines](sdk::txn& txn, const std::string& name) {
-    if (bucket_store store{txn, name}; store.exists) store.timer_fired(lines->of(txn, name));
-  });
-  return [lines](sdk::txn& txn, std::string_view name) {
+  return [](sdk::txn& txn, std::string_view name) {
     const auto root = listed_child(txn.mount() / rate_limits_znode, name);
     if (txn.find(root)) return;
     bucket_store store{txn, root};
-    remove_bucket(txn, *lines, store);
+    remove_bucket(txn, store);
   };
 }
 

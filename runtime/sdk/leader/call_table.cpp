@@ -42,6 +42,7 @@ open_call& call_table::add(role::recipe::call message) {
   const auto number = next_number_++;
   auto& call = calls_.try_emplace(calls_.end(), number)->second;
   call.id = number;
+  call.arrival = message.arrival != 0 ? message.arrival : stamps_.next(elapsed_());
   call.interface_id = message.interface_id;
   call.method = message.method;
   auto& attempt = call.attempts[number];
@@ -50,6 +51,7 @@ open_call& call_table::add(role::recipe::call message) {
   attempt.identity = identity_of_call(message);
   attempt.from = std::move(message.from);
   attempt.caller_number = message.number;
+  attempt.cancelled = message.is_cancelled;
   attempt.call = {number,
                   message.capability,
                   message.session,
@@ -86,7 +88,12 @@ void call_table::join(open_call& later, open_call& earlier) {
 
 void call_table::submit(open_call& call) {
   apply(call, call_event::submit);
-  call.progress.runner = call.preferred_attempt().number;
+  auto& progress = call.progress;
+  progress.runner = call.preferred_attempt().number;
+  if (progress.place)
+    progress.place->set_abandoned(false);
+  else
+    progress.place = std::make_shared<line_place>(lines_, call.order());
 }
 
 void call_table::take_outcome(open_call& call) { apply(call, call_event::outcome); }
@@ -98,12 +105,22 @@ void call_table::park(open_call& call) {
       std::ranges::none_of(call.attempts, [](const auto& entry) { return entry.second.cancelled; }),
       "a cancelled attempt is answered before its call parks");
   apply(call, call_event::park);
-  waiters_.add(*call.progress.waits_for, call.id);
+  if (call.progress.waits_for->how == wake::one)
+    ++parked_in_line_;
+  else
+    waiters_.add(*call.progress.waits_for, call.order());
 }
 
 void call_table::unpark(open_call& call) {
   apply(call, call_event::unpark);
-  waiters_.remove(*call.progress.waits_for, call.id);
+  remove_waiter(call);
+}
+
+void call_table::remove_waiter(const open_call& call) {
+  if (call.progress.waits_for->how == wake::one)
+    --parked_in_line_;
+  else
+    waiters_.remove(*call.progress.waits_for, call.order());
 }
 
 void call_table::end_attempt(std::uint64_t number) {
@@ -116,11 +133,11 @@ void call_table::end_attempt(std::uint64_t number) {
 
   const auto last = call->state;
   apply(*call, call_event::end);
-  if (last == call_state::parked) waiters_.remove(*call->progress.waits_for, call->id);
+  if (last == call_state::parked) remove_waiter(*call);
   if (call->key) by_key_.erase(*call->key);
   const auto entry = calls_.extract(call->id);
   TROUPE_CHECK(!calls_.empty() || (attempts_ == 0 && by_caller_.empty() && per_session_.empty() &&
-                                   by_key_.empty() && joined_.empty() && waiters_.empty()),
+                                   by_key_.empty() && joined_.empty() && !has_waiters()),
                "no index outlasts the calls");
   if (on_end_) on_end_(entry.mapped(), last);
 }
@@ -140,6 +157,7 @@ std::vector<call_attempt> call_table::end_all() {
   std::vector<call_attempt> ended;
   ended.reserve(attempts_);
   for (auto& [id, call] : std::exchange(calls_, {})) {
+    if (call.progress.place) call.progress.place->close();
     for (auto& [number, attempt] : call.attempts)
       ended.push_back(std::move(attempt));
   }
@@ -151,6 +169,7 @@ std::vector<call_attempt> call_table::end_all() {
   by_key_.clear();
   joined_.clear();
   waiters_.clear();
+  parked_in_line_ = 0;
   return ended;
 }
 
@@ -178,12 +197,26 @@ call_attempt* call_table::find_attempt(std::uint64_t number) {
 }
 
 open_call* call_table::find_oldest_waiter(std::string_view path, wake how) {
+  if (how == wake::one) {
+    const auto id = parked_in_line_ > 0 ? lines_->head(path) : std::nullopt;
+    auto* const head = id ? find(*id) : nullptr;
+    return head != nullptr && head->state == call_state::parked ? head : nullptr;
+  }
   const auto id = waiters_.oldest(path, how);
   if (!id) return nullptr;
   auto* const call = find(*id);
   TROUPE_CHECK(call != nullptr && call->state == call_state::parked,
                "only parked calls are among the waiters");
   return call;
+}
+
+open_call* call_table::take_new_head() {
+  while (const auto id = lines_->take_new_head()) {
+    auto* const call = find(*id);
+    if (call != nullptr && call->state == call_state::parked && call->progress.place->has_turn())
+      return call;
+  }
+  return nullptr;
 }
 
 std::optional<std::uint64_t> call_table::number_of(const role::recipe::caller& from,

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +19,7 @@
 #include <troupe/sdk/txn.hpp>
 
 #include "runtime/sdk/call_key.hpp"
+#include "runtime/sdk/leader/wait_lines.hpp"
 
 namespace troupe::sdk::leader {
 
@@ -27,8 +29,8 @@ enum class call_state : std::uint8_t {
   queued,    ///< The call waits for the recipe's watch or for its turn. No handler has seen it.
   handling,  ///< The recipe's code has the call, and takes the next step.
   deciding,  ///< The call's one decision is in progress.
-  parked,    ///< The call is in the queue of `waits_for`, and has no decision in progress.
-  woken,     ///< The call has left that queue, and waits for its turn to run again.
+  parked,    ///< The call waits for `waits_for`, and has no decision in progress.
+  woken,     ///< The call must run again, and waits for a slice of time.
   ended,     ///< The call has no attempt left, and is not in the table.
 };
 
@@ -38,7 +40,7 @@ enum class call_event : std::uint8_t {
   submit,   ///< A decision begins.
   outcome,  ///< The decision has ended.
   park,     ///< The handler waits for a change.
-  unpark,   ///< That change, another attempt or the end of the wait makes the call run again.
+  unpark,   ///< That change, its turn, another attempt or the end of the wait makes it run again.
   end,      ///< The last attempt was answered, refused or forgotten.
 };
 
@@ -98,18 +100,22 @@ struct call_progress {
   blob results = {};                        ///< Of the last run.
   std::vector<required_grant> grants = {};  ///< Of the last run.
   std::string note = {};                    ///< From the `run_again` of the last run.
+  std::shared_ptr<line_place> place = {};   ///< Set before the first run.
 };
 
 /// A call has one decision at a time, one place among the waiters, and one outcome. Only
 /// `call_table` changes `state`, `key` and the set of attempts.
 struct open_call {
-  std::uint64_t id = 0;  ///< The number of its first attempt.
+  std::uint64_t id = 0;       ///< The number of its first attempt.
+  std::uint64_t arrival = 0;  ///< The stamp of its first attempt.
   std::uint64_t interface_id = 0;
   std::uint16_t method = 0;
   call_state state = call_state::queued;
   std::optional<call_key> key = {};                     ///< Set if later attempts can join.
   std::map<std::uint64_t, call_attempt> attempts = {};  ///< By number. Empty only when `ended`.
   call_progress progress = {};
+
+  [[nodiscard]] wait_order order() const noexcept { return {arrival, id}; }
 
   /// For a loop that may end attempts. The call is destroyed with its last attempt.
   [[nodiscard]] absl::InlinedVector<std::uint64_t, 2> attempt_numbers() const {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <troupe/base/round_robin_queue.hpp>
+#include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/recipe.hpp>
 
 #include "runtime/sdk/leader/call_admission.hpp"
@@ -122,7 +123,7 @@ private:
   leader::leadership lead_;
   leader::restore_runner restores_{*this};
   leader::call_admission admission_;
-  leader::call_table calls_;
+  leader::call_table calls_{[this] { return elapsed_now(context_); }};
   leader::call_responder responder_;
   leader::pending_decisions decisions_;
   leader::outage_watch outages_{context_.ports.clock, context_.ports.timers, decisions_};

@@ -1,5 +1,6 @@
 #include "runtime/sdk/typed/call_runner.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <troupe/base/check.hpp>
@@ -30,7 +31,11 @@ call_runner::call_runner(leader::call_table& calls, leader::call_responder& resp
   calls_.set_end_listener([this](const open_call& call, call_state last) { ended(call, last); });
 }
 
-call_runner::~call_runner() { calls_.set_end_listener({}); }
+call_runner::~call_runner() {
+  calls_.set_end_listener({});
+  for (const auto& [id, place] : abandoned_)
+    place->close();
+}
 
 // ---------------------------------------------------------------- running
 
@@ -38,6 +43,10 @@ void call_runner::begin(std::uint64_t attempt, std::size_t handler, std::int64_t
                         const std::optional<call_key>& key) {
   auto* const arrived = calls_.find(attempt);
   TROUPE_CHECK(arrived != nullptr, "a handler gets an open call");
+  // A typed call holds no capability, so the repetition of a cancelled call has nothing to release.
+  if (arrived->attempts.at(attempt).cancelled)
+    return responder_.refuse(attempt, error_code::operation_timeout,
+                             "the call was cancelled, and may have taken effect before that");
   const bool may_wait = timeout_ms != 0;
   if (timeout_ms > 0 && timeout_ms <= max_timeout_ms) {
     arrived->attempts.at(attempt).deadline =
@@ -68,13 +77,18 @@ void call_runner::run_if_open(std::uint64_t id) {
 
 void call_runner::finished(std::uint64_t id, const decided<run_result>& outcome) {
   woken_.finished(id);
-  auto* const call = calls_.find(id);
-  if (call == nullptr) return;
-  calls_.take_outcome(*call);
-  if (outcome.value != nullptr)
-    succeeded(*call, *outcome.value);
-  else
-    failed(*call, outcome);
+  if (auto* const call = calls_.find(id)) {
+    calls_.take_outcome(*call);
+    if (outcome.value == nullptr)
+      failed(*call, outcome);
+    else if (outcome.value->skipped)
+      skipped(*call);
+    else
+      succeeded(*call, *outcome.value);
+  } else if (const auto entry = abandoned_.extract(id)) {
+    entry.mapped()->close();
+  }
+  wake_new_heads();
 }
 
 void call_runner::succeeded(open_call& call, const run_result& result) {
@@ -101,6 +115,15 @@ void call_runner::succeeded(open_call& call, const run_result& result) {
   if (result.changed && progress.waits_for && progress.waits_for->how == wake::one_per_child)
     progress.waits_for.reset();  // The call has used the change that woke it.
   answer_all(call);
+}
+
+/// A retry may have joined the call since its other attempts were cancelled.
+void call_runner::skipped(open_call& call) {
+  const auto id = call.id;
+  call.progress.runner = 0;  // No handler has checked the permissions of that attempt.
+  for (const auto attempt : call.attempt_numbers())
+    if (call.attempts.at(attempt).cancelled) answer(call, attempt);
+  run_if_open(id);
 }
 
 void call_runner::failed(open_call& call, const decided<run_result>& outcome) {
@@ -132,7 +155,11 @@ void call_runner::park(open_call& call) {
     if (!grants.empty()) responder_.audit_as(attempt, grants.front().path);
     responder_.require_grants(attempt, grants);
   }
-  if (calls_.find(id) != nullptr) calls_.park(call);
+  if (calls_.find(id) == nullptr) return;
+  calls_.park(call);
+  // The calls ahead may have left during the decision.
+  if (call.progress.waits_for->how == wake::one && call.progress.place->has_turn())
+    wake_in_slice(call);
 }
 
 bool call_runner::unpark(open_call& call) {
@@ -144,6 +171,8 @@ bool call_runner::unpark(open_call& call) {
   return true;
 }
 
+/// The head of a line needs no further run if it has a decision in progress: changes and outcomes
+/// arrive in the order of the history, so that decision sees the change.
 void call_runner::changed(const recipe_change& change) {
   if (!calls_.has_waiters()) return;
   const auto parent = parent_path(change.path);
@@ -163,6 +192,18 @@ void call_runner::wake_waiters(std::string_view path, wake how) {
   }
 }
 
+void call_runner::wake_in_slice(open_call& call) {
+  if (unpark(call)) woken_.add(call.progress.waits_for->path, call.id, call.progress.results);
+}
+
+/// A head whose login is revoked ends in `unpark`. The flag keeps a line of those from recursing.
+void call_runner::wake_new_heads() {
+  if (std::exchange(is_waking_heads_, true)) return;
+  while (auto* const head = calls_.take_new_head())
+    wake_in_slice(*head);
+  is_waking_heads_ = false;
+}
+
 void call_runner::end_wait(std::uint64_t attempt) {
   auto* const call = calls_.find_by_attempt(attempt);
   TROUPE_CHECK(call != nullptr, "a deadline ends with its attempt");
@@ -171,7 +212,7 @@ void call_runner::end_wait(std::uint64_t attempt) {
   if (call->state != call_state::parked) return;
   if (!progress.keeps_results) return answer_all(*call);
   // A last run stores the results, so that a delayed attempt does not repeat the effect.
-  if (unpark(*call)) woken_.add(progress.waits_for->path, call->id, progress.results);
+  wake_in_slice(*call);
 }
 
 // ---------------------------------------------------------------- ending
@@ -179,10 +220,12 @@ void call_runner::end_wait(std::uint64_t attempt) {
 void call_runner::cancel(std::uint64_t attempt) {
   auto* const call = calls_.find_by_attempt(attempt);
   if (call == nullptr) return;
-  if (call->state == call_state::deciding)
-    call->attempts.at(attempt).cancelled = true;
-  else
-    answer(*call, attempt);
+  if (call->state != call_state::deciding) return answer(*call, attempt);
+  call->attempts.at(attempt).cancelled = true;
+  // A woken call has the results of its last run for an answer, and needs no other run.
+  if (call->progress.waits_for &&
+      std::ranges::all_of(call->attempts, [](const auto& entry) { return entry.second.cancelled; }))
+    call->progress.place->set_abandoned(true);
 }
 
 void call_runner::answer(const open_call& call, std::uint64_t attempt) {
@@ -197,11 +240,20 @@ void call_runner::answer_all(const open_call& call) {
     answer(call, attempt);
 }
 
-/// If the call had been woken, what it has left of the change may be enough for the next one.
 void call_runner::ended(const open_call& call, call_state last) {
   const auto& wait = call.progress.waits_for;
-  if (wait && last != call_state::parked && wait->how != wake::all)
+  const auto& place = call.progress.place;
+  if (!place) return;
+  if (wait && last == call_state::deciding) {
+    place->set_abandoned(true);
+    abandoned_.emplace(call.id, place);
+  } else {
+    place->close();
+  }
+  // If the call had been woken, what it has left of the change may be enough for the next one.
+  if (wait && last != call_state::parked && wait->how == wake::one_per_child)
     wake_waiters(wait->path, wait->how);
+  wake_new_heads();
 }
 
 }  // namespace troupe::sdk::typed

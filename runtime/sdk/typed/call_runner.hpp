@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +30,7 @@ struct run_result {
   std::string note = {};
   bool keeps_results = false;
   bool recalled = false;  ///< The results come from the retry store.
+  bool skipped = false;   ///< The handler has not run, because the call was abandoned.
 };
 
 /// Joins attempts, runs calls, parks and wakes them, and answers all attempts of a call with one
@@ -62,11 +65,15 @@ private:
   void run(leader::open_call& call);
   void run_if_open(std::uint64_t id);
   void succeeded(leader::open_call& call, const run_result& result);
+  void skipped(leader::open_call& call);
   void failed(leader::open_call& call, const decided<run_result>& outcome);
   void park(leader::open_call& call);
   /// Returns false if the call has ended instead, because the logins of its callers are revoked.
   [[nodiscard]] bool unpark(leader::open_call& call);
   void wake_waiters(std::string_view path, wake how);
+  /// Runs a parked call when `woken_` has time for it.
+  void wake_in_slice(leader::open_call& call);
+  void wake_new_heads();
   void end_wait(std::uint64_t attempt);
   /// Both answer with the results of the last run. The call is destroyed with its last attempt.
   void answer(const leader::open_call& call, std::uint64_t attempt);
@@ -79,6 +86,10 @@ private:
   const submitter submit_;
   woken_calls woken_;
   shared_results results_;
+  /// The places of the calls that have ended during a decision, by id. Each stays in line until its
+  /// outcome, so that a line whose callers all leave has one decision at a time.
+  std::map<std::uint64_t, std::shared_ptr<leader::line_place>> abandoned_;
+  bool is_waking_heads_ = false;
 };
 
 }  // namespace troupe::sdk::typed

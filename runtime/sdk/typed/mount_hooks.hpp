@@ -56,8 +56,10 @@ private:
 class mount_hooks final : public faults::selective_guard {
 public:
   mount_hooks(std::shared_ptr<const recipe::handlers> handlers,
-              std::shared_ptr<const versions::mount_versions> rules)
-      : handlers_(std::move(handlers)), versions_(std::move(rules)), mount_(versions_->mount()) {}
+              std::shared_ptr<const versions::mount_versions> rules,
+              std::shared_ptr<const leader::line_place> last_place)
+      : handlers_(std::move(handlers)), versions_(std::move(rules)), mount_(versions_->mount()),
+        last_place_(std::move(last_place)) {}
 
   [[nodiscard]] bool checks_writes() const noexcept override {
     return handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
@@ -105,6 +107,7 @@ public:
     versions_->admit(tree);
     detail::mount_tree inside{tree, mount_};
     txn in{inside, mount_, {}, message.sender};
+    in.set_place(*last_place_);
     in.run_for_caller([&] { handlers_->message_handler(in, message); }, true);
     if (message.after_commit != nullptr)
       std::ranges::move(in.take_after_commit(), std::back_inserter(*message.after_commit));
@@ -130,6 +133,7 @@ private:
   const std::shared_ptr<const recipe::handlers> handlers_;
   const std::shared_ptr<const versions::mount_versions> versions_;
   const std::string mount_;
+  const std::shared_ptr<const leader::line_place> last_place_;
 };
 
 }  // namespace troupe::sdk::typed

@@ -73,7 +73,8 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
       versions_(std::make_shared<const versions::mount_versions>(context, handlers_->upgrades)),
       tree_(context.wire<role::tree::actor>("tree")),
       remembered_bytes_(context.options.bytes("remembered_bytes")),
-      private_root_(private_znodes::root(mount())) {
+      private_root_(private_znodes::root(mount())),
+      last_place_(detail::recipe_driver::of(*this).calls().last_place()) {
   use_retry_store();
   check_gate_in_decisions();
   check_permissions_in_handlers();
@@ -91,7 +92,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   }
   for (std::size_t i = 0; i < handlers_->methods.size(); ++i)
     serve(handlers_->methods[i].method, [this, i](const recipe_call& call) { begin(i, call); });
-  auto hooks = std::make_shared<mount_hooks>(handlers_, versions_);
+  auto hooks = std::make_shared<mount_hooks>(handlers_, versions_, last_place_);
   if (hooks->checks_writes() || handlers_->token_check) guard(std::move(hooks));
 }
 
@@ -122,9 +123,11 @@ void typed_actor::decide_call(const leader::open_call& open) {
       method->method.name,
       [keep = handlers_, method, call = open.preferred_attempt(), may_wait = open.progress.may_wait,
        kept_results = open.progress.keeps_results, note = open.progress.note, top = mount(),
-       remembered = remembered_bytes_, rules = versions_,
+       place = open.progress.place, remembered = remembered_bytes_, rules = versions_,
        awaits_handover = upgrader_->awaits_handover(), gate = gate()](decision_tree& tree) {
+        if (!place->begin_run()) return run_result{.results = {}, .skipped = true};
         txn in{tree, top, call.session, call.who};
+        in.set_place(*place);
         in.set_previous_note(note);
         call_record record{tree, top, method->method, call};
         auto earlier = record.recall();
@@ -146,6 +149,7 @@ void typed_actor::decide_call(const leader::open_call& open) {
           record.remember(result.results, in.payloads(), result.grants);
           legacy_calls::remember(in, record.options_id(), result.results, remembered);
         }
+        if (!result.runs_again) place->end_run(result.waits_for);
         return result;
       },
       [this, id = open.id, method](const decided<run_result>& outcome) {
@@ -287,9 +291,8 @@ std::uint64_t typed_actor::read_changes(const std::set<std::string>& subtrees,
   const auto& prefix = *subtrees.begin();
   const bool own = subtrees.size() == 1 && prefix == mount();
   tree_.send(role::tree::read_changes{
-      self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}),
-      as_server, own ? page_of_changes_bytes : page_of_tree_bytes,
-      after ? start::after : start::now,
+      self<handle<role::tree::changes>>(), ++last_token_, prefix, after.value_or(zxid{}), as_server,
+      own ? page_of_changes_bytes : page_of_tree_bytes, after ? start::after : start::now,
       std::vector<std::string>(std::next(subtrees.begin()), subtrees.end()), !own, !own});
   return last_token_;
 }
@@ -305,7 +308,7 @@ void typed_actor::take_changes(role::tree::changes& page) {
 void typed_actor::decide(std::string name, work what, completion then) {
   transact(
       name,
-      [name, body = std::move(what), top = mount(), rules = versions_,
+      [name, body = std::move(what), top = mount(), rules = versions_, place = last_place_,
        gate = gate()](decision_tree& tree) {
         rules->admit(tree);
         // The error is temporary, so that a task keeps its work and tries again.
@@ -313,6 +316,7 @@ void typed_actor::decide(std::string name, work what, completion then) {
           throw decision_refused{error_code::throttled, denied->reason};
         const handler_scope running{handler_kind::hook, name};
         txn in{tree, top};
+        in.set_place(*place);
         body(in);
         return in.take_after_commit();
       },

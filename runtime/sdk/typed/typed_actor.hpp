@@ -71,6 +71,7 @@ private:
   const role::tree::actor tree_;
   const std::uint64_t remembered_bytes_;
   const std::string private_root_;
+  const std::shared_ptr<const leader::line_place> last_place_;
   std::optional<call_runner> runner_;
   std::optional<versions::upgrader> upgrader_;
   std::optional<timer_driver> timers_;

@@ -67,7 +67,7 @@ private:
   std::uint64_t arrivals_ = 0;
 
 public:
-  leader::call_table calls;
+  leader::call_table calls{[] { return wall_time{}; }};
   leader::call_responder responder{
       calls, {}, [this](const auto&, const role::recipe::answered& answer) { note(answer); }};
   call_runner runner{calls, responder, *this, [this](const leader::open_call& call) {

@@ -35,12 +35,12 @@ struct table_world {
   }
   open_call& parked(std::uint64_t number) {
     auto& call = started(number);
-    call.progress.waits_for = {"/q", wake::one};
+    call.progress.waits_for = {"/q", wake::one_per_child};
     calls.park(call);
     return call;
   }
 
-  call_table calls;
+  call_table calls{[] { return wall_time{}; }};
   counter quarantined;
   std::vector<role::recipe::answered> sent;
   call_responder responder{calls, quarantined,
@@ -95,11 +95,11 @@ TEST_CASE_METHOD(table_world, "call table: a call that waits again keeps its pla
   auto& second = parked(11);
   CHECK(calls.find_oldest_waiter("/q", wake::all) == nullptr);
   calls.unpark(first);
-  CHECK(calls.find_oldest_waiter("/q", wake::one) == &second);
+  CHECK(calls.find_oldest_waiter("/q", wake::one_per_child) == &second);
   calls.submit(first);
   calls.take_outcome(first);
   calls.park(first);
-  CHECK(calls.find_oldest_waiter("/q", wake::one) == &first);
+  CHECK(calls.find_oldest_waiter("/q", wake::one_per_child) == &first);
   calls.end_attempt(1);
   calls.end_attempt(2);
   CHECK_FALSE(calls.has_waiters());

@@ -23,7 +23,7 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   if (from.scope == retry_scope::caller && from.session) {
     put_text([&](unsigned n) { return call.initKeyedMount(n); }, from.mount);
     call.setMount(from.mount +
-                 " for an Idempotency-Key without a session; install release 0.3.0 or later");
+                  " for an Idempotency-Key without a session; install release 0.3.0 or later");
   } else {
     put_text([&](unsigned n) { return call.initMount(n); }, from.mount);
   }
@@ -37,6 +37,8 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   call.setAnonymous(!from.who);
   call.setRequestId(from.request_id);
   call.setKeepsResults(from.keeps_results);
+  call.setArrival(from.arrival);
+  call.setCancelled(from.is_cancelled);
   if (!from.session_password.empty()) call.setSessionPassword(bytes_of(from.session_password));
   if (!from.who) return;
   auto who = call.initWho(static_cast<unsigned>(from.who->size()));
@@ -103,7 +105,9 @@ remote_call call_of(wire::RecipeCall::Reader from) {
           from.getRequestId(),
           scope,
           from.getKeepsResults(),
-          std::string{view_of(from.getSessionPassword())}};
+          std::string{view_of(from.getSessionPassword())},
+          from.getArrival(),
+          from.getCancelled()};
 }
 
 remote_answer answer_of(wire::RecipeAnswer::Reader from) {

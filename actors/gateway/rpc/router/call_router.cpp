@@ -64,6 +64,8 @@ std::uint64_t call_router::start(call_origin origin, std::string mount, recipe_c
     call.audit = std::make_unique<call_audit>(audit_, protocol, call.mount, call.request);
   }
   call.request.capability = target.number;
+  const auto elapsed = ports_.elapsed();
+  call.request.arrival = elapsed ? stamps_.next(*elapsed) : 0;
   call.caller = std::move(call.request.who);
   call.request.who = with_certificates(call.caller, certificate_ids);
   ++calls_begun_;
@@ -153,6 +155,7 @@ void call_router::run(call_record& call, monotonic_time now) {
   auto attempt = call.request;
   attempt.from = ports_.self();
   attempt.params = attempt_params(call, now);
+  attempt.is_cancelled = call.progress.is_cancelled();
   recipe.send(std::move(attempt));
   if (call.progress.is_cancelled()) send_cancel(call);
 }
@@ -165,7 +168,8 @@ void call_router::forward(call_record& call, peer_route leader, monotonic_time n
   peers_.send(leader, remote_call{call.attempt_id(), call.mount, call.target, request.interface_id,
                                   request.method, attempt_params(call, now), request.session,
                                   request.who, request.request_id, request.scope, true,
-                                  call.resume ? call.resume->password : std::string{}});
+                                  call.resume ? call.resume->password : std::string{},
+                                  request.arrival, call.progress.is_cancelled()});
   if (call.progress.is_cancelled()) send_cancel(call);
 }
 
@@ -334,7 +338,7 @@ void call_router::run_hosted(const call_record& call, remote_call&& message) {
       .send(role::recipe::call{ports_.self(), call.number(), message.target.number,
                                message.interface_id, message.method, std::move(message.params),
                                message.session, std::move(message.who), message.request_id,
-                               message.scope});
+                               message.scope, message.arrival, message.is_cancelled});
   // The recipe has ignored a cancellation that came during the check of the session.
   if (call.progress.is_cancelled()) send_cancel(call);
 }

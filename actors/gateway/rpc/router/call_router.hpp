@@ -16,6 +16,7 @@
 #include "actors/gateway/rpc/router/call_table.hpp"
 #include "actors/gateway/rpc/router/mount_table.hpp"
 #include "actors/gateway/rpc/router/peer_routes.hpp"
+#include "runtime/base/internal/arrival_stamps.hpp"
 
 namespace troupe::rpc {
 
@@ -37,6 +38,8 @@ public:
     std::function<std::uint64_t()> random;
     std::function<monotonic_time()> now;
     session_check check_session = {};
+    /// The ensemble's elapsed time; nothing until this member has learned it.
+    std::function<std::optional<wall_time>()> elapsed = [] { return std::optional<wall_time>{}; };
   };
   /// `audit` is null without an audit log.
   explicit call_router(ports system, std::shared_ptr<sdk::auditor> audit = nullptr)
@@ -46,7 +49,7 @@ public:
   // From this member's callers. A number whose call has ended is ignored.
 
   /// Returns the call's number. The sink may have its answer before that. The router sets the
-  /// request's `from`, `number` and `capability`.
+  /// request's `from`, `number`, `capability` and `arrival`.
   std::uint64_t start(call_origin origin, std::string mount, recipe_capability target,
                       role::recipe::call request, std::unique_ptr<recipe_sink> sink,
                       const std::vector<std::string>& certificate_ids = {},
@@ -146,6 +149,7 @@ private:
   mount_table mounts_;
   peer_routes peers_;
   call_table calls_;
+  arrival_stamps stamps_;
   traffic_meter traffic_;
   std::uint64_t calls_begun_ = 0;
   zxid applied_;

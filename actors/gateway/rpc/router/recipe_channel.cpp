@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/sdk/ensemble_clock.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
@@ -23,9 +24,9 @@ recipe_channel::recipe_channel(const sdk::component_context& context,
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       peers_(context.wire<role::peer::actor>("peer")), ports_(context.ports),
       component_(context.name),
-      router_(std::make_shared<call_router>(router_ports(), std::move(audit))) {}
+      router_(std::make_shared<call_router>(router_ports(context), std::move(audit))) {}
 
-call_router::ports recipe_channel::router_ports() {
+call_router::ports recipe_channel::router_ports(const sdk::component_context& context) {
   return {[this] { return role::recipe::caller{owner_.self()}; },
           [this](server_id to, std::uint64_t link, const recipe_message& message) {
             peers_.send(
@@ -39,7 +40,10 @@ call_router::ports recipe_channel::router_ports() {
           },
           [this] { return ports_.entropy.number(); },
           [this] { return ports_.clock.now(); },
-          owner_.check_session};
+          owner_.check_session,
+          [this, time = sdk::ensemble_clock_of(context)] {
+            return time->is_set() ? std::optional{time->elapsed(ports_.clock)} : std::nullopt;
+          }};
 }
 
 void recipe_channel::attach() {

@@ -50,7 +50,7 @@ public:
   [[nodiscard]] const std::shared_ptr<call_router>& router() const noexcept { return router_; }
 
 private:
-  [[nodiscard]] call_router::ports router_ports();
+  [[nodiscard]] call_router::ports router_ports(const sdk::component_context& context);
   void report_new_era();
   void log_if_missing(server_id from, const std::string& mount);
 

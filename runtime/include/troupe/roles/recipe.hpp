@@ -56,6 +56,11 @@ struct call {
   std::uint64_t request_id = 0;  ///< of the client, the same if it makes the call again; or zero
   /// The origin of `request_id`. Without it, only the id in the call's `CallOptions` counts.
   std::optional<retry_scope> scope = {};
+  /// Orders waiting calls: the ensemble's elapsed time in microseconds when the client's member
+  /// received the call. Each attempt has the same value. Zero: the recipe takes the current time.
+  std::uint64_t arrival = 0;
+  /// The host repeats a cancelled call, only to release what it has acquired. `cancel` follows.
+  bool is_cancelled = false;
 };
 /// The client does not want the call's outcome any more: what it may have got is given back. The
 /// call is answered all the same.
@@ -104,7 +109,7 @@ struct show {
   recipe::caller from;
   std::uint64_t number = 0;
   std::string path;
-  identities caller = {};  ///< Of the HTTP client, for the recipe's permission checks.
+  identities caller = {};               ///< Of the HTTP client, for the recipe's permission checks.
   std::vector<std::string> flags = {};  ///< The query parameters that have no value, or `true`.
 };
 /// The recipe hears of it by a call of method 0 of this interface, which is in no schema and open

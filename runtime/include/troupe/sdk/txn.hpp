@@ -20,6 +20,10 @@
 
 namespace troupe::sdk {
 
+namespace leader {
+class line_place;
+}
+
 /// The path of a znode at or below a recipe's mount.
 class znode {
 public:
@@ -75,10 +79,12 @@ public:
   std::uint16_t code;
 };
 
-/// Which waiting calls a change runs again.
+/// Which waiting calls a change runs again. They run in the order of their first arrival at a
+/// member, also after a leader change.
 enum class wake : std::uint8_t {
   all,
-  one,  ///< The oldest. When that call ends, the next one runs.
+  /// The head of the znode's line. When that call ends, for any reason, the next one runs.
+  one,
   /// The oldest, for each new child and for each change of the znode's own data. The next one runs
   /// only if that call ends without changing anything. For queues.
   one_per_child,
@@ -263,7 +269,15 @@ public:
   /// Commits the changes so far, and runs the handler again when `node` or one of its children
   /// changes, also at a new leader. The handler must therefore find what its earlier runs did. When
   /// the call's time is over, or if it may not wait, the caller gets the results of the last run.
-  void wait_for(const znode& node, wake how = wake::all) { wait_ = {node.path(), how}; }
+  /// `amount` is what the call needs, for the `amount_ahead` of later calls.
+  void wait_for(const znode& node, wake how = wake::all, std::uint64_t amount = 1) {
+    wait_ = {node.path(), how, amount};
+  }
+  /// Whether a call that arrived before this one waits for `node` with `wake::one`. A handler that
+  /// then waits too lets no call overtake. For a timer or a message, every waiting call is earlier.
+  [[nodiscard]] bool has_earlier_waiter(const znode& node) const;
+  /// The sum of the amounts that those calls wait for; by default, their number.
+  [[nodiscard]] std::uint64_t amount_ahead(const znode& node) const;
   /// Stores a timer for the handler `on_timer(name)`, which commits exactly once, after the time
   /// from `now()` to `at` has elapsed. A clock step does not move the timer. Returns an id for
   /// `cancel_timer`. The quotas of `MOUNT/key` count the timer.
@@ -282,7 +296,10 @@ public:
   struct wait {
     std::string path;
     wake how = wake::all;
+    std::uint64_t amount = 1;
   };
+  /// `place` must outlive the run. Without one, no call is earlier.
+  void set_place(const leader::line_place& place) noexcept { place_ = &place; }
   [[nodiscard]] const std::optional<wait>& waits() const noexcept { return wait_; }
   [[nodiscard]] bool runs_again() const noexcept { return next_note_.has_value(); }
   [[nodiscard]] std::string next_note() const { return next_note_.value_or(""); }
@@ -332,6 +349,7 @@ private:
   session_id session_;
   identities caller_;
   std::optional<wait> wait_;
+  const leader::line_place* place_ = nullptr;
   actions after_commit_;
   std::vector<payload> payloads_;
   std::size_t writes_ = 0;
