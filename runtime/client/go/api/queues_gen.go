@@ -72,8 +72,7 @@ func (c Queues) List(ctx context.Context, p QueuesListParams) (QueuesListResult,
 }
 
 // Nack: Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
-// with `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0
-// ignores `permanent`.
+// with `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
 func (c Queues) Nack(ctx context.Context, p QueuesNackParams) (QueuesNackResult, error) {
 	return Send[QueuesNackResult](ctx, c.Caller, c.route("nack", false), p)
 }

@@ -100,8 +100,7 @@ class Queues(_api.Calls[_api.CallerT]):
              reason: str | None = None, receipt: str,
              wait_ms: int | None = None) -> _api.Request[NackResult]:
         """Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
-        with `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0
-        ignores `permanent`.
+        with `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """

@@ -744,7 +744,7 @@ class BacklogFacts:
     scheduled: Those whose start time has not come.
     tenants: The largest tenants, with their waiting and postponed runs.
     """
-    deleting: int
+    deleting: int = 0
     oldest_ms: int
     postponed: int = 0
     runs: int

@@ -83,8 +83,7 @@ public final class Queues {
 
   /**
    * Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
-   * `permanent`, the message becomes a dead letter instead. A leader before release 0.8.0 ignores
-   * `permanent`.
+   * `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
    */
   public NackResult nack(NackParams params) {
     return route("nack", false).send(caller, params, NackResult.class);

@@ -890,7 +890,12 @@ public final class Tasks {
    * @param tenants The largest tenants, with their waiting and postponed runs.
    */
   public record BacklogFacts(long deleting, long oldestMs, long postponed, long runs,
-      long scheduled, List<Amount> tenants) {}
+      long scheduled, List<Amount> tenants) {
+    /** Leaves the components of later releases empty. */
+    public BacklogFacts(long oldestMs, long runs, long scheduled, List<Amount> tenants) {
+      this(0L, oldestMs, 0L, runs, scheduled, tenants);
+    }
+  }
 
   public static final class DescribeRunParams {
     private String job;
@@ -1341,7 +1346,12 @@ public final class Tasks {
     public RerunFailedParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record RerunFailedResult(long evicted, long runs) {}
+  public record RerunFailedResult(long evicted, long runs) {
+    /** Leaves the components of later releases empty. */
+    public RerunFailedResult(long runs) {
+      this(0L, runs);
+    }
+  }
 
   public static final class RunOnceParams {
     private String name;
