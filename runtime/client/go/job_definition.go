@@ -46,6 +46,11 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 			j.client.warnOnce(fmt.Sprintf("job %s has a backoff of %d ms, but its retries wait at most %d ms; "+
 				"raise the task's MaxBackoffMs in Customize", j.Name, *task.BackoffMs, limit))
 		}
+		total := *orDefault(task.TotalTimeoutMs, new(int64))
+		if task.TimeoutMs != nil && total > 0 && *task.TimeoutMs > total {
+			j.client.warnOnce(fmt.Sprintf("job %s has a timeout of %d ms, but its task ends after %d ms; "+
+				"raise TotalTimeout", j.Name, *task.TimeoutMs, total))
+		}
 	}
 	_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
 	if isUnsupported(err) {

@@ -40,11 +40,12 @@ func TestOptionsWithoutEffectGetOneWarning(t *testing.T) {
 		expect(t, must(client.Lock(ctx, "whole", LockOptions{Count: 2})).Release(), nil)
 		expect(t, must(client.Lock(ctx, "pool", LockOptions{Permits: 3, Kind: "read"})).Release(), nil)
 		expect(t, client.Job("slow").Define(ctx, JobOptions{Backoff: time.Hour}), nil)
+		expect(t, client.Job("cut").Define(ctx, JobOptions{Timeout: time.Hour, TotalTimeout: time.Second}), nil)
 		instance := Instance{Address: "127.0.0.1", Port: 80, IntervalMs: api.Ptr[int64](1000)}
 		expect(t, must(client.Service("web").Register(ctx, instance)).Deregister(), nil)
 	}
 	for _, text := range []string{"Count has no effect without Permits", "Kind has no effect with Permits",
-		"its retries wait at most 60000 ms", "IntervalMs has no effect without Check"} {
+		"its retries wait at most 60000 ms", "its task ends after 1000 ms", "IntervalMs has no effect without Check"} {
 		equal(t, count(text), 1)
 	}
 }

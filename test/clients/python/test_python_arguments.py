@@ -65,6 +65,8 @@ class Arguments(PythonCase):
             pass
         with self.expect_warning("a backoff of 3600 s, but its retries wait at most 60 s"):
             self.client.job("slow").define(backoff=3600)
+        with self.expect_warning("a timeout of 600 s, but its task ends after 5 s"):
+            self.client.job("cut").define(timeout=600, total_timeout=5)
 
     def test_a_shorter_session_timeout_is_logged(self):
         with self.assertLogs("troupe", "WARNING") as logged:
@@ -79,7 +81,7 @@ class Arguments(PythonCase):
             client.queue("quiet").take(wait=-0.2, visibility=5).extend()
             client.triggers.define("plain", "/{a}/*", queue="quiet")
             client.service("quiet").register("127.0.0.1", 80, check="ttl", interval=1)
-            client.job("patient").define(backoff=3600, max_backoff=7200)
+            client.job("patient").define(backoff=3600, max_backoff=7200, timeout=600)
         [task] = client.recipe("tasks").describe_job(job="patient")["definition"]["tasks"]
         self.assertEqual((task["backoff_ms"], task["max_backoff_ms"]), (3_600_000, 7_200_000))
 

@@ -12,6 +12,8 @@ public final class UnusedOptions {
     try (var client = Client.connect(arguments[0], options)) {
       client.job("capped").define(slow);
       client.job("patient").define(slow.customize((job, task) -> task.maxBackoffMs(3_600_000)));
+      client.job("cut").define(
+          new JobOptions().timeout(Duration.ofHours(1)).totalTimeout(Duration.ofSeconds(1)));
       client.register(null, new Services.RegisterParams().service("unchecked")
           .address("127.0.0.1").port(80).intervalMs(1000)).close();
     }

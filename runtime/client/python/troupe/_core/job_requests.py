@@ -105,6 +105,9 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
     if task.get("backoff_ms", 0) > max_backoff_ms:
         warn(f"job {name} has a backoff of {task['backoff_ms'] / 1000:g} s, but its retries wait "
              f"at most {max_backoff_ms / 1000:g} s; raise max_backoff")
+    if 0 < task.get("total_timeout_ms", 0) < task.get("timeout_ms", 0):
+        warn(f"job {name} has a timeout of {task['timeout_ms'] / 1000:g} s, but its task ends "
+             f"after {task['total_timeout_ms'] / 1000:g} s; raise total_timeout")
     if max_attempts is not None:
         task["max_attempts"] = max_attempts
     return {"name": name, "max_active": max_active, "backlog": backlog,

@@ -78,13 +78,17 @@ public final class JobOptions {
     if (backoff != null) task.backoffMs(Deadline.millisUp(backoff));
     var job = new Tasks.Job().name(name).tasks(List.of(task)).maxActive(maxActive).backlog(backlog);
     customizer.accept(job, task);
-    warnOfCappedBackoff(name, task);
+    warnOfCappedDurations(name, task);
     return job;
   }
 
-  private static void warnOfCappedBackoff(String name, Tasks.Task task) {
-    record Fields(long backoffMs, Long maxBackoffMs) {}
+  private static void warnOfCappedDurations(String name, Tasks.Task task) {
+    record Fields(long backoffMs, Long maxBackoffMs, long timeoutMs, long totalTimeoutMs) {}
     Fields fields = Codec.decode(Codec.encode(task), Fields.class);
+    if (fields.totalTimeoutMs() > 0 && fields.timeoutMs() > fields.totalTimeoutMs()) {
+      Transport.LOG.log(WARNING, "job " + name + " has a timeout of " + fields.timeoutMs()
+          + " ms, but its task ends after " + fields.totalTimeoutMs() + " ms; raise totalTimeout");
+    }
     long limit = fields.maxBackoffMs() == null ? DEFAULT_MAX_BACKOFF_MS : fields.maxBackoffMs();
     if (fields.backoffMs() <= limit) return;
     Transport.LOG.log(WARNING, "job " + name + " has a backoff of " + fields.backoffMs()
