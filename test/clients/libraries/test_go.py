@@ -17,7 +17,7 @@ import unittest
 from driver import BUILD_DEADLINE_S, DEADLINE_S
 from support import servers, temporary
 from support.case import main
-from support.python_package import PythonCase
+from support.manual_team import ExampleCase
 from support.secure import environment
 
 MODULE = pathlib.Path("runtime/client/go")
@@ -59,7 +59,7 @@ def wait_until(condition, what):
 
 
 @unittest.skipUnless(shutil.which("go") and shutil.which("git"), "go or git is not installed")
-class Manual(PythonCase):
+class Manual(ExampleCase):
 
     @classmethod
     def setUpClass(cls):
@@ -77,7 +77,8 @@ class Manual(PythonCase):
         self.assertIn(MANUAL_SERVER, blocks("go")[0])
         (self.project / "main.go").write_text(blocks("go")[0].replace(MANUAL_SERVER, self.url))
         commands, = blocks("sh")
-        return run("sh", "-ec", commands, cwd=self.project, TROUPE_URL=self.origin.as_uri())
+        return run("sh", "-ec", commands, cwd=self.project, TROUPE_URL=self.origin.as_uri(),
+                   **self.variables)
 
     def build_functions(self):
         source = "\n".join(blocks("go")[1:])
@@ -95,13 +96,16 @@ class Manual(PythonCase):
         path = self.project / f"{name}.txt"
         with path.open("w") as output:
             process = subprocess.Popen([self.project / "functions", name, self.url], stdout=output,
-                                       env=environment({}))
+                                       env=environment(self.variables))
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         yield path.read_text
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(DEADLINE_S), 0)
         self.assertEqual(path.read_text().splitlines()[-1], f"error: {error}")
+
+    def output_of(self, name: str) -> str:
+        return run("./functions", name, self.url, cwd=self.project, **self.variables)
 
     def test_examples(self):
         self.assertEqual(self.install().splitlines()[-1], "error: <nil>")
@@ -142,8 +146,7 @@ class Manual(PythonCase):
 
     def check_route(self):
         self.client.service("api").register("127.0.0.1", 9000)
-        self.assertEqual(run("./functions", "route", self.url, cwd=self.project),
-                         "127.0.0.1:9000\nerror: <nil>\n")
+        self.assertEqual(self.output_of("route"), "127.0.0.1:9000\nerror: <nil>\n")
 
     def check_work(self):
         tasks = self.client.recipe("tasks")
@@ -169,7 +172,7 @@ class Manual(PythonCase):
     def check_order(self):
         with self.running("deliver"):
             for is_new in ("true", "false"):
-                self.assertEqual(run("./functions", "order", self.url, cwd=self.project),
+                self.assertEqual(self.output_of("order"),
                                  f"delivered parcel 7 for acme; new: {is_new}\nerror: <nil>\n")
 
     def check_follow(self):
@@ -193,10 +196,13 @@ class Manual(PythonCase):
         self.assertEqual(service.instances(), [])
 
     def check_count(self):
-        command = (self.project / "functions", "count", self.url)
-        self.assertEqual(run(*command, cwd=self.project), "ready: 0\nerror: <nil>\n")
+        self.assertEqual(self.output_of("count"), "ready: 0\nerror: <nil>\n")
         self.client.queue("new").put("one")
-        self.assertEqual(run(*command, cwd=self.project), "ready: 1\nerror: <nil>\n")
+        self.assertEqual(self.output_of("count"), "ready: 1\nerror: <nil>\n")
+
+
+class ManualOfTeam(Manual):
+    team_examples = "\n".join(blocks("go"))
 
 
 @unittest.skipUnless(shutil.which("go"), "go is not installed")

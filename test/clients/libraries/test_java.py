@@ -14,7 +14,8 @@ from driver import BUILD_DEADLINE_S, DEADLINE_S, DRIVERS, Driver, installed
 from support import servers, temporary
 from support.access import closed_server
 from support.case import Worker, main
-from support.python_package import CuttingProxy, PythonCase, wait_for_claims
+from support.manual_team import ExampleCase
+from support.python_package import CuttingProxy, wait_for_claims
 from support.secure import environment, run_troupe
 
 CASES = pathlib.Path(__file__).resolve().parent / "java" / "Cases.java"
@@ -60,7 +61,7 @@ class Package(unittest.TestCase):
             self.assertLessEqual(len(EXAMPLES[name].splitlines()), 15, name)
 
 
-class Java(PythonCase):
+class JavaCase(ExampleCase):
 
     @classmethod
     def setUpClass(cls):
@@ -95,14 +96,17 @@ class Java(PythonCase):
         self.compile()
         process = self.enterContext(subprocess.Popen(
             ["java", *servers.JVM_FLAGS, "-cp", self.classpath, name], cwd=self.folder,
-            env=environment({}), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr,
-            encoding="utf-8"))
+            env=environment(self.variables), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=stderr, encoding="utf-8"))
         self.addCleanup(process.kill)
         return process
 
     @staticmethod
     def line(process):
         return Worker(process.stdout.readline).finish(2 * DEADLINE_S).strip()
+
+
+class Examples(JavaCase):
 
     def test_every_example_has_a_test(self):
         for name in EXAMPLES:
@@ -196,6 +200,13 @@ class Java(PythonCase):
         self.assertEqual([self.line(program), self.line(program)], ["red became blue", "1"])
         self.assertEqual(program.wait(DEADLINE_S), 0)
 
+
+class ExamplesOfTeam(Examples):
+    team_examples = "\n".join(EXAMPLES.values())
+
+
+class Java(JavaCase):
+
     def test_retries_end_when_the_result_is_gone(self):
         queue, proxy = self.client.queue("gone"), self.proxy()
         queue.put("x" * 2000)
@@ -232,7 +243,7 @@ class Java(PythonCase):
             ["java", *servers.JVM_FLAGS, "-cp", self.classpath,
              CASES.with_name("UnusedOptions.java"), self.url], env=environment({}), check=True,
             capture_output=True, encoding="utf-8", timeout=BUILD_DEADLINE_S).stderr
-        for text in ("instead of 86400000 ms", "its retries wait at most",
+        for text in ("instead of 86400000 ms", "its retries wait at most", "its task ends after",
                      "intervalMs has no effect without check"):
             self.assertEqual(log.count(text), 1, log)
 

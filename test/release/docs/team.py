@@ -1,15 +1,11 @@
 """Runs a page's examples as a team does: on a site from `troupe init`, with the team's token."""
 
 import dataclasses
-import json
-import re
 import shlex
 from pathlib import Path
 
 from page import Example
-
-TEAM = "billing"
-NAMES_PER_ROLE = 50  # A name is one grant for each kind of object, and a role has up to 1,000.
+from support.manual_team import TEAM, access_file
 
 # The examples name plain addresses for HTTP, so that port also admits clients without TLS.
 START_MEMBER = """troupe init {site} --members 127.0.0.1 --host localhost
@@ -27,25 +23,12 @@ KAZOO_LOGIN = ('KazooClient("127.0.0.1:2181", use_ssl=True, ca={ca!r}, '
 TEAM_OUTPUT = {"ip:127.0.0.1": f"user:{TEAM}", "no worker has": "no worker that you may list has"}
 
 
-def access_file(examples: list[Example]) -> str:
-    """The team also gets each name and each top-level znode that the examples spell out.
-
-    A name that a program makes up must begin with the team's own, as it must for a real team.
-    """
-    text = "\n".join(example.text for example in examples)
-    words = sorted(set(re.findall(r"\b[a-z][a-z0-9_-]*\b", text)))
-    paths = sorted(set(re.findall(r"(?<![\w/.])/[a-z]\w*", text)) - {"/troupe", "/zookeeper"})
-    owned = words + paths
-    roles = {f"examples{start}": {"admin": owned[start:start + NAMES_PER_ROLE]}
-             for start in range(0, len(owned), NAMES_PER_ROLE)}
-    return json.dumps({"teams": {TEAM: {"quota": "256MiB", "roles": list(roles)}}, "roles": roles})
-
-
 def as_team(examples: list[Example], site: Path) -> list[Example]:
     """Replaces the page's server, and adapts kazoo's login and the expected output."""
     values = {"site": shlex.quote(str(site)), "team": TEAM}
     login = KAZOO_LOGIN.format(ca=str(site / "ca.pem"), team=TEAM, token=str(site / "team.token"))
-    access = f"cat > {values['site']}/teams.yaml <<'END'\n{access_file(examples)}\nEND\n"
+    teams = access_file("\n".join(example.text for example in examples))
+    access = f"cat > {values['site']}/teams.yaml <<'END'\n{teams}\nEND\n"
     changed = []
     for example in examples:
         if example.action == "server":
