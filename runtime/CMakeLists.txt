@@ -107,7 +107,10 @@ set(directory_sources backup_file.cpp history_swap.cpp machine_ports.cpp new_dir
                       pending_file.cpp restore.cpp restore_at_start.cpp restore_source.cpp
                       stored_history.cpp stored_tree.cpp)
 list(TRANSFORM directory_sources PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/server/offline/")
-add_library(troupe_startup OBJECT ${sources} ${directory_sources})
+# troupe_add_plugin sets the property that the template reads.
+set(names_source "${CMAKE_CURRENT_BINARY_DIR}/generated/default_names.c++")
+file(GENERATE OUTPUT "${names_source}" INPUT server/plugin/default_names.cpp.in)
+add_library(troupe_startup OBJECT ${sources} ${directory_sources} "${names_source}")
 add_custom_target(troupe_sdk_abi DEPENDS "${sdk_abi_header}")
 add_dependencies(troupe_startup troupe_sdk_abi)
 add_dependencies(troupe troupe_sdk_abi)

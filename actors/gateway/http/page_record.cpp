@@ -21,6 +21,13 @@ bool is_restore_command(std::string_view path) {
   return path == "/commands/restore" || path == "/commands/rest";
 }
 
+/// A request for the API or the console arrives here only if the option `api` is off.
+page missing_page(std::string_view path) {
+  if (!is_api_path(path)) return nothing_page();
+  return error_page(404, "the console and the API are off; set `api: true` in the component of "
+                         "type gateway.http");
+}
+
 /// These pages need no login, so invalid credentials count as none.
 page_reader reader_of_page(const access_control& access, connection_identity& connection,
                            const api_headers& headers) {
@@ -157,7 +164,7 @@ void page_record::ask_command(const target& command) {
 
 /// A path without a page of the gateway may be below a recipe's mount.
 void page_record::ask_recipe(identities caller) {
-  if (!gateway_.recipes) return send_page(nothing_page());
+  if (!gateway_.recipes) return send_page(missing_page(request_.target.path));
   role::recipe::show message{role::recipe::caller{gateway_.self}, new_token(), request_.target.path,
                              std::move(caller)};
   for (const auto& [name, value] : request_.target.arguments)
@@ -168,6 +175,8 @@ void page_record::ask_recipe(identities caller) {
 
 void page_record::on_page(page& made) {
   if (state() != request_state::awaiting_page) return;
+  if (made.status == 404 && is_api_path(request_.target.path))
+    return send_page(missing_page(request_.target.path));
   if (request_.target.path != zookeeper_metrics_path) return send_page(std::move(made));
   auto shown = zookeeper_metrics_page(made);
   if (shown.status != 200) return send_page(std::move(shown));

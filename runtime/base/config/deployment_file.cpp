@@ -19,6 +19,12 @@ constexpr std::size_t max_name = 64;
 /// no other server's files, and the error for a relative path shows the cause.
 constexpr const char* absent_data_dir = "/proc/self/node.data_dir-is-not-set";
 
+/// Whether other products list their servers under this key.
+bool names_ensemble(std::string_view key) {
+  return key == "cluster" || key == "ensemble" || key == "members" || key == "peers" ||
+         key == "servers";
+}
+
 /// Reads the parts of a deployment one by one.
 class frame_reader {
 public:
@@ -26,8 +32,7 @@ public:
 
   deployment_file run() {
     if (!check_format()) return {};
-    refuse_unknown_keys(root_, {"troupe", "node", "runtime", "plugins", "components"},
-                        "the deployment", errors_);
+    check_top_keys();
     read_node();
     read_runtime();
     read_plugins();
@@ -36,6 +41,19 @@ public:
   }
 
 private:
+  void check_top_keys() {
+    auto others = root_;
+    std::erase_if(others.entries, [](const auto& entry) { return names_ensemble(entry.key.text); });
+    refuse_unknown_keys(others, {"troupe", "node", "runtime", "plugins", "components"},
+                        "the deployment", errors_);
+    for (const auto& entry : root_.entries) {
+      if (!names_ensemble(entry.key.text)) continue;
+      errors_.error(entry.key.where, "unknown key " + quoted(entry.key.text) + " in the deployment",
+                    "list the members in a component, as in peers: { type: peer.tcp, members: "
+                    "{ 1: HOST:PORT, ... } }; docs/operate/ensembles.md has a whole file");
+    }
+  }
+
   bool check_format() {
     if (!root_.is_mapping()) {
       if (!root_.broken) {

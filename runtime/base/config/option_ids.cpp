@@ -49,6 +49,16 @@ std::optional<std::int64_t> read_id(const located_text& text, report& errors) {
   return std::nullopt;
 }
 
+bool expect_mapping_by_id(const std::string& option, const located_value& value,
+                          const std::string& what, report& errors) {
+  if (value.broken || value.is_null() || value.is_mapping())
+    return expect_shape(value, shape::mapping, option, errors);
+  errors.error(value.where, option + " must be a mapping, but this is " + describe(value.kind),
+               "write `id: " + what + "` for each server, as in " + option +
+                   ": { 1: ..., 2: ... }");
+  return false;
+}
+
 std::optional<sdk::option_value> read_ids(const std::string& option, const located_value& value,
                                           report& errors) {
   const auto list = read_as_list(option, value, errors);
@@ -61,7 +71,7 @@ std::optional<sdk::option_value> read_ids(const std::string& option, const locat
 
 std::optional<sdk::option_value> read_numbers(const sdk::option_spec& spec,
                                               const located_value& value, report& errors) {
-  if (!expect_shape(value, shape::mapping, spec.name, errors)) return std::nullopt;
+  if (!expect_mapping_by_id(spec.name, value, "number", errors)) return std::nullopt;
   std::map<std::int64_t, std::int64_t> result;
   const auto none = spec.minimum.value_or(0) - 1;
   for (const auto& entry : value.entries) {

@@ -15,6 +15,10 @@ namespace troupe::config {
 /// A server id, from 1 to 254.
 std::optional<std::int64_t> read_id(const located_text& text, report& errors);
 
+/// Whether the value is a mapping. `what` names the values of its entries, for the hint.
+bool expect_mapping_by_id(const std::string& option, const located_value& value,
+                          const std::string& what, report& errors);
+
 /// `[1, 2, 3]`, each at most once. From the command line `1,2,3`.
 std::optional<sdk::option_value> read_ids(const std::string& option, const located_value& value,
                                           report& errors);

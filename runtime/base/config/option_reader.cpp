@@ -161,6 +161,8 @@ private:
     std::string hint;
     if (const auto dot = key.text.find('.'); dot != std::string::npos && find(key.text)) {
       hint = "write " + key.text.substr(0, dot) + ": { " + key.text.substr(dot + 1) + ": ... }";
+    } else if (std::ranges::count(type_.needs, key.text, &sdk::need::wire) > 0) {
+      hint = key.text + " is a wire; write wires: { " + key.text + ": COMPONENT }";
     } else if (const auto meant = sdk::nearest(key.text, known); !meant.empty()) {
       hint = "did you mean " + quoted(meant) + "?";
     } else if (type_.options.empty()) {

@@ -104,7 +104,7 @@ std::optional<option_value> read_list(const option_spec& spec, const located_val
 
 std::optional<option_value> read_addresses(const option_spec& spec, const located_value& value,
                                            report& errors) {
-  if (!expect_shape(value, shape::mapping, spec.name, errors)) return std::nullopt;
+  if (!expect_mapping_by_id(spec.name, value, "address", errors)) return std::nullopt;
   std::map<std::int64_t, sdk::address> result;
   for (const auto& entry : value.entries) {
     if (entry.key.text.empty()) continue;

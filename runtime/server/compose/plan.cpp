@@ -14,6 +14,25 @@ namespace {
 constexpr const char* types_hint =
     "`troupe describe` lists the types; add --plugin NAME for a plugin's types";
 
+bool has_all_options(const sdk::component_type& type, const config::component_entry& entry) {
+  return std::ranges::all_of(entry.options.entries, [&](const auto& given) {
+    return std::ranges::any_of(type.options, [&](const sdk::option_spec& spec) {
+      return spec.name.substr(0, spec.name.find('.')) == given.key.text;
+    });
+  });
+}
+
+/// Returns the type that an unknown one stands for, or an empty string. If the entry's options fit
+/// only one of several types with its prefix, such as `election.`, they outweigh the spelling.
+std::string intended_type(const config::component_entry& entry, const sdk::catalog& types) {
+  const auto prefix = entry.type.text.substr(0, entry.type.text.find('.')) + '.';
+  auto related = types.all();
+  std::erase_if(related, [&](const auto* type) { return !type->name.starts_with(prefix); });
+  const auto unfit =
+      std::erase_if(related, [&](const auto* type) { return !has_all_options(*type, entry); });
+  return unfit > 0 && related.size() == 1 ? related.front()->name : types.suggest(entry.type.text);
+}
+
 /// @param incomplete a plugin is missing, so that a type may be unknown because of that.
 const sdk::component_type* find_type(const config::component_entry& entry,
                                      const sdk::catalog& types, bool incomplete,
@@ -27,7 +46,7 @@ const sdk::component_type* find_type(const config::component_entry& entry,
   }
   const auto* type = types.find(entry.type.text);
   if (type == nullptr) {
-    const auto meant = types.suggest(entry.type.text);
+    const auto meant = intended_type(entry, types);
     // A shared prefix such as `recipe.` alone makes no typo likely.
     const auto own_part = [](const std::string& name) { return name.substr(name.find('.') + 1); };
     if (incomplete && sdk::nearest(own_part(entry.type.text), {own_part(meant)}).empty())

@@ -6,6 +6,7 @@
 
 #include <troupe/sdk/component_context.hpp>
 
+#include "runtime/server/plugin/default_names.hpp"
 #include "runtime/server/plugin/gate.hpp"
 #include "runtime/server/plugin/library.hpp"
 #include "runtime/server/plugin/linked.hpp"
@@ -66,7 +67,8 @@ private:
   /// The file of a name, or an empty string after an error.
   std::string find(const std::string& name) {
     if (const auto file = where_.find(name)) return *file;
-    const auto meant = sdk::nearest(name, where_.names());
+    auto meant = plugin_of_default_component(name);
+    if (meant.empty() || !where_.find(meant)) meant = sdk::nearest(name, where_.names());
     refusal why;
     why.message = "there is no plugin " + config::quoted(name) + ": no ";
     why.message += printable(file_name_of(name)) + " in " + printable(where_.text());

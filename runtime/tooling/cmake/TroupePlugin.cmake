@@ -117,6 +117,10 @@ function(troupe_add_plugin name)
     set_property(TARGET troupe_plugin_defaults APPEND_STRING
                  PROPERTY DEFAULT_COMPONENTS "${name}: { ${arg_DEFAULT_COMPONENT} }, ")
   endif()
+  if(TROUPE_PLUGIN_SHIPPED AND "${arg_DEFAULT_COMPONENT}" MATCHES "^ *([a-z0-9_-]+) *:")
+    set_property(TARGET troupe_startup APPEND_STRING
+                 PROPERTY PLUGINS_BY_COMPONENT "{\"${CMAKE_MATCH_1}\", \"${name}\"}, ")
+  endif()
   if(arg_GUARD_VARIABLES AND TARGET troupe_plugin_defaults)
     list(POP_FRONT arg_GUARD_VARIABLES path token)
     set_target_properties(
@@ -330,8 +334,12 @@ endfunction()
 
 # Finds Catch2 2.13 or 3. Tests include <catch2/catch.hpp> with both.
 function(_troupe_find_catch2)
-  find_package(Catch2 REQUIRED)
-  if(Catch2_VERSION VERSION_LESS 2.13)
+  find_package(Catch2 QUIET)
+  if(NOT Catch2_FOUND)
+    message(FATAL_ERROR "The tests need Catch2, which CMake did not find. Install it (on Debian: "
+                        "apt install catch2), or add its prefix to CMAKE_PREFIX_PATH. To build "
+                        "without the tests, configure with -DBUILD_TESTING=OFF")
+  elseif(Catch2_VERSION VERSION_LESS 2.13)
     message(FATAL_ERROR "The tests need Catch2 2.13 or later, but found ${Catch2_VERSION}")
   elseif(Catch2_VERSION VERSION_GREATER_EQUAL 3)
     target_include_directories(Catch2::Catch2

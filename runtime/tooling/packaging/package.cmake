@@ -121,6 +121,8 @@ set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_CONTROL_EXTRA "${package_files}/triggers")
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_DEPENDS
     "troupe (= ${PROJECT_VERSION}-1), libcaf-dev, libcapnp-dev, capnproto, pkg-config, nlohmann-json3-dev")
+# What the project of `troupe new-plugin` needs too.
+set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_RECOMMENDS "g++, make, cmake, catch2")
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SUGGESTS "esbuild")
 set(CPACK_COMPONENT_DEVELOPMENT_FILES_DESCRIPTION
     "Headers and CMake package of the Troupe coordination service\n\

@@ -101,6 +101,8 @@ def check_content(development, server):
     check(not any(name.startswith(("./usr/include/", "./usr/lib/cmake/")) for name in listed),
           "and none for building")
     check(DEVELOPMENT_FILES <= set(files(development)), "libtroupe-dev has headers and CMake's")
+    check("catch2" in run("dpkg-deb", "--field", development, "Recommends"),
+          "it recommends what a new plugin's tests need")
     check(all(owner == "root/root" for _, owner in listed.values()), "all belong to root")
     depends = run("dpkg-deb", "--field", server, "Depends")
     check(all(name in depends for name in ("libcaf-core", "libcapnp", "libmimalloc", "libc6")),

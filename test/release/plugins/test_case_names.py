@@ -53,6 +53,14 @@ class CaseNames(unittest.TestCase):
         self.assertEqual([entry["name"] for entry in tagged],
                          [f"plugin:{name}" for name in NAMES[1::2]])
 
+    def test_the_error_without_catch2_names_the_package(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "CMakeLists.txt").write_text(PROJECT)
+        done = subprocess.run(["cmake", "-DCMAKE_DISABLE_FIND_PACKAGE_Catch2=ON", "."], cwd=folder,
+                              capture_output=True, text=True, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertRegex(" ".join(done.stderr.split()), "apt install catch2.*-DBUILD_TESTING=OFF")
+
     def test_sanitized_programs_with_one_prefix_get_an_entry_each(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.folder / "CMakeLists.txt").write_text(

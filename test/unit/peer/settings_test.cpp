@@ -61,7 +61,7 @@ TEST_CASE("peer options: what is wrong is said with its place and what to do") {
   wrong(three + "    observers: 3\n", "7:16", "observers must be a list", "write [");
   wrong(three + "    weights: { 4: 1 }\n", "7:14", "server 4 is not a member", "1, 2, 3");
   wrong(three + "    weights: { 1: 0 }\n", "7:19", "out of range", "from 1 to 1000");
-  wrong(three + "    weights: [ 1 ]\n", "7:14", "weights must be a mapping", "key: value");
+  wrong(three + "    weights: [ 1 ]\n", "7:14", "weights must be a mapping", "id: number");
   wrong(three + "    observers: [ 3 ]\n    weights: { 3: 1 }\n", "8:14", "server 3 is an observer",
         "remove it");
   wrong(three + "    groups: [ [ 1 ], [ 2 ] ]\n", "7:13", "server 3 votes, but is in no group",

@@ -8,6 +8,7 @@
 
 #include <troupe/base/identity_set.hpp>
 #include <troupe/base/text.hpp>
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -117,6 +118,10 @@ std::vector<sdk::option_spec> access_options() {
                                "administrative routes. This option does not affect /health, "
                                "/metrics or the rest of the API.")
               .by_default(true)};
+}
+
+bool is_api_path(std::string_view path) noexcept {
+  return is_at_or_below(path, "/v1") || is_at_or_below(path, "/ui");
 }
 
 bool is_recipe_page(std::string_view path) {

@@ -41,6 +41,8 @@ struct client_identity {
 std::vector<sdk::option_spec> access_options();
 std::vector<sdk::option_problem> check_access_options(const sdk::option_values& values);
 
+/// Whether `path` belongs to the API or the console.
+[[nodiscard]] bool is_api_path(std::string_view path) noexcept;
 /// Whether the gateway has no page of its own at `path`, which may then be below a recipe's mount.
 bool is_recipe_page(std::string_view path);
 

@@ -30,10 +30,6 @@ constexpr std::size_t max_discarded_bytes = 64 << 20;
 
 }  // namespace
 
-bool is_api_path(std::string_view path) noexcept {
-  return is_at_or_below(path, "/v1") || is_at_or_below(path, "/ui");
-}
-
 api_record::api_record(connection_parts& connection, request_head& head, target&& requested)
     : request_record(connection, head, std::move(requested)), api_(*gateway_.api),
       declared_bytes_(head.body_bytes), expects_continue_(head.expects_continue) {

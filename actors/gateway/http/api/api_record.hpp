@@ -17,8 +17,6 @@
 
 namespace troupe::http {
 
-[[nodiscard]] bool is_api_path(std::string_view path) noexcept;
-
 /// Receives the body, lets the host execute the request's plan, and sends the reply or the events.
 /// It holds the request's shares of the gateway's budgets, and cancels an open call at its end.
 class api_record final : public request_record {
