@@ -38,11 +38,8 @@ void keep_stuck_keys(sdk::txn& txn, const group_reader& group, const group_membe
 }  // namespace
 
 std::optional<sdk::record<api::StoredReport>> find_report(sdk::txn& txn, const sdk::znode& node) {
-  try {
-    return sdk::read_record<api::StoredReport>(txn, node);
-  } catch (const troupe::decision_refused&) {
-    return std::nullopt;  // The member's next report replaces a corrupt one.
-  }
+  // The member's next report replaces a corrupt one.
+  return sdk::read_valid_record<api::StoredReport>(txn, node);
 }
 
 sdk::znode group_headers(sdk::txn& txn) { return txn.private_data() / "groups"; }

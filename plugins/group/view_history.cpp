@@ -31,13 +31,9 @@ std::int64_t previous_number(api::View::Reader view) {
 std::optional<view_record> find_view(sdk::txn& txn, const group_reader& group,
                                      const std::string& name) {
   if (!is_usable_name(name)) return std::nullopt;
-  try {
-    auto view = sdk::read_record<api::View>(txn, group.views() / name);
-    if (view && (view_name((*view)->getNumber()) != name || (*view)->getGap() < 0)) view.reset();
-    return view;
-  } catch (const troupe::decision_refused&) {
-    return std::nullopt;
-  }
+  auto view = sdk::read_valid_record<api::View>(txn, group.views() / name);
+  if (view && (view_name((*view)->getNumber()) != name || (*view)->getGap() < 0)) view.reset();
+  return view;
 }
 
 std::vector<view_record> read_view_page(sdk::txn& txn, const group_reader& group,

@@ -279,13 +279,11 @@ void register_types(sdk::catalog& types) {
       {.name = "recipe.trigger",
        .summary = "Rules that turn changes of znodes into messages, runs and webhooks.",
        .options = option_specs(),
-       .define = define});
+       .define = define,
+       .mounts = {{"queues", "recipe.queue", true},
+                  {"topics", "recipe.topic", true},
+                  {"tasks", "recipe.scheduler", true}}});
   type.check = check_options;
-  type.declare = [](const sdk::option_values&, troupe::server_id) {
-    return sdk::declarations{.mounts = {{"queues", "recipe.queue", true},
-                                        {"topics", "recipe.topic", true},
-                                        {"tasks", "recipe.scheduler", true}}};
-  };
   types.add(std::move(type));
 }
 

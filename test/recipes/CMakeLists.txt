@@ -4,7 +4,8 @@
 # The typed recipe SDK, on a recipe that uses each of its facilities.
 troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp
                           sdk/outages_test.cpp sdk/permissions_test.cpp sdk/quarantine_policy_test.cpp
-                          sdk/quarantine_test.cpp sdk/restore_test.cpp unstable/handlers.cpp
+                          sdk/quarantine_test.cpp sdk/restore_test.cpp sdk/valid_records_test.cpp
+                          unstable/handlers.cpp
                           ../simulation/accidents/status_probe.cpp)
 troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
                    unstable/unstable.capnp)

@@ -392,6 +392,9 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   type.options.insert(type.options.end(), description.options.begin(), description.options.end());
   type.on_failure = failure_policy::dispensable;
   type.check = check_recipe_options;
+  type.declare = [mounts = description.mounts](const option_values&, server_id) {
+    return declarations{.mounts = mounts};
+  };
   type.factory = [description = std::move(description), schema = std::move(schema),
                   page = std::move(console_page)](component_context& context) {
     return component_instance{spawn_pinned<typed::typed_actor>(context.unit, context, schema, page,

@@ -2,6 +2,8 @@
 
 #include <stdexcept>
 
+#include <capnp/dynamic.h>
+
 #include "runtime/sdk/typed/patrol.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 
@@ -19,6 +21,22 @@ public:
 private:
   blob bytes_;
 };
+
+/// Follows each pointer as its schema declares it, which throws if the pointer has another type.
+/// The reader's limits bound the depth and the work.
+void follow_pointers(const capnp::DynamicValue::Reader& value) {
+  if (value.getType() == capnp::DynamicValue::LIST) {
+    const auto list = value.as<capnp::DynamicList>();
+    const auto element = list.getSchema().getElementType();
+    if (!element.isStruct() && !element.isList() && !element.isText() && !element.isData()) return;
+    for (const auto item : list)
+      follow_pointers(item);
+  } else if (value.getType() == capnp::DynamicValue::STRUCT) {
+    const auto fields = value.as<capnp::DynamicStruct>();
+    for (const auto field : fields.getSchema().getFields())
+      if (fields.has(field)) follow_pointers(fields.get(field));
+  }
+}
 
 }  // namespace
 
@@ -55,6 +73,15 @@ std::shared_ptr<capnp::MessageReader> detail::open_message(const blob& bytes) {
     message = std::make_shared<owned_message>(bytes, limits);
     static_cast<void>(message->getRoot<capnp::AnyStruct>().totalSize());
   });
+  return error == nullptr ? message : nullptr;
+}
+
+std::shared_ptr<capnp::MessageReader> detail::open_message(const blob& bytes,
+                                                           capnp::StructSchema schema) {
+  const auto message = open_message(bytes);
+  if (!message) return nullptr;
+  const auto error = kj::runCatchingExceptions(
+      [&] { follow_pointers(message->getRoot<capnp::DynamicStruct>(schema)); });
   return error == nullptr ? message : nullptr;
 }
 

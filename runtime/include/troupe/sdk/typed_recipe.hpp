@@ -52,6 +52,8 @@ recipe_method method_of(request_function<Client, Params, Results> /*method*/) {
 std::shared_ptr<capnp::MessageReader> open_message(const blob& bytes);
 /// The same with a copy of the bytes.
 std::shared_ptr<capnp::MessageReader> open_message(std::string_view bytes);
+/// Also returns null if a field of the root holds another type than `schema` declares.
+std::shared_ptr<capnp::MessageReader> open_message(const blob& bytes, capnp::StructSchema schema);
 void update_message(txn& in, const znode& node,
                     const std::function<void(capnp::AnyPointer::Builder)>& edit);
 
@@ -81,6 +83,29 @@ std::optional<record<Struct>> read_record(txn& in, const znode& node) {
   if (!message)
     txn::refuse(error_code::marshalling_error, node.path() + " holds no valid record; delete it");
   return record<Struct>{std::move(message)};
+}
+
+/// The same, but a corrupt record counts as missing. Reading a field of the result never throws.
+template <class Struct>
+std::optional<record<Struct>> read_valid_record(txn& in, const znode& node) {
+  const auto found = in.find(node);
+  if (!found) return std::nullopt;
+  auto message = detail::open_message(found->data, capnp::Schema::from<Struct>());
+  if (!message) return std::nullopt;
+  return record<Struct>{std::move(message)};
+}
+
+/// For a listing: returns those `names` below `parent` that have a valid record, with the record.
+template <class Struct>
+std::vector<std::pair<std::string, record<Struct>>>
+read_valid_records(txn& in, const znode& parent, const std::vector<std::string>& names) {
+  std::vector<std::pair<std::string, record<Struct>>> valid;
+  for (const auto& name : names) {
+    // A client may have chosen a name that `operator/` refuses.
+    auto found = read_valid_record<Struct>(in, znode{parent.path() + "/" + name});
+    if (found) valid.emplace_back(name, *std::move(found));
+  }
+  return valid;
 }
 
 /// Lets `edit` change the record in a znode, which begins empty if it is missing. All other fields
@@ -295,6 +320,9 @@ struct recipe_description {
   std::vector<option_spec> options = {};
   /// Registers the handlers. Runs once for each start of a mounted recipe.
   std::function<void(recipe&)> define = {};
+  /// The options that name another recipe's mount, such as `{"queues", "recipe.queue"}`.
+  /// `troupe check` and each start warn if no recipe of that type is mounted there.
+  std::vector<mount_reference> mounts = {};
 };
 /// The defaults are evaluated in the caller's library, so a plugin passes its own schema and page.
 component_type recipe_type(recipe_description description, blob schema = embedded_schema(),
