@@ -10,6 +10,7 @@ import shutil
 import signal
 import subprocess
 import threading
+import time
 
 from kazoo.client import KazooClient
 
@@ -114,6 +115,23 @@ class AfterRestore(CommandCase):
         self.assertEqual(self.runs("pay") & {first, second, third}, {second})
         self.restore("saved --replace --run-missed")
         wait_until(lambda: self.runs("pay") >= {first, second, third}, "the missed runs")
+
+    def test_dismissing_all_fire_times_keeps_a_held_backlog(self):
+        self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s", max_active=1,
+                    backlog=5)
+        self.addCleanup(self.troupe, "tasks", "delete", "bill", "--force")
+        for key in "abc":
+            self.troupe("tasks", "run", "bill", "--key", key)
+        self.back_up()
+        saved = time.time()
+        wait_until(lambda: time.time() > saved + 1, "a fire time in the lost interval")
+        self.restore()
+        wait_until(lambda: ", and " in self.held_finding(), "both kinds of held work", poll_s=0.2)
+        self.assertRegex(self.troupe("tasks", "dismiss", "--all").stderr, "keeps . held runs")
+        explanation = self.troupe("tasks", "explain", "bill").stdout
+        self.assertNotIn("it is held", explanation)
+        self.assertRegex(explanation, "backlog: . runs held")
+        self.assertRegex(self.troupe("tasks", "dismiss", "bill").stderr, "cancelled . held runs")
 
     def test_the_finding_says_that_a_dropped_fire_time_may_have_run(self):
         self.define("mail", {"name": "t", "command": "true"}, schedule="@every 1s",

@@ -12,6 +12,7 @@
 #include "commands/date_range.hpp"
 #include "commands/json_output.hpp"
 #include "commands/task_verbs.hpp"
+#include "core/znodes/layout.hpp"
 #include "zones/zone_files.hpp"
 
 namespace troupe::cli {
@@ -41,9 +42,10 @@ void report_left_out(const tasks::check_backfill_result& reply, workplace& at) {
 }
 
 /// Returns an empty record if the caller cannot read it.
-scheduler::trigger_record stored_trigger(const task_wish& wish, workplace& at) {
+scheduler::trigger_record stored_trigger(const std::string& mount, const std::string& job,
+                                         workplace& at) {
   scheduler::trigger_record trigger;
-  const auto node = at.with.read(get_data_op{wish.mount + "/triggers/" + wish.on.job});
+  const auto node = at.with.read(get_data_op{mount + "/triggers/" + job});
   return scheduler::decode(node.data.view(), trigger) ? trigger : scheduler::trigger_record{};
 }
 
@@ -51,7 +53,7 @@ scheduler::trigger_record stored_trigger(const task_wish& wish, workplace& at) {
 bool backfill_has_to_wait(const task_wish& wish, workplace& at) {
   const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
   if (wish.now || !job || job->overlap.policy == scheduler::overlap_policy::allow) return false;
-  if (stored_trigger(wish, at).active_count() == 0) return false;
+  if (stored_trigger(wish.mount, wish.on.job, at).active_count() == 0) return false;
   return std::ranges::any_of(at.with.server_facts(), [](const auto& fact) {
     return fact.first == "feature_level" && std::strtol(fact.second.c_str(), nullptr, 10) >= 5;
   });
@@ -121,6 +123,30 @@ int rerun_failed_runs(const task_wish& wish, task_door& door, workplace& at) {
   return exit_ok;
 }
 
+/// An empty `run` stands for all held fire times and runs of the job.
+void dismiss_in_job(const std::string& mount, const std::string& job, const std::string& run,
+                    task_door& door, workplace& at) {
+  const auto reply = door.call(tasks::control{
+      .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = mount});
+  if (reply.tasks > 0)
+    at.err << "troupe: job " << job << ": cancelled " << count_of(reply.tasks, "held run") << '\n';
+  tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
+}
+
+/// A schedule fires again, but nothing replaces a submitted run. So the job's held runs stay.
+void dismiss_only_fire_times(const std::string& mount, const tasks::job_facts& job, task_door& door,
+                             workplace& at) {
+  const auto fire_times = stored_trigger(mount, job.job, at).held;
+  // The job's count includes its held runs.
+  if (job.held_fire_times <= fire_times.size()) return dismiss_in_job(mount, job.job, "", door, at);
+  for (const auto fire_time : fire_times)
+    dismiss_in_job(mount, job.job, scheduler::run_of(fire_time), door, at);
+  at.err << "troupe: the job " << job.job << " keeps "
+         << count_of(job.held_fire_times - fire_times.size(), "held run")
+         << " in its backlog; `troupe tasks explain " << job.job
+         << "` shows how to release or cancel held runs\n";
+}
+
 }  // namespace
 
 void report_repairable_runs(const tasks::job_facts& job, workplace& at) {
@@ -137,7 +163,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const bool needs_force = reply && epoch_ms(reply->left_out_until) != 0;
   if (needs_force && !wish.force) report_left_out(*reply, at);
   const bool waits = backfill_has_to_wait(wish, at);
-  const auto held = stored_trigger(wish, at).backlog.held;
+  const auto held = stored_trigger(wish.mount, wish.on.job, at).backlog.held;
   door.call(tasks::backfill{.job = wish.on.job,
                             .from = time_at(from),
                             .until = time_at(until),
@@ -161,26 +187,18 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
 }
 
 int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
-  std::vector<std::string> jobs;
   if (!wish.on.job.empty()) {
-    jobs.push_back(wish.on.job);
+    dismiss_in_job(wish.mount, wish.on.job, wish.on.run, door, at);
   } else if (wish.all) {
-    for (const auto& listed : all_jobs(wish.mount, door))
-      if (listed.held_fire_times != 0) jobs.push_back(listed.job);
+    auto jobs = all_jobs(wish.mount, door);
+    std::erase_if(jobs, [](const tasks::job_facts& job) { return job.held_fire_times == 0; });
+    for (const auto& job : jobs)
+      dismiss_only_fire_times(wish.mount, job, door, at);
+    if (jobs.empty()) tell_terminal(at, "no job has held fire times");
   } else {
     at.err << "troupe: name a JOB, or pass --all\n";
     return exit_usage;
   }
-  const auto& run = wish.on.run;
-  for (const auto& job : jobs) {
-    const auto reply = door.call(tasks::control{
-        .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = wish.mount});
-    if (reply.tasks > 0)
-      at.err << "troupe: job " << job << ": cancelled " << count_of(reply.tasks, "held run")
-             << '\n';
-    tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
-  }
-  if (jobs.empty()) tell_terminal(at, "no job has held fire times");
   at.show.done();
   return exit_ok;
 }

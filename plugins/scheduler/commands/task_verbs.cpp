@@ -401,10 +401,10 @@ void add_beginnings(declarer& to) {
       ->show_default();
   range.add_flag("--force", to.wish().force,
                  "Include fire times that may have run, but whose history was evicted or lost");
-  auto& dismiss = to.about(
-      to.add("dismiss", "Drop fire times that are held after a restore", dismiss_fire_times, "etl"),
-      0, 2);
-  dismiss.add_flag("--all", to.wish().all, "Drop the held fire times of all jobs")
+  auto& dismiss = to.about(to.add("dismiss", "Drop the fire times and runs that a restore has held",
+                                  dismiss_fire_times, "etl"),
+                           0, 2);
+  dismiss.add_flag("--all", to.wish().all, "Drop the held fire times of all jobs, but no held runs")
       ->excludes(dismiss.get_option("JOB"));
 }
 

@@ -91,15 +91,14 @@ function runTable(context: Context, { job, runs }: Job): Child {
   ], runs, ui.empty("No runs yet", undefined, `troupe tasks run ${job} --key first`)));
 }
 
-function heldNotice(context: Context, { job, schedule, held_fire_times: held }: Job): Child {
+function heldNotice(context: Context, { job, held_fire_times: held }: Job): Child {
   const { ui } = context;
   const dismiss = () => ui.form({
-    title: `Dismiss the held fire times of ${job}?`, action: "Dismiss", danger: true,
-    body: "Their runs will not start.",
+    title: `Dismiss the held work of ${job}?`, action: "Dismiss", danger: true,
+    body: "No held fire time will start, and all held runs of the backlog are cancelled.",
   }, [], () => context.call("control", { action: "dismiss_held", job }));
   return held > 0 && ui.notice("warn",
-    `${held} ${schedule ? "fire" : "start"} ${held === 1 ? "time" : "times"} ` +
-    "may have run before a restore; see ",
+    `${held} held ${held === 1 ? "run" : "runs"} may have run before a restore; see `,
     ui.h("code", null, `troupe tasks explain ${job}`),
     ". Backfill what did not run, and dismiss the rest. ", ui.button("Dismiss", dismiss));
 }

@@ -242,10 +242,10 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
                   jobs_with(&job_health::is_unannounced));
   add_job_finding(
       facts,
-      {"scheduler_runs_held", "jobs with fire times that may have run before a restore",
+      {"scheduler_runs_held", "jobs with work that may have run before a restore",
        "check whether they ran. Then run `troupe tasks backfill` or `troupe tasks dismiss`. "
        "`troupe tasks run JOB --key KEY --now` starts one held run"},
-      "has fire times that may have run before a restore", holding);
+      "has work that may have run before a restore", holding);
 }
 
 void job_monitor::add_backlog_findings(
