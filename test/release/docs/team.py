@@ -20,7 +20,11 @@ echo "header = \\"Authorization: Bearer $(cat {site}/team.token)\\"" > ~/.curlrc
 KAZOO_LOGIN = ('KazooClient("127.0.0.1:2181", use_ssl=True, ca={ca!r}, '
                'auth_data=[("digest", "{team}:" + open({token!r}).read().strip())])')
 # The pages show the first text, and a team gets the second.
-TEAM_OUTPUT = {"ip:127.0.0.1": f"user:{TEAM}", "no worker has": "no worker that you may list has"}
+TEAM_OUTPUT = {
+    "ip:127.0.0.1": f"user:{TEAM}",
+    "no worker has": "no worker that you may list has",
+    "name: backup-": f"name: {TEAM}-backup-",  # The job of a crontab's line.
+}
 
 
 def as_team(examples: list[Example], site: Path) -> list[Example]:
