@@ -31,8 +31,15 @@ final class HandlerThread extends Thread {
   /** A handler calls this to restore the status that it has cleared. */
   @Override
   public void interrupt() {
-    hasSeen = true;
+    if (!isLoadingClass()) hasSeen = true;
     super.interrupt();
+  }
+
+  /** The JDK clears and restores the status while it reads a class file. No handler sees that. */
+  private static boolean isLoadingClass() {
+    return StackWalker.getInstance().walk(
+        frames -> frames.anyMatch(
+            frame -> frame.getClassName().equals("jdk.internal.loader.Resource")));
   }
 
   @Override
