@@ -288,7 +288,7 @@ class Asyncio(ForkCase):
     def check(self, body):
         # The parent's loop sends no keepalive while it waits for a child.
         self.run_source("async def main():\n"
-                        "    async with troupe.aio.connect(URL, session_timeout=40) as client:\n"
+                        "    async with troupe.aio.connect(URL, session_timeout=20) as client:\n"
                         + textwrap.indent(textwrap.dedent(body), " " * 8) + "\nasyncio.run(main())")
 
     def test_a_child_must_open_its_own_mirror(self):

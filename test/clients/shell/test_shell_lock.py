@@ -73,7 +73,7 @@ class Locks(unittest.TestCase):
         self.assertEqual(self.run_it("/elsewhere/a")[0], 3)
 
     def test_a_process_that_outlives_the_lock_is_named(self):
-        holder = self.start("/locks/bg", "--", "sh", "-c", f"{ENDLESS} >&- 2>&- & echo $!")
+        holder = self.start("/locks/bg", "--", "sh", "-c", f"{ENDLESS} >/dev/null 2>&1 & echo $!")
         survivor = self.process(holder.stdout)
         self.assertEqual(holder.wait(DEADLINE_S), 0)
         self.assertRegex(holder.stderr.read(), r"^troupe: .* continue without the lock: .*\n$")
