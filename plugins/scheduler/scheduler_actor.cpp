@@ -57,7 +57,8 @@ void scheduler_actor::declare_mount() {
        {private_znodes::relative(private_znodes::failure_actions), "jobs"}});
   declare_object_kinds({"jobs", "workers", "pools", "once"});
   guard(std::make_shared<const nodes_guard>(layout{mount()}, context().options.boolean("protect"),
-                                            shared_.snapshot()->logins));
+                                            shared_.snapshot()->logins,
+                                            shared_.snapshot()->keep_runs));
 }
 
 caf::behavior scheduler_actor::make_behavior() {

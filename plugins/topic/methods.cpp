@@ -93,7 +93,8 @@ void publish_from_recipe(sdk::txn& txn, const settings& options,
   topic_store topic{txn, options, sent.target};
   txn.require(topic.root(), troupe::permission_create);
   topic.require_valid();
-  if (sent.check_only) return topic.check_size(sent.data);
+  topic.check_size(sent.data);
+  if (sent.check_only) return;
   topic.ensure_exists();
   topic.append(sent.data);
   topic.save();

@@ -65,13 +65,12 @@ void rule::write_status(api::Status::Builder status) const {
 }
 
 troupe::recipe_message rule::message(const settings& options) const {
+  std::string_view mount = kind == action::queue   ? options.queues
+                           : kind == action::topic ? options.topics
+                                                   : options.tasks;
   // A job's failure starts a job of the same scheduler; `path` is MOUNT/jobs/JOB.
-  if (announces && kind == action::job)
-    return {troupe::parent_path(troupe::parent_path(path)), target, {}, {}, acting};
-  const auto& mount = kind == action::queue   ? options.queues
-                      : kind == action::topic ? options.topics
-                                              : options.tasks;
-  return {mount, target, {}, {}, acting};
+  if (announces && kind == action::job) mount = troupe::parent_path(troupe::parent_path(path));
+  return {.mount = mount, .target = target, .sender = acting, .is_droppable = true};
 }
 
 void check_action(sdk::txn& txn, const settings& options, const rule& of) {

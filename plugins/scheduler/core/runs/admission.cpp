@@ -47,8 +47,10 @@ admission apply_overlap(const overlap_rules& rules, const job_load& load,
                                                                         : admission::drop;
   }
   if (load.is_idle()) return admission::start;
-  if (rules.policy != overlap_policy::queue && !is_delayed(load, request))
-    return rules.policy == overlap_policy::forbid ? admission::drop : admission::replace;
+  if (!is_delayed(load, request)) {
+    if (rules.policy == overlap_policy::replace) return admission::replace;
+    if (rules.policy == overlap_policy::forbid && !request.must_run) return admission::drop;
+  }
   if (!is_fire_time) return admission::hold;
   const auto limit = is_delayed(load, request) ? max_delayed_fire_times : rules.most_queued;
   return load.queued < limit ? admission::enqueue : admission::drop;
@@ -121,6 +123,7 @@ admission_result admit(const overlap_rules& rules, const job_load& load,
   TROUPE_CHECK(is_droppable(request.source) ||
                    (verdict != admission::drop && verdict != admission::replace),
                "a run that has to wait its turn is dropped, or replaces another");
+  TROUPE_CHECK(verdict != admission::drop || !request.must_run, "a committed message is dropped");
   TROUPE_CHECK(verdict != admission::wait || load.can_wait, "a run waits below feature level 5");
   TROUPE_CHECK(!request.is_scheduled || verdict == admission::backlog, "a run would start early");
   return {verdict, next_catching_up(rules, load, request, verdict)};

@@ -13,7 +13,7 @@ namespace scheduler {
 enum class run_source : std::uint8_t {
   fire_time,
   follows,
-  event,    ///< A znode below `events/JOB`, from a trigger or a client.
+  event,    ///< A znode below `events/JOB`, from another recipe or a client.
   failure,  ///< The event of another job's `on_failure`.
   manual,
   backfill,
@@ -67,6 +67,7 @@ struct admission_request {
   bool is_overrun = false;
   bool is_scheduled = false;  ///< The run has a start time that has not come.
   bool is_saturated = false;  ///< The job has enough ready tasks, or as many runs as it may have.
+  bool must_run = false;      ///< The event is another recipe's message, which `forbid` lets wait.
 };
 
 struct admission_result {

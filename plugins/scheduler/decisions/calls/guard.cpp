@@ -6,7 +6,6 @@
 #include "codec/record_codec.hpp"
 #include "core/runs/job.hpp"
 #include "core/znodes/text.hpp"
-#include "decisions/nodes/rights.hpp"
 
 namespace scheduler {
 
@@ -63,9 +62,11 @@ std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout
          "scheduler";
 }
 
-nodes_guard::nodes_guard(layout paths, bool strict, std::shared_ptr<worker_logins> logins)
+nodes_guard::nodes_guard(layout paths, bool strict, std::shared_ptr<worker_logins> logins,
+                         duration keep_runs)
     : paths_(std::move(paths)), strict_(strict), name_("recipe.scheduler at " + paths_.root()),
-      logins_(std::move(logins)) {}
+      logins_(std::move(logins)),
+      for_messages_{.paths = paths_, .zones = {}, .growth = {}, .keep_runs = keep_runs} {}
 
 std::optional<std::string> nodes_guard::about_worker(troupe::tree_view& tree, const write& what,
                                                      std::string_view worker) const {
@@ -94,12 +95,7 @@ std::optional<std::string> nodes_guard::about_event(troupe::tree_view& tree, con
   if (what.node != troupe::node_kind::persistent) {
     return std::string{what.path} + " must be persistent, because its run outlives the session";
   }
-  const auto folder = tree.node(paths_.events(job));
-  if (!folder || static_cast<std::size_t>(folder->stat.num_children) < most_events) {
-    return std::nullopt;
-  }
-  return "job " + std::string{job} + " has " + std::to_string(most_events) +
-         " waiting events, which is the limit; try again after some have started their runs";
+  return too_many_events(tree, paths_, job);
 }
 
 /// A job's ACL also protects those of its other znodes that still have the open ACL.
@@ -175,6 +171,9 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
   if (folder == "events" && is_name(take_name(second)) && second.empty()) {
     return about_event(tree, what, first);
   }
+  if (folder == "events" && is_stored_message(troupe::base_name(what.path)) &&
+      what.what == kind::remove)
+    return std::nullopt;
   if (folder == "once" && !first.empty() && rest.empty() && what.what == kind::remove) {
     return std::nullopt;
   }
@@ -204,21 +203,8 @@ std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_
 
 bool nodes_guard::receive(troupe::decision_tree& tree,
                           const troupe::recipe_message& message) const {
-  using troupe::decision_refused, troupe::error_code;
-  const auto job = message.target;
-  demand_right(tree, paths_, message.sender, right::to_control, {"jobs", std::string{job}});
-  if (!is_name(job) || !tree.node(paths_.events(job))) {
-    throw decision_refused{error_code::no_node, "there is no job \"" +
-                                                    std::string{job.substr(0, 80)} +
-                                                    "\"; define it first"};
-  }
-  if (message.check_only) return true;
-  const auto path = paths_.events(job) + "/" + std::string{message.id};
-  if (const auto why =
-          about_event(tree, {kind::create, path, false, troupe::node_kind::persistent, {}}, job))
-    throw decision_refused{error_code::limit_exceeded, *why};
-  const auto made = tree.create({path, troupe::blob{message.data}, {}}, {});
-  if (made.error != error_code::ok) throw decision_refused{made.error, "cannot create " + path};
+  book with{tree, for_messages_, 0};
+  receive_message(with, message);
   return true;
 }
 

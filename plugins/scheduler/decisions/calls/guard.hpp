@@ -9,13 +9,12 @@
 
 #include "core/znodes/layout.hpp"
 #include "decisions/nodes/worker_logins.hpp"
+#include "decisions/sources/pending_events.hpp"
 
 namespace scheduler {
 
 /// So many can still be listed by a decision that does something else, too.
 inline constexpr std::size_t most_workers = 5'000;
-/// Events of a job that wait.
-inline constexpr std::size_t most_events = 1000;
 
 /// Why nobody else may be a worker now; nothing if somebody may.
 std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout& paths);
@@ -30,13 +29,14 @@ class nodes_guard final : public troupe::mount_guard {
 public:
   /// @param strict false: everybody may write everything
   explicit nodes_guard(layout paths, bool strict = true,
-                       std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>());
+                       std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>(),
+                       duration keep_runs = 0);
   [[nodiscard]] std::optional<std::string> objection(troupe::tree_view& tree,
                                                      const write& what) const override;
   /// The token of an assignment is its fence.
   [[nodiscard]] std::optional<bool> is_holder(troupe::tree_view& tree, std::string_view path,
                                               troupe::zxid token) const override;
-  /// A message from another recipe becomes an event of the job that it names.
+  /// A message from another recipe waits beside the events of the job that it names.
   [[nodiscard]] bool receive(troupe::decision_tree& tree,
                              const troupe::recipe_message& message) const override;
   [[nodiscard]] std::string_view name() const noexcept override { return name_; }
@@ -56,6 +56,7 @@ private:
   const bool strict_;
   const std::string name_;
   const std::shared_ptr<worker_logins> logins_;
+  const settings for_messages_;  ///< Has only what the lookup of a job and a key needs.
 };
 
 }  // namespace scheduler

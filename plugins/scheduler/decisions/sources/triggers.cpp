@@ -18,9 +18,9 @@
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
-#include "decisions/runs/failure_event.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 #include "decisions/runs/start_times.hpp"
+#include "decisions/sources/pending_events.hpp"
 #include "decisions/sources/stepping.hpp"
 
 namespace scheduler {
@@ -211,55 +211,12 @@ void offer_followed_runs(book& with, const std::string& job, const job_definitio
   }
 }
 
-/// Why an event can be no run, for people; empty: it can.
-std::string problem_of_event(const std::string& key, const troupe::blob& parameters) {
-  if (!is_name(key))
-    return "the event's name is invalid; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
-  if (parameters.view().size() <= most_parameters) return {};
-  return "the event has " + std::to_string(parameters.view().size()) + " bytes; at most " +
-         std::to_string(most_parameters) + " are allowed as parameters, so send less data";
-}
-
-admission_request event_request(const troupe::blob& data) {
-  return {failed_run_in(data.view()) ? run_source::failure : run_source::event};
-}
-
-/// Offers a run for each znode below events/<job>, and deletes the znodes that are dealt with.
-void offer_events(book& with, const std::string& job) {
-  const auto folder = with.paths().events(job);
-  const auto present = with.tree().node(folder);
-  if (!present || present->stat.num_children == 0) return;
-  for (const auto& key : with.tree().children(folder)) {
-    if (!may_look_back(with)) return;
-    const auto path = folder + "/" + key;
-    const auto event = with.tree().node(path);
-    if (!event) continue;
-    const auto run = "k-" + key;
-    if (auto problem = problem_of_event(key, event->data); !problem.empty()) {
-      ++with.seen.dropped;
-      with.seen.notices.push_back({"scheduler_event_refused", job, run, "", std::move(problem)});
-    } else if (!is_name_taken(with, job, run)) {
-      const auto created = with.tree().elapsed_at(event->stat.czxid, {event->stat.ctime_ms});
-      const run_offer offer{event_request(event->data), run, created.ms + with.clock_offset(),
-                            event->data.view()};
-      if (offer_run(with, job, offer) == admission::hold) return;
-    }
-    must(with.tree().remove(path, troupe::any_version), "remove", path);
-  }
-}
-
 /// Whether a source other than the schedule has a request that needs only room.
 bool has_admissible_request(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from != 0 && !would_hold(with, job, backfill_request(trigger))) return true;
   if (!trigger.following.empty() && !would_hold(with, job, {run_source::follows})) return true;
-  if (can_rerun_failed(with, job)) return true;
-  const auto folder = with.paths().events(job);
-  const auto events = with.tree().node(folder);
-  if (!events || events->stat.num_children == 0) return false;
-  const auto first = with.tree().children_after(folder, {}, 1);
-  const auto event = first.empty() ? std::nullopt : with.tree().node(folder + "/" + first.front());
-  return event && !would_hold(with, job, event_request(event->data));
+  return can_rerun_failed(with, job) || has_admissible_event(with, job);
 }
 
 }  // namespace
