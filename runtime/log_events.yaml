@@ -185,6 +185,7 @@ sections:
 
 indirect:
   server/embed/operation/log_forwarder.cpp: {}  # It repeats an event that the log sink has failed on.
+  sdk/typed/txn.cpp: {}  # It writes the events that handlers name.
   sdk/faults/fault_report.cpp:
     '\bname = (?="(?:recipe|decision)_)': error
   sdk/listener/bounded_log.hpp: {}  # It repeats the name of an event that its owner logs.
