@@ -20,6 +20,16 @@ if(NOT TROUPE_TEST_OBJECTS)
   add_dependencies(contract_tests program_and_plugins)
 endif()
 
+# Messages from a plugin to the shipped recipes.
+if(TARGET plugin_scheduler)
+  troupe_small_test_program(message_tests messages contract/messages_test.cpp)
+  troupe_add_schemas(message_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" contract/courier.capnp)
+  _troupe_embed_schemas(message_tests "${TROUPE_SCHEMA_DIR}/recipe.capnp" contract/courier.capnp)
+  if(NOT TROUPE_TEST_OBJECTS)
+    add_dependencies(message_tests program_and_plugins)
+  endif()
+endif()
+
 # All recipes together, for a long time.
 if(TARGET plugin_scheduler)
   troupe_small_test_program(growth_tests growth growth/growth_test.cpp growth/retention_test.cpp

@@ -10,6 +10,7 @@
 #include <troupe/testing/recipe_contract.hpp>
 
 #include "runtime/testing/contract/abandoned_calls.hpp"
+#include "runtime/testing/contract/access_check.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
 #include "runtime/testing/contract/restore_check.hpp"
 
@@ -51,6 +52,10 @@ public:
     run("cancellation", [this] { check_cancellation(); });
     for (auto& violation : abandoned_call_violations(contract_, *schema_, seed_))
       violations_.push_back(std::move(violation));
+    since_version(2, [this] {
+      for (auto& violation : access_violations(contract_, seed_))
+        violations_.push_back(std::move(violation));
+    });
     return violations_;
   }
 
