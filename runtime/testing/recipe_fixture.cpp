@@ -5,6 +5,8 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/testing/json_call.hpp"
+
 namespace troupe::testing {
 namespace {
 
@@ -51,6 +53,14 @@ session_id recipe_fixture::session(std::uint32_t member) {
   if (!ensemble_.run_until([&] { return client.session() || client.open(); }))
     throw std::runtime_error{"member " + std::to_string(member) + " gives no session"};
   return client.session();
+}
+
+std::string recipe_fixture::call_json(const std::string& component, const std::string& method,
+                                      const std::string& params, session_id session,
+                                      identities caller) {
+  constexpr auto first_request_id = std::uint64_t{1} << 62;  // Apart from those of typed calls.
+  return call_in_json(ensemble_, {component, method, params, session, std::move(caller),
+                                  first_request_id + json_calls_++});
 }
 
 /// As a gateway does, the fixture abandons an attempt as soon as another member leads. Once faults

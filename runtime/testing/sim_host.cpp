@@ -16,8 +16,8 @@ public:
   caf::behavior make_behavior() override {
     return handlers<role::component::actor, role::recipe::host, role::recipe::caller>(
         [this](const role::recipe::mounted& m) {
-          owner_.mounted({server_, m.mount},
-                         {m.recipe, self<role::recipe::caller>(), m.schema, m.interfaces});
+          owner_.mounted({server_, m.mount}, {m.recipe, self<role::recipe::caller>(), m.schema,
+                                              m.interfaces, m.component});
         },
         [](const role::recipe::show&) { /* nobody looks */ },
         [this](const role::recipe::answered& m) { owner_.answered(m); },
@@ -88,6 +88,12 @@ void sim_host::release(std::uint32_t server, const std::string& mount, std::uint
 int sim_host::times_mounted(std::uint32_t server, const std::string& mount) const {
   const auto found = times_mounted_.find({server, mount});
   return found == times_mounted_.end() ? 0 : found->second;
+}
+
+std::string sim_host::mount_of(std::uint32_t server, const std::string& component) const {
+  for (const auto& [where, recipe] : mounts_)
+    if (where.first == server && recipe.component == component) return where.second;
+  return {};
 }
 
 result<sdk::recipe_schema> sim_host::schema(std::uint32_t server, const std::string& mount) const {

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "runtime/testing/json_call.hpp"
+
 namespace troupe::testing {
 
 namespace {
@@ -48,12 +50,15 @@ contract_world::contract_world(const recipe_contract& contract, std::uint64_t se
   auto loaded = ensemble_.host().schema(1, mount_);
   if (!loaded) throw std::runtime_error{loaded.error().message};
   schema_ = *std::move(loaded);
+  const auto caller = std::make_shared<const std::vector<identity>>(1, owner());
+  for (const auto& [component, method, params] : contract.setup)
+    call_in_json(ensemble_, {component, method, params, session_, caller, ++last_request_id_});
 }
 
 contract_world::contract_world(const recipe_contract& contract, std::uint64_t seed,
                                sdk::recipe_schema schema)
     : mount_(contract.mount), ensemble_(seed, ensemble_for(contract, {}, true)),
-      admin_(ensemble_, 3, mount_), schema_(std::move(schema)) {
+      admin_(ensemble_, 3, mount_), schema_(std::move(schema)), setup_(contract.setup) {
   const auto is_ready = [this] {
     return ensemble_.server(1).ready() && ensemble_.server(2).ready() &&
            ensemble_.server(3).ready();

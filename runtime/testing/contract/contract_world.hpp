@@ -6,6 +6,8 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <troupe/sdk/recipe_schema.hpp>
 #include <troupe/testing/recipe_contract.hpp>
@@ -53,6 +55,8 @@ public:
 
   [[nodiscard]] sim_ensemble& ensemble() noexcept { return ensemble_; }
   [[nodiscard]] const std::string& mount() const noexcept { return mount_; }
+  /// A world with ports leaves these calls to its first client.
+  [[nodiscard]] std::vector<setup_call> take_setup() { return std::exchange(setup_, {}); }
   /// Replaces the owner's session.
   void use_session(session_id session) noexcept { session_ = session; }
   [[nodiscard]] static identity owner() { return {"sasl", "owner"}; }
@@ -96,6 +100,7 @@ private:
   std::map<const sdk::json_method*, std::string> latest_results_;
   std::uint64_t last_request_id_ = 0;
   int restores_ = 0;
+  std::vector<setup_call> setup_;
 };
 
 }  // namespace troupe::testing

@@ -109,7 +109,19 @@ private:
 
 }  // namespace
 
+void play_setup(contract_world& world) {
+  for (const auto& [component, method, params] : world.take_setup()) {
+    const auto route = std::string{"/v1/recipes/"}.append(component).append("/").append(method);
+    http_port_connection connection{world.ensemble(), "client", 1, {}};
+    connection.post(route, params, {});
+    const auto& reply = connection.reply();
+    if (!world.ensemble().run_until([&] { return reply.has_value(); }) || !reply->succeeded)
+      throw std::runtime_error{route + " fails: " + (reply ? reply->text : "no answer")};
+  }
+}
+
 std::unique_ptr<port_client> make_http_port_client(contract_world& world) {
+  play_setup(world);
   return std::make_unique<http_port_client>(world.ensemble());
 }
 

@@ -39,7 +39,11 @@ public:
                                                                  std::uint32_t member) = 0;
 };
 
-/// Both functions run the world until the client has its session.
+/// Makes the calls of the contract's `setup`, unless an earlier client has made them.
+/// @throws std::runtime_error if one fails.
+void play_setup(contract_world& world);
+
+/// Both functions play the setup, and run the world until the client has its session.
 /// @throws std::runtime_error if it gets none.
 std::unique_ptr<port_client> make_http_port_client(contract_world& world);
 std::unique_ptr<port_client> make_native_port_client(contract_world& world);

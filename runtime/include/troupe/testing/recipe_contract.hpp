@@ -35,6 +35,13 @@ struct sample_call {
   std::function<void(sim_client&)> prepare = {};
 };
 
+/// A call to one of a contract's other components, such as one that defines a job.
+struct setup_call {
+  std::string component;
+  std::string method;
+  std::string params = "{}";  ///< In JSON.
+};
+
 struct recipe_contract {
   /// Registers the recipe's type, unless `plugins` loads it.
   std::function<void(sdk::catalog&)> add_types = {};
@@ -67,6 +74,8 @@ struct recipe_contract {
   /// The version of the contract that the recipe must keep. A check of a later version only prints
   /// a notice to standard error, so that a new release fails no existing test. The latest is 2.
   unsigned version = 1;
+  /// Calls that prepare the `others` before the first sample.
+  std::vector<setup_call> setup = {};
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for

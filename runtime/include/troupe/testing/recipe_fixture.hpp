@@ -103,6 +103,12 @@ public:
     return finish(begin(method, how, std::move(fill)));
   }
 
+  /// Calls any recipe as `troupe call` does, and returns the results in JSON. The component under
+  /// test has the name `recipe`.
+  /// @throws std::runtime_error if the call fails.
+  std::string call_json(const std::string& component, const std::string& method,
+                        const std::string& params, session_id session = {}, identities caller = {});
+
   template <class Results>
   [[nodiscard]] bool is_answered(pending_call<Results> call) const {
     return calls_.at(call.number).answer.has_value();
@@ -134,6 +140,7 @@ private:
   sim_ensemble ensemble_;
   std::string mount_;
   std::map<std::uint64_t, tracked_call> calls_;
+  std::uint64_t json_calls_ = 0;
 };
 
 }  // namespace troupe::testing

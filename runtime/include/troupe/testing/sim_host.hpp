@@ -54,6 +54,8 @@ public:
   void release(std::uint32_t server, const std::string& mount, std::uint64_t capability);
   /// How often a recipe was mounted there, in this and former processes of the server.
   [[nodiscard]] int times_mounted(std::uint32_t server, const std::string& mount) const;
+  /// The mount of the recipe with this component name in a server, or an empty string.
+  [[nodiscard]] std::string mount_of(std::uint32_t server, const std::string& component) const;
   /// Loads the JSON form of the recipe that is mounted there now.
   [[nodiscard]] result<sdk::recipe_schema> schema(std::uint32_t server,
                                                   const std::string& mount) const;
@@ -65,6 +67,7 @@ private:
     role::recipe::caller self;
     blob schema;
     std::vector<std::uint64_t> interfaces;
+    std::string component;
   };
   struct open_call {
     std::uint32_t server = 0;

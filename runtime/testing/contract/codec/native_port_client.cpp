@@ -131,6 +131,7 @@ private:
 }  // namespace
 
 std::unique_ptr<port_client> make_native_port_client(contract_world& world) {
+  play_setup(world);
   return std::make_unique<native_port_client>(world);
 }
 
