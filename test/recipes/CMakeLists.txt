@@ -75,6 +75,9 @@ troupe_process_test(recipes:member_reports test_member_reports.py 180 NEEDS plug
                     ENVIRONMENT "LEDGER_PLUGINS=$<TARGET_FILE_DIR:plugin_ledger_v1>")
 
 troupe_process_test(recipes:abandoned_calls test_abandoned_calls.py 120)
+if(TARGET plugin_seats)
+  troupe_process_test(recipes:seats test_seats.py 180 NEEDS plugin_seats)
+endif()
 troupe_process_test(recipes:configuration test_configuration.py 120)
 troupe_process_test(recipes:discovery test_discovery.py 120
                     SPLIT integration test_curator_and_native_clients_see_each_other)

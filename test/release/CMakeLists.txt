@@ -112,6 +112,8 @@ foreach(part headers example)
 endforeach()
 troupe_process_test(install:guide plugins/test_guide.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
+troupe_process_test(install:seats plugins/test_guide.py 600 TIER long
+                    ARGUMENTS "${CMAKE_BINARY_DIR}" seats)
 troupe_process_test(install:component_guide plugins/test_component_guide.py 600 TIER long
                     ARGUMENTS "${CMAKE_BINARY_DIR}")
 troupe_process_test(cmake:subproject plugins/test_subproject.py 3600 TIER long)

@@ -5,7 +5,7 @@
 #   TROUPE_COMPLETE                               whether no part is left out
 
 # These are for reading, and are not installed: tests build them against an installed Troupe.
-set(TROUPE_EXAMPLE_PLUGINS example queue_handler)
+set(TROUPE_EXAMPLE_PLUGINS example queue_handler seats)
 
 function(_troupe_select_recipes)
   file(GLOB known CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}/plugins"

@@ -1,4 +1,4 @@
-"""Follows docs/extend/writing-a-recipe.md word for word: usage: test_guide.py BUILD.
+"""Follows docs/extend/writing-a-recipe.md word for word: usage: test_guide.py BUILD [seats].
 
 Installs the build folder BUILD below a temporary prefix, and works in an empty folder with that alone. What the page
 shows is done in its order:
@@ -10,11 +10,14 @@ shows is done in its order:
 
 The folder /opt/troupe is another one here, and the server listens elsewhere. In the end the stranger has what is in
 plugins/example, but for the schema's id, which is new each time.
+
+With ``seats``, it follows the README of the guide's second example instead, in a copy of plugins/seats.
 """
 
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -24,6 +27,7 @@ from support.servers import ROOT
 
 GUIDE = ROOT / "docs/extend/writing-a-recipe.md"
 EXAMPLE = ROOT / "plugins" / "example"
+SEATS = ROOT / "plugins" / "seats"
 PROJECT = "barrier"
 ANYTHING = "…"
 NEW_FILE = re.compile(r"\*\*(\S+)\*\*, a new file:")
@@ -32,7 +36,7 @@ END = "@@end of a command@@"
 
 
 def fail(place, message):
-    sys.exit(f"{GUIDE.relative_to(ROOT)}:{place}: {message}")
+    sys.exit(f"line {place}: {message}")
 
 
 def blocks(text):
@@ -115,7 +119,8 @@ def run_console(shell, number, lines, local):
         print(f"ok: {command}", flush=True)
 
 
-def follow(folder, prefix):
+def follow(page, folder, prefix):
+    print(f"following {page.relative_to(ROOT)}", flush=True)
     ports = {name: f"127.0.0.1:{free_port()}" for name in ("clients", "native", "http")}
 
     def local(text):
@@ -132,7 +137,7 @@ def follow(folder, prefix):
     shell = Shell(folder, environment)
     done = {"console": 0, "diff": 0, "file": 0}
     try:
-        for number, kind, before, lines in blocks(GUIDE.read_text()):
+        for number, kind, before, lines in blocks(page.read_text()):
             new_file = NEW_FILE.fullmatch(before)
             if kind == "console":
                 run_console(shell, number, lines, local)
@@ -148,8 +153,6 @@ def follow(folder, prefix):
             done[kind] += 1
     finally:
         shell.end()
-    if min(done.values()) == 0:
-        sys.exit(f"the page shows too little to follow: {done}")
     return done
 
 
@@ -181,8 +184,18 @@ def compare(made):
     print(f"ok: {len(ours)} files are those of plugins/example")
 
 
+def check_excerpts() -> None:
+    """The guide's C++ blocks about seats are parts of that example."""
+    section = GUIDE.read_text().partition("## A second example")[2]
+    excerpts = [part for _, kind, _, lines in blocks(section) if kind == "cpp"
+                for part in "\n".join(lines).split("\n\n")]
+    source = (SEATS / "seats.cpp").read_text()
+    if not excerpts or any(part not in source for part in excerpts):
+        sys.exit("the guide's second example differs from plugins/seats/seats.cpp")
+
+
 def main(arguments):
-    if len(arguments) != 2:
+    if len(arguments) < 2 or arguments[2:] not in ([], ["seats"]):
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory(prefix="troupe-guide-") as name:
         work = pathlib.Path(name).resolve()
@@ -190,8 +203,16 @@ def main(arguments):
         folder.mkdir()
         subprocess.run(["cmake", "--install", arguments[1], "--prefix", str(prefix)], check=True,
                        stdout=subprocess.DEVNULL)
-        done = follow(folder, prefix)
-        compare(folder / PROJECT)
+        if arguments[2:]:
+            check_excerpts()
+            shutil.copytree(SEATS, folder, dirs_exist_ok=True,
+                            ignore=shutil.ignore_patterns("build", "data"))
+            done = follow(SEATS / "README.md", folder, prefix)
+        else:
+            done = follow(GUIDE, folder, prefix)
+            compare(folder / PROJECT)
+        if done["console"] == 0:
+            sys.exit(f"the page shows too little to follow: {done}")
         print(f"ok: {done}")
 
 

@@ -21,7 +21,7 @@ import sources
 import typed_calls
 
 ROOT: Path = servers.ROOT
-EXAMPLE_PLUGINS = ("example", "queue_handler")
+EXAMPLE_PLUGINS = ("example", "queue_handler", "seats")
 
 
 def output(*words: str) -> str:
