@@ -212,11 +212,13 @@ void api_host::on(role::api::request& message) {
 
   const bool needs_session = message.session || wants_temporary_session(message) ||
                              std::holds_alternative<role::api::open_session>(message.action);
-  if (!needs_session && std::holds_alternative<role::api::call>(message.action))
-    return start_http_call(recipes_, message, std::move(ticket), {}, nullptr);
+  const bool is_call = std::holds_alternative<role::api::call>(message.action);
+  const auto arrival = is_call ? recipes_.stamp() : 0;
+  if (!needs_session && is_call)
+    return start_http_call(recipes_, message, std::move(ticket), {}, nullptr, arrival);
   const auto key = message.key;
   const auto [entry, is_new] =
-      requests_.try_emplace(key, pending{std::move(message), std::move(ticket)});
+      requests_.try_emplace(key, pending{std::move(message), std::move(ticket), arrival});
   TROUPE_CHECK(is_new, "a client never reuses the number of a request");
   if (needs_session)
     acquire_session(entry->second);
@@ -258,7 +260,7 @@ void api_host::verified(request_key key) {
   request->state = stage::accompanying;
   if (!std::holds_alternative<role::api::call>(request->request.action))
     return execute(*request, session);
-  start_accompanying_call(recipes_, request->request, request->ticket.caller(),
+  start_accompanying_call(recipes_, request->request, request->ticket.caller(), request->arrival,
                           [this, key](reply&& made) { completed(key, std::move(made)); });
 }
 
@@ -302,7 +304,7 @@ void api_host::granted(request_key key, granted_session&& session) {
   if (!std::holds_alternative<role::api::call>(action)) return execute(*request, session.session);
   auto entry = requests_.extract(key);
   start_http_call(recipes_, entry.mapped().request, std::move(entry.mapped().ticket),
-                  session.session, std::move(temporary));
+                  session.session, std::move(temporary), entry.mapped().arrival);
 }
 
 /// The request may have ended when this returns.

@@ -59,6 +59,7 @@ private:
   struct pending {
     role::api::request request;  ///< `from` is null once the client has cancelled.
     api_admission::ticket ticket;
+    std::uint64_t arrival = 0;  ///< The router's stamp for a recipe call; otherwise zero.
     stage state = stage::admitted;
     std::uint64_t member = 0;  ///< The desk's member for a watch; otherwise zero.
     std::uint64_t stream = 0;  ///< The desk's number of an open watch; otherwise zero.

@@ -63,7 +63,7 @@ call_origin http_origin(role::api::request_key key) {
 bool is_http_call(const call_record& call) { return call.origin.kind == caller_kind::http; }
 
 void start_call(call_router& router, role::api::request& request, identities caller,
-                session_id session, std::unique_ptr<recipe_sink> sink,
+                session_id session, std::unique_ptr<recipe_sink> sink, std::uint64_t arrival,
                 std::optional<open_resume> resume) {
   auto& call = std::get<role::api::call>(request.action);
   if (call.params.size() > most_recipe_bytes) {
@@ -80,7 +80,8 @@ void start_call(call_router& router, role::api::request& request, identities cal
                              .session = session,
                              .who = std::move(caller),
                              .request_id = call.request_id,
-                             .scope = call.scope};
+                             .scope = call.scope,
+                             .arrival = arrival};
   router.start(http_origin(request.key), std::move(call.mount), {}, std::move(attempt),
                std::move(sink), request.certificate_ids, std::move(resume));
 }
@@ -99,19 +100,20 @@ void temporary_session::touch() {
 }
 
 void start_http_call(call_router& router, role::api::request& request, api_admission::ticket ticket,
-                     session_id session, std::unique_ptr<temporary_session> temporary) {
+                     session_id session, std::unique_ptr<temporary_session> temporary,
+                     std::uint64_t arrival) {
   auto caller = ticket.caller();
   auto sink = std::make_unique<http_sink>(std::move(request.from), request.key.number,
                                           std::move(ticket), std::move(temporary));
-  start_call(router, request, std::move(caller), session, std::move(sink), std::nullopt);
+  start_call(router, request, std::move(caller), session, std::move(sink), arrival, std::nullopt);
 }
 
 void start_accompanying_call(call_router& router, role::api::request& request, identities caller,
-                             std::function<void(role::api::reply&&)> done) {
+                             std::uint64_t arrival, std::function<void(role::api::reply&&)> done) {
   TROUPE_CHECK(request.session && !request.session->password.empty(),
                "the leader checks the session only of a call that has a password");
   start_call(router, request, std::move(caller), request.session->session,
-             std::make_unique<accompanying_sink>(std::move(done)),
+             std::make_unique<accompanying_sink>(std::move(done)), arrival,
              open_resume{request.session->password});
 }
 

@@ -33,13 +33,15 @@ private:
 };
 
 /// Moves the `role::api::call` of `request` to the router. The call keeps `ticket` and `temporary`,
-/// which may be null, until its client has the reply or has cancelled it.
+/// which may be null, until its client has the reply or has cancelled it. `arrival` is the router's
+/// `stamp` from when the request came.
 void start_http_call(call_router& router, role::api::request& request, api_admission::ticket ticket,
-                     session_id session, std::unique_ptr<temporary_session> temporary);
+                     session_id session, std::unique_ptr<temporary_session> temporary,
+                     std::uint64_t arrival);
 /// Starts the call of `request` beside the resume of its session. `done` gets the reply, perhaps at
 /// once, unless the call is cancelled.
 void start_accompanying_call(call_router& router, role::api::request& request, identities caller,
-                             std::function<void(role::api::reply&&)> done);
+                             std::uint64_t arrival, std::function<void(role::api::reply&&)> done);
 /// See `call_router::resume_answered`. Does nothing unless `key` is that of an unanswered call.
 void report_resume(call_router& router, role::api::request_key key, bool is_granted);
 /// Does nothing unless `key` is that of an unanswered call.

@@ -48,6 +48,11 @@ blob attempt_params(const call_record& call, monotonic_time now) {
 
 // ------------------------------------------------------------------ callers
 
+std::uint64_t call_router::stamp() {
+  const auto elapsed = ports_.elapsed();
+  return elapsed ? stamps_.next(*elapsed) : 0;
+}
+
 std::uint64_t call_router::start(call_origin origin, std::string mount, recipe_capability target,
                                  role::recipe::call request, std::unique_ptr<recipe_sink> sink,
                                  const std::vector<std::string>& certificate_ids,
@@ -64,8 +69,7 @@ std::uint64_t call_router::start(call_origin origin, std::string mount, recipe_c
     call.audit = std::make_unique<call_audit>(audit_, protocol, call.mount, call.request);
   }
   call.request.capability = target.number;
-  const auto elapsed = ports_.elapsed();
-  call.request.arrival = elapsed ? stamps_.next(*elapsed) : 0;
+  if (call.request.arrival == 0) call.request.arrival = stamp();
   call.caller = std::move(call.request.who);
   call.request.who = with_certificates(call.caller, certificate_ids);
   ++calls_begun_;

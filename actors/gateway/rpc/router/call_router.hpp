@@ -48,8 +48,10 @@ public:
 
   // From this member's callers. A number whose call has ended is ignored.
 
+  /// The `arrival` of a call that comes now, but must get its session before it starts.
+  [[nodiscard]] std::uint64_t stamp();
   /// Returns the call's number. The sink may have its answer before that. The router sets the
-  /// request's `from`, `number`, `capability` and `arrival`.
+  /// request's `from`, `number` and `capability`, and its `arrival` unless it has one.
   std::uint64_t start(call_origin origin, std::string mount, recipe_capability target,
                       role::recipe::call request, std::unique_ptr<recipe_sink> sink,
                       const std::vector<std::string>& certificate_ids = {},
