@@ -13,6 +13,7 @@
 #include "runtime/testing/contract/access_check.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
 #include "runtime/testing/contract/restore_check.hpp"
+#include "runtime/testing/contract/waiting_order.hpp"
 
 namespace troupe::testing {
 namespace {
@@ -54,6 +55,8 @@ public:
       violations_.push_back(std::move(violation));
     since_version(2, [this] {
       for (auto& violation : access_violations(contract_, seed_))
+        violations_.push_back(std::move(violation));
+      for (auto& violation : waiting_order_violations(contract_, *schema_, seed_))
         violations_.push_back(std::move(violation));
     });
     return violations_;
