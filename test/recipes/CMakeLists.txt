@@ -5,12 +5,12 @@
 troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp
                           sdk/outages_test.cpp sdk/permissions_test.cpp sdk/quarantine_policy_test.cpp
                           sdk/quarantine_test.cpp sdk/restore_test.cpp sdk/valid_records_test.cpp
-                          unstable/handlers.cpp
+                          sdk/waiting_order_test.cpp unstable/handlers.cpp
                           ../simulation/accidents/status_probe.cpp)
 troupe_add_schemas(sdk_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
-                   unstable/unstable.capnp)
+                   sdk/tickets.capnp unstable/unstable.capnp)
 _troupe_embed_schemas(sdk_tests "${TROUPE_SCHEMA_DIR}/recipe.capnp" sdk/mailbox.capnp
-                      unstable/unstable.capnp)
+                      sdk/tickets.capnp unstable/unstable.capnp)
 
 # The recipe contract, on the shipped recipes and on a recipe with planted faults.
 troupe_small_test_program(contract_tests contract contract/faulty_recipe_test.cpp

@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,14 +39,17 @@ std::string words(const remote_answer& m) {
 /// A gateway's router with its links, and no recipe in its process.
 struct member {
   explicit member(std::uint32_t number)
-      : id{number},
-        router({[] { return role::recipe::caller{}; },
-                [this](server_id to, std::uint64_t, const rpc::recipe_message& m) {
-                  told.push_back(std::to_string(to.value) + ": " +
-                                 std::visit([](auto& one) { return words(one); }, m));
-                  sent.emplace_back(to, *codec::decode(codec::encode(m)));
-                },
-                [this] { ++retries; }, [this] { return ++generations; }, [this] { return now; }}) {
+      : id{number}, router({[] { return role::recipe::caller{}; },
+                            [this](server_id to, std::uint64_t, const rpc::recipe_message& m) {
+                              told.push_back(std::to_string(to.value) + ": " +
+                                             std::visit([](auto& one) { return words(one); }, m));
+                              sent.emplace_back(to, *codec::decode(codec::encode(m)));
+                            },
+                            [this] { ++retries; },
+                            [this] { return ++generations; },
+                            [this] { return now; },
+                            {},
+                            [this] { return elapsed; }}) {
     router.on(role::recipe::mounted{"/locks", {}});
   }
 
@@ -101,6 +103,7 @@ struct member {
   int retries = 0, dropping = 0, lost = 0;
   std::uint64_t generations = 0;
   monotonic_time now;
+  std::optional<wall_time> elapsed;
   call_router router;
 };
 
@@ -139,6 +142,21 @@ TEST_CASE("recipe calls: are made again where the next leader is, and old answer
   CHECK(m.answers.empty());
   m.answer(2, m.newest(), error_code::ok, {4});
   CHECK(m.answers == strings{"0 done in 9"});
+}
+
+TEST_CASE("recipe calls: stamps grow, also if the clock goes back, and each attempt has them") {
+  member m{1};
+  m.router.link_up(server_id{2}, 5);
+  m.router.leader_is(server_id{2}, false);
+  for (const int elapsed_ms : {0, 7, 7, 5}) {
+    if (elapsed_ms != 0) m.elapsed = wall_time{elapsed_ms};
+    m.call("a");
+  }
+  m.router.link_up(server_id{2}, 6);
+  std::vector<std::uint64_t> stamps;
+  for (const auto& [to, message] : m.sent)
+    if (const auto* call = std::get_if<remote_call>(&message)) stamps.push_back(call->arrival);
+  CHECK(stamps == std::vector<std::uint64_t>{0, 7000, 7001, 7002, 0, 7000, 7001, 7002});
 }
 
 TEST_CASE("recipe calls: the refusal of a repetition leaves the first attempt's outcome unknown") {
@@ -266,6 +284,7 @@ TEST_CASE("recipe calls: go again when the link was lost, with what was cancelle
   CHECK(m.take() == strings{"2: call a of /locks", "2: cancel", "2: call b of /locks"});
   // What it got after all is given back.
   const auto& again = std::get<remote_call>((m.sent.end() - 3)->second);
+  CHECK(again.is_cancelled);
   m.answer(2, again.number, error_code::ok, {11, 12});
   CHECK(m.take() == strings{"2: release 11", "2: release 12"});
   CHECK(m.answers.empty());

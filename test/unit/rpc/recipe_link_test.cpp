@@ -9,6 +9,7 @@
 #include <capnp/any.h>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
+#include <kj/encoding.h>
 #include <recipe_link.capnp.h>
 
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
@@ -50,4 +51,16 @@ TEST_CASE("recipe messages: a short one cannot claim to hold millions of identit
   const auto words = capnp::messageToFlatArray(message);
   const auto bytes = words.asChars();
   CHECK_FALSE(codec::decode(blob{std::string_view{bytes.begin(), bytes.size()}}));
+}
+
+TEST_CASE("recipe messages: the frozen sample of a call with a stamp") {
+  const auto bytes = kj::decodeHex(kj::StringPtr{
+      "00000000110000000000000002000100000000000000000000000000000000000000000008000500"
+      "01000000000000000000000000000000000000000000000000000000000000000000040000000000"
+      "00000000000000000000000000000000591b00000000000000000000000000000000000000000000"
+      "000000000000000000000000000000000000000000000000"});
+  const auto message = codec::decode(blob{std::string_view{bytes.asChars().begin(), bytes.size()}});
+  const auto call = std::get<remote_call>(message.value());
+  CHECK(call.arrival == 7001);
+  CHECK(call.is_cancelled);
 }
