@@ -47,6 +47,7 @@ from runner.threads import THREADS
 from runner.turns import TURNS
 from runner.undo import UNDO
 from runner.usage import USAGE
+from runner.waiting import WAITING
 from runner.workloads import COMPARABLE, ENSEMBLE, PAIRED, disk_folder
 from support.servers import ROOT, ServerError
 
@@ -55,11 +56,11 @@ PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
-SINGLE |= USAGE | BACKLOG | TURNS
+SINGLE |= USAGE | BACKLOG | TURNS | WAITING
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
-                  "path-instructions"}
+                  "path-instructions", *WAITING}
 MOST_STOLEN = 0.02
 EXIT_WRONG, EXIT_MISSED = 2, 3
 
@@ -94,6 +95,7 @@ def arguments():
                "`access-instructions` counts those that access control adds; "
                "`quota-instructions` counts those that quotas add; "
                "`path-instructions` counts those that the sampling of paths adds; "
+               "`waiting-instructions` counts those of calls that wait, also in a long line; "
                "`du`: a quiet client while `troupe du` measures a million znodes; "
                "`task-instructions` counts those of a scheduler's task; "
                "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
