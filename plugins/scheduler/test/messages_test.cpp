@@ -132,9 +132,9 @@ TEST_CASE("a full job refuses a message only when no further one can wait", "[me
   f.start_many("r", 2);
   REQUIRE_THROWS_WITH(f.start("refused"), Contains("limit"));
   for (std::size_t i = 0; i < most_events; ++i)
-    REQUIRE(f.refusal_of("m" + std::to_string(i)) == "");
+    REQUIRE(f.refusal_of("m" + std::to_string(i)).empty());
   CHECK_THAT(f.refusal_of("more"), Contains("1000 waiting events"));
-  CHECK(f.refusal_of("r1") == "");
+  CHECK(f.refusal_of("r1").empty());
 }
 
 TEST_CASE("a message that would fill the quota leaves no trace", "[messages]") {

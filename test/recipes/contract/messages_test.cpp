@@ -190,7 +190,7 @@ TEST_CASE("all messages of a transaction arrive, or none does") {
   const std::string mount = GENERATE("/queues", "/topics", "/tasks");
   CAPTURE(mount);
   courier_world world;
-  CHECK(world.send(mount, "j", {"a/b", "order:17", "plain"}) == "");
+  CHECK(world.send(mount, "j", {"a/b", "order:17", "plain"}).empty());
   CHECK_THAT(world.send(mount, "j", {"large"}, {{"sender", "server"}, {"padding", 2'000'000}}),
              Catch::StartsWith("LIMIT"));
   CHECK(world.received(mount) == texts{"a/b", "order:17", "plain"});
@@ -215,9 +215,9 @@ TEST_CASE("a refusal takes back the earlier messages and log events of its trans
 
 TEST_CASE("a message that follows a purge stays in its queue") {
   courier_world world;
-  REQUIRE(world.send("/queues", "j", {"1", "2", "3"}) == "");
+  REQUIRE(world.send("/queues", "j", {"1", "2", "3"}).empty());
   REQUIRE_FALSE(world.ask("/queues", "purge", {{"queue", "j"}}).contains("error"));
-  CHECK(world.send("/queues", "j", {"4"}) == "");
+  CHECK(world.send("/queues", "j", {"4"}).empty());
   CHECK(world.received("/queues") == texts{"4"});
 }
 
@@ -226,9 +226,9 @@ TEST_CASE("a timer's message needs a sender with access control") {
   CAPTURE(mount);
   courier_world world;
   const json anonymous = json::object();
-  CHECK_THAT(logged([&] { CHECK(world.send(mount, "j", {"1"}, anonymous) == ""); }),
+  CHECK_THAT(logged([&] { CHECK(world.send(mount, "j", {"1"}, anonymous).empty()); }),
              Contains("recipe_message_anonymous mount=/courier receiver=" + mount));
-  CHECK_THAT(logged([&] { CHECK(world.send(mount, "j", {"2"}, anonymous) == ""); }),
+  CHECK_THAT(logged([&] { CHECK(world.send(mount, "j", {"2"}, anonymous).empty()); }),
              !Contains("recipe_message_anonymous"));
 
   const auto ann = world.add_team();
@@ -236,9 +236,9 @@ TEST_CASE("a timer's message needs a sender with access control") {
              Contains("has no sender") && Contains("acting_caller") && Contains("as_server"));
   CHECK_THAT(world.send(mount, "foreign", {"x"}, {{"sender", "caller"}}, ann),
              Contains("user ann lacks the permission"));
-  REQUIRE(world.send(mount, "j", {"3"}, {{"sender", "caller"}, {"when", "timer"}}, ann) == "");
+  REQUIRE(world.send(mount, "j", {"3"}, {{"sender", "caller"}, {"when", "timer"}}, ann).empty());
   CHECK_THAT(world.fire_timers(), !Contains("recipe_timer_failed"));
-  REQUIRE(world.send(mount, "j", {"x"}, {{"sender", "caller"}, {"when", "timer"}}, ann) == "");
+  REQUIRE(world.send(mount, "j", {"x"}, {{"sender", "caller"}, {"when", "timer"}}, ann).empty());
   world.administer({.what = troupe::access_op::action::remove_user, .user = "ann"});
   CHECK_THAT(world.fire_timers(), Contains("recipe_timer_failed") && Contains("is revoked"));
   CHECK(world.received(mount) == texts{"1", "2", "3"});
@@ -266,11 +266,11 @@ TEST_CASE("the contract finds later work whose message has no sender") {
     CHECK_THAT(found, Catch::StartsWith("access control: ") && Contains("keeps failing"));
     CHECK_THAT(log, Contains("recipe_timer_failed") && Contains("has no sender"));
   }
-  CHECK(courier_violations(when, when == "lease" ? "server" : "caller", 2) == "");
+  CHECK(courier_violations(when, when == "lease" ? "server" : "caller", 2).empty());
 }
 
 TEST_CASE("a contract of version 1 gets only a notice from the check of access control") {
-  CHECK_THAT(logged([] { CHECK(courier_violations("timer", "", 1) == ""); }),
+  CHECK_THAT(logged([] { CHECK(courier_violations("timer", "", 1).empty()); }),
              Contains("notice: recipe contract of /courier: access control: send: afterwards, the "
                       "timer `later` keeps failing") &&
                  Contains(".version = 2"));
