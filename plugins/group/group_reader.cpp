@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "core/key_hash.hpp"
+
 namespace groups {
 namespace {
 
@@ -63,6 +65,22 @@ group_layout group_reader::stored_layout() const {
   };
   if (!read_header(read)) refuse_corrupt();
   return layout;
+}
+
+key_ownership group_reader::ownership_of(std::string_view key, std::uint64_t token) const {
+  key_ownership found;
+  const auto read = [&](api::StoredGroup::Reader stored) {
+    const auto partitions = stored.getPartitions();
+    found.layout = {partitions.size(), stored.getIsDurable()};
+    if (partitions.size() == 0) return true;
+    const auto number =
+        static_cast<std::uint32_t>(troupe::groups::key_hash(key) % partitions.size());
+    found.is_owner =
+        is_present(*this, stored.getMembers(), stored_owner(partitions, number, token));
+    return true;
+  };
+  if (!read_header(read)) refuse_corrupt();
+  return found;
 }
 
 std::int64_t group_reader::stored_view() const {

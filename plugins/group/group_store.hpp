@@ -83,6 +83,12 @@ struct group_layout {
   bool is_durable = false;
 };
 
+/// A group's layout, and whether a token owns the partition of a key.
+struct key_ownership {
+  group_layout layout;
+  bool is_owner = false;
+};
+
 /// Reads single facts from a group's header without decoding all members. It serves the waiting
 /// calls, of which each change of the group runs one per member. Valid for one transaction.
 class group_reader {
@@ -110,6 +116,7 @@ public:
 
   /// These refuse the call if the header is corrupt.
   [[nodiscard]] group_layout stored_layout() const;
+  [[nodiscard]] key_ownership ownership_of(std::string_view key, std::uint64_t token) const;
   [[nodiscard]] std::int64_t stored_view() const;
   [[nodiscard]] std::vector<owned_partition> stored_partitions(std::string_view member,
                                                                std::uint64_t incarnation) const;

@@ -24,9 +24,8 @@ group_reader open_states(sdk::txn& txn, capnp::Text::Reader name, troupe::permis
 /// Refuses the call unless the group is durable, and `token` owns the partition of `key`.
 state_store open_as_owner(sdk::txn& txn, const group_reader& group, std::string_view key,
                           std::uint64_t token) {
-  const auto layout = group.stored_layout();
-  state_store states{txn, group.name(), layout.partitions};
-  if (layout.partitions == 0 || !group.is_owner(states.partition_of(key), token))
+  const auto [layout, is_owner] = group.ownership_of(key, token);
+  if (!is_owner)
     sdk::txn::refuse(troupe::error_code::fenced,
                      "the token " + std::to_string(token) +
                          " does not own this key's partition of the group " + group.name() +
@@ -35,7 +34,7 @@ state_store open_as_owner(sdk::txn& txn, const group_reader& group, std::string_
     sdk::txn::refuse(troupe::error_code::bad_arguments,
                      "the group " + group.name() +
                          " is not durable; stop its members, and start them with `durable`");
-  return states;
+  return {txn, group.name(), layout.partitions};
 }
 
 /// For callers that are no members.

@@ -1,14 +1,13 @@
 #include <troupe/sdk/txn.hpp>
 
 #include <algorithm>
-#include <array>
-
-#include <kj/encoding.h>
-#include <openssl/sha.h>
+#include <span>
 
 #include <troupe/base/restore_info.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "runtime/base/internal/numbers.hpp"
+#include "runtime/base/internal/sha256.hpp"
 #include "runtime/sdk/typed/private_znodes.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 #include "runtime/sdk/typed/timer_store.hpp"
@@ -35,9 +34,8 @@ std::string sortable_name(std::uint64_t number, std::size_t digits) {
 }
 
 std::string hashed_name(std::string_view key) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(reinterpret_cast<const unsigned char*>(key.data()), key.size(), digest.data());
-  return kj::encodeHex(kj::arrayPtr(digest.data(), digest.size() / 2)).cStr();
+  const auto digest = internal::sha256(key);
+  return internal::hex_bytes(std::span{digest}.first(digest.size() / 2));
 }
 
 znode znode::operator/(std::string_view name) const {
