@@ -52,13 +52,31 @@ private:
     timer_ = &io.provider->getTimer();
     const std::uint64_t seed = std::random_device{}();
     auto network = unfiltered_network(io.provider->getNetwork(), *io.lowLevelProvider);
-    session_.emplace(environment{*network, *timer_, seed}, std::move(how), std::move(told));
+    session_.emplace(environment{*network, *timer_, seed}, std::move(how),
+                     until_destruction(std::move(told)));
     auto stop = kj::newPromiseAndFulfiller<void>();
     stop_ = kj::mv(stop.fulfiller);
     begun.set_value(&kj::getCurrentThreadExecutor());
     stop.promise.wait(io.waitScope);
+    is_ending_ = true;
+    // If the close fails, the servers end the session at its timeout.
+    std::ignore = session_->close().wait(io.waitScope);
     session_.reset();
     stop_ = nullptr;
+  }
+
+  /// The listener does not see the destructor's close, because the objects that it uses may already
+  /// be destroyed.
+  listener until_destruction(listener told) {
+    const auto guarded = [this](auto& callback) {
+      if (!callback) return;
+      callback = [this, inner = std::move(callback)](const auto& change) {
+        if (!is_ending_) inner(change);
+      };
+    };
+    guarded(told.on_state);
+    guarded(told.on_event);
+    return told;
   }
 
   const pid_t process_ = ::getpid();
@@ -66,6 +84,7 @@ private:
   const kj::Executor* executor_ = nullptr;
   // Of that thread, and only while it runs:
   kj::Timer* timer_ = nullptr;
+  bool is_ending_ = false;
   std::optional<client::session> session_;
   kj::Own<kj::PromiseFulfiller<void>> stop_;
 };

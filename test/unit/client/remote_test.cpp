@@ -234,6 +234,19 @@ TEST_CASE("client actors: who holds a lock hears at once that it was taken away"
   CHECK(lost.why.what == client::lock_fault::not_held);
 }
 
+TEST_CASE("a destroyed blocking session is closed, without a call of its listener") {
+  world here;
+  std::vector<client::session_state> states;
+  client::blocking_session other{here.how};
+  {
+    client::blocking_session owner{here.how,
+                                   {.on_state = [&](auto state) { states.push_back(state); }}};
+    REQUIRE(owner.run(write_op{node("/owned", node_kind::ephemeral)}).ok());
+  }
+  CHECK(other.run(write_op{delete_op{"/owned"}}).why.what == client::fault::no_node);
+  CHECK(states == std::vector{client::session_state::connected});
+}
+
 TEST_CASE("client actors: permits are counted, and a wait for them can be cancelled") {
   shared_session here;
   auto ann = here.actor("ann"), bob = here.actor("bob");
