@@ -11,6 +11,8 @@
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
 
+#include <troupe/adapter/exception_text.hpp>
+
 #include "../core/key_hash.hpp"
 #include "../core/state_limits.hpp"
 #include "failures.hpp"
@@ -50,6 +52,10 @@ std::optional<call_error> check_save(const save& changes) {
   return check_size(state_limit, changes.state ? changes.state->size() : 0);
 }
 
+routing::actor_ref ref_of(const caf::actor_addr& address) {
+  return caf::actor_cast<caf::actor_control_block*>(address);
+}
+
 caf::actor handle_of(routing::actor_ref actor) {
   return caf::actor_cast<caf::actor>(
       caf::strong_actor_ptr{static_cast<caf::actor_control_block*>(actor)});
@@ -69,8 +75,8 @@ public:
       if (!pending.promise) continue;
       const bool was_sent = pending.where != place::here;
       const auto reason = was_sent ? failure::member_lost : failure::member_stopped;
-      pending.promise->deliver(to_caf_error(
-          fatal_error() && !was_sent ? *fatal_error() : error_for(pending, reason, {})));
+      const auto error = failure_error(setup(), subject_of(pending), reason, {});
+      pending.promise->deliver(to_caf_error(was_sent ? error : fatal_error().value_or(error)));
     }
     while (!saves_.empty())
       finish_save(saves_.begin()->first, "this member has stopped");
@@ -87,9 +93,11 @@ private:
     caf::actor sender;     ///< Of a plain message.
     caf::message content;  ///< Begins with the key.
     place where = place::here;
+    routing::actor_ref receiver = nullptr;  ///< The entity that has got the request.
   };
   struct pending_save {
     optional_promise promise;
+    caf::actor_addr sender;  ///< Keeps a later actor from getting the same `actor_ref`.
     save changes;
     std::optional<call_error> error = {};  ///< From the servers.
   };
@@ -151,16 +159,16 @@ private:
 
   void refuse_malformed(const caf::message& content) {
     // CAF drops all values of a message if it cannot deserialise one of them.
-    const auto rule = content.empty()
-                          ? " has arrived empty at " + setup().address +
-                                "; register each of its types with CAF in every process"
-                          : std::string{" must be a key, as a std::string, and further values"};
-    refuse(promise_if_request(), bad_request("a request to the entities " + setup().group + rule));
+    if (content.empty()) return refuse(promise_if_request(), unreadable_request_error(setup()));
+    refuse(promise_if_request(),
+           bad_request("a request to the entities " + setup().group +
+                       " must be a key, as a std::string, and further values"));
   }
 
   void deliver(request_id id, routing::actor_ref actor) override {
     auto& pending = pending_.at(id);
     pending.where = place::entity;
+    pending.receiver = actor;
     relay(handle_of(actor), id, adapter::without_first(pending.content));
   }
 
@@ -191,11 +199,12 @@ private:
     if (is_from_peer && is_returned(error)) return core().on_returned(id);
     if (!core().on_answer(id, !error)) return;
     if (is_receiver_failure(error))
-      return reject(id, is_from_peer ? failure::member_lost : failure::entity_failed, {});
+      return reject(id, is_from_peer ? failure::member_lost : failure::entity_failed,
+                    exception_of(error));
     if (pending.promise)
       pending.promise->deliver(std::move(answer));
     else if (error && is_wake(pending))
-      warn_of_wake(pending, to_call_error(error).message);
+      warn_of_wake(pending, to_call_error(error).message, error == caf::sec::unexpected_message);
     else if (error)
       warn(to_call_error(error));
     else if (pending.sender && !answer.empty())
@@ -207,11 +216,19 @@ private:
     auto entry = pending_.extract(id);
     auto& pending = entry.mapped();
     if (reason == failure::returned && is_wake(pending)) return;
-    if (reason == failure::entity_failed && is_wake(pending))
-      return warn_of_wake(pending, detail.empty() ? "the entity has ended" : detail);
+    if (reason == failure::entity_failed) {
+      const auto* const cause = failed_save_of(pending.receiver);
+      if (is_wake(pending) && cause != nullptr)
+        return warn_of_wake(pending, "a save has failed: " + to_string(*cause));
+      if (is_wake(pending))
+        return warn_of_wake(pending, detail.empty() ? "the entity has ended" : detail);
+      if (cause != nullptr)
+        return refuse(std::move(pending.promise),
+                      failed_save_error(setup(), subject_of(pending), *cause));
+    }
     refuse(std::move(pending.promise),
-           error_for(pending, reason,
-                     reason == failure::no_owner ? explain_no_owner(detail) : detail));
+           failure_error(setup(), subject_of(pending), reason,
+                         reason == failure::no_owner ? explain_no_owner(detail) : detail));
   }
 
   [[nodiscard]] std::string explain_no_owner(const std::string& detail) const {
@@ -219,15 +236,11 @@ private:
     return has_host() ? detail : "the group has no host; check its name, or start a host";
   }
 
-  void warn_of_wake(const pending_request& pending, const std::string& cause) {
+  void warn_of_wake(const pending_request& pending, const std::string& cause,
+                    bool lacks_handler = false) {
     if (std::exchange(has_warned_of_wake_, true)) return;
     after(wake_warning_period, [this] { has_warned_of_wake_ = false; });
-    const auto key = key_as_text(pending.content.get_as<std::string>(0));
-    warn({troupe::client::fault::refused, "entity_failed",
-          "the wake of the key " + key + " of the group " + setup().group + " has failed (" +
-              cause +
-              "), so its alarm repeats; check that the entity has a handler for groups::wake that "
-              "returns no error"});
+    warn(wake_error(setup(), pending.content.get_as<std::string>(0), cause, lacks_handler));
   }
 
   /// An error would end the sender of a plain message, so that case is logged instead.
@@ -237,13 +250,9 @@ private:
   }
 
   /// A text for the log omits the key, so that the log does not repeat it for each key.
-  [[nodiscard]] call_error error_for(const pending_request& pending, failure reason,
-                                     const std::string& detail) const {
-    if (!pending.promise)
-      return failure_error(setup(), is_wake(pending) ? "a wake" : "a message", reason, detail);
-    return failure_error(setup(),
-                         "the request for the key " + pending.content.get_as<std::string>(0),
-                         reason, detail);
+  static std::string subject_of(const pending_request& pending) {
+    if (!pending.promise) return is_wake(pending) ? "a wake" : "a message";
+    return "the request for the key " + pending.content.get_as<std::string>(0);
   }
 
   // ---------------------------------------------------------------- entities
@@ -262,13 +271,21 @@ private:
     }
     if (!child) return {.error = "the function has returned a null handle"};
     const auto actor = caf::actor_cast<caf::actor_control_block*>(child);
-    if (!is_entity(actor)) adopt(child);
+    if (!is_entity(actor)) {
+      adopt(child);
+      adapter::keep_exception_text(child, /*may_print=*/true);
+    }
     return {.actor = actor, .answers_probes = answers_probes(child)};
   }
 
   void stop_actor(routing::actor_ref actor, bool kills) override {
     caf::anon_send_exit(handle_of(actor),
                         kills ? caf::exit_reason::kill : caf::exit_reason::user_shutdown);
+  }
+
+  void on_child_end(const caf::actor_addr& child, const caf::error& reason) override {
+    linked_member::on_child_end(child, reason);
+    failed_saves_.erase(ref_of(child));
   }
 
   [[nodiscard]] call_error not_an_entity(const std::string& message) const {
@@ -294,7 +311,8 @@ private:
     if (changes.wake_after) changes.wake_after = std::max(*changes.wake_after, milliseconds{0});
     const bool changes_alarm = changes.wake_after || changes.cancel_wake;
     const auto id = next_id();
-    saves_.emplace(id, pending_save{std::move(promise), std::move(changes)});
+    saves_.emplace(
+        id, pending_save{std::move(promise), handle_of(sender).address(), std::move(changes)});
     core().on_save(id, sender, changes_alarm);
   }
 
@@ -335,8 +353,7 @@ private:
                            .ends_alarm = changes.cancel_wake,
                            .mount = setup().mount},
         [this, operation, key, id, wake_after](const call_result<save_state_result>& outcome) {
-          if (const auto found = saves_.find(id.value_or(0)); !outcome && found != saves_.end())
-            found->second.error = outcome.error();
+          if (!outcome && id) note_failed_save(*id, outcome.error());
           core().on_written(operation, key,
                             outcome ? routing::stored_state{outcome->version, outcome->alarm}
                                     : routing::stored_state{.error = to_string(outcome.error())},
@@ -345,14 +362,32 @@ private:
         });
   }
 
+  void note_failed_save(request_id id, const call_error& error) {
+    const auto found = saves_.find(id);
+    if (found == saves_.end()) return;
+    found->second.error = error;
+    if (const auto sender = ref_of(found->second.sender); is_entity(sender))
+      failed_saves_.emplace(sender, error);
+  }
+
+  [[nodiscard]] const call_error* failed_save_of(routing::actor_ref actor) const {
+    const auto found = failed_saves_.find(actor);
+    return found == failed_saves_.end() ? nullptr : &found->second;
+  }
+
   void finish_save(request_id id, const std::string& error) override {
     auto entry = saves_.extract(id);
     auto& pending = entry.mapped();
-    if (!error.empty())
-      refuse(std::move(pending.promise), pending.error.value_or(failure_error(
-                                             setup(), "a save", failure::entity_failed, error)));
-    else if (pending.promise)
-      pending.promise->deliver(caf::message{});
+    if (error.empty()) {
+      if (pending.promise) pending.promise->deliver(caf::message{});
+    } else if (pending.error) {
+      refuse(std::move(pending.promise), *pending.error);
+    } else if (const auto* const earlier = failed_save_of(ref_of(pending.sender))) {
+      refuse(std::move(pending.promise), failed_save_error(setup(), "a save", *earlier));
+    } else {
+      refuse(std::move(pending.promise),
+             failure_error(setup(), "a save", failure::entity_failed, error));
+    }
   }
 
   void take_alarms(const std::vector<routing::partition_grant>& grants) override {
@@ -384,6 +419,8 @@ private:
   entity_factory spawn_entity_;
   std::unordered_map<request_id, pending_request> pending_;
   std::unordered_map<request_id, pending_save> saves_;
+  /// The error that has stopped an entity, until its actor ends.
+  std::unordered_map<routing::actor_ref, call_error> failed_saves_;
   bool has_warned_of_wake_ = false;
 };
 

@@ -18,7 +18,7 @@ struct failure_text {
 constexpr std::string_view check_outcome =
     "it may have taken effect, so check that before you repeat it";
 /// In the order of `failure`. Members exchange these codes, so they never change.
-constexpr std::array<failure_text, 9> failure_texts{{
+constexpr std::array<failure_text, 10> failure_texts{{
     {"buffer_full", "the buffer has reached max_buffered", "repeat it later, or raise that option"},
     {"no_owner", "no member has served the key within request_timeout",
      "see `troupe group show` and the members' logs, and repeat it"},
@@ -31,6 +31,9 @@ constexpr std::array<failure_text, 9> failure_texts{{
     {"member_lost", "the connection to the key's owner has ended", check_outcome},
     {"unanswered", "the entity has not answered within request_timeout", check_outcome},
     {"entity_moved", "the partition has moved", "send it to the next owner"},
+    {"no_owner",
+     "the key is overloaded, and its entity was busy with other requests until request_timeout",
+     "repeat it later, and send fewer requests to this key or make its handlers faster"},
 }};
 static_assert(static_cast<int>(failure::unanswered) == static_cast<int>(entity_error::unanswered));
 
@@ -50,6 +53,11 @@ bool is_broken_promise([[maybe_unused]] const caf::error& error) {
 
 std::string_view name_of(entity_error error) noexcept {
   return text_of(static_cast<failure>(error)).code;
+}
+
+bool is_over_quota(const call_error& error) noexcept {
+  return error.is(troupe::client::fault::quota_exceeded) ||
+         (error.is(entity_error::entity_failed) && !error.path.empty());
 }
 
 call_error bad_request(std::string message) {
@@ -78,6 +86,38 @@ call_error failure_error(const entities_options& options, const std::string& sub
           .limit = reason == failure::buffer_full ? options.max_buffered : 0};
 }
 
+call_error failed_save_error(const entities_options& options, const std::string& subject,
+                             const call_error& save_error) {
+  auto error = failure_error(options, subject, failure::entity_failed,
+                             "one of its saves has failed: " + to_string(save_error));
+  // The code stays, because an earlier save of the request may be committed. Only a quota sets the
+  // path, which `is_over_quota` tests. The limit of the whole tree may name no znode.
+  if (save_error.is(troupe::client::fault::quota_exceeded)) {
+    error.path = save_error.path.empty() ? "/" : save_error.path;
+    error.limit = save_error.limit;
+    error.size = save_error.size;
+  }
+  return error;
+}
+
+call_error wake_error(const entities_options& options, std::string_view key,
+                      const std::string& cause, bool lacks_handler) {
+  return {troupe::client::fault::refused, "entity_failed",
+          "the wake of the key " + key_as_text(key) + " of the group " + options.group +
+              " has failed (" + cause + "), so its alarm repeats; " +
+              (lacks_handler ? "give the entity a handler for groups::wake"
+                             : "correct that cause, or delete the key's state")};
+}
+
+call_error unreadable_request_error(const entities_options& options) {
+  return bad_request(
+      "a request to the entities " + options.group + " has arrived empty at " + options.address +
+      ", because one of its types has other fields in that process than in the sender, or is not "
+      "registered there; instead of changing the fields of a deployed message, add a new type, "
+      "and upgrade all hosts before a caller sends it; for any request, register each of its types "
+      "with CAF in every process");
+}
+
 bool is_returned(const caf::error& error) {
   return error == caf::sec::runtime_error &&
          to_call_error(error).code == text_of(failure::returned).code;
@@ -85,8 +125,14 @@ bool is_returned(const caf::error& error) {
 
 bool is_receiver_failure(const caf::error& error) {
   if (error != caf::sec::runtime_error) return error == caf::sec::request_receiver_down;
-  // Only CAF 1.1 describes the exception.
+  // On CAF 0.17, only an actor with `keep_exception_text` describes its exception.
   return error.context().empty() || adapter::error_text(error).starts_with("unhandled exception");
+}
+
+std::string exception_of(const caf::error& receiver_failure) {
+  const bool has_text =
+      receiver_failure == caf::sec::runtime_error && !receiver_failure.context().empty();
+  return has_text ? adapter::error_text(receiver_failure) : std::string{};
 }
 
 bool is_dropped_promise(const caf::error& error) { return is_broken_promise<caf::sec>(error); }

@@ -20,11 +20,23 @@ namespace troupe::groups {
 [[nodiscard]] call_error failure_error(const entities_options& options, const std::string& subject,
                                        routing::failure reason, const std::string& detail);
 
+/// The error `entity_failed` of an entity that has stopped because of `save_error`.
+[[nodiscard]] call_error failed_save_error(const entities_options& options,
+                                           const std::string& subject,
+                                           const call_error& save_error);
+/// The warning about a wake that has ended with `cause`.
+[[nodiscard]] call_error wake_error(const entities_options& options, std::string_view key,
+                                    const std::string& cause, bool lacks_handler);
+/// The error for a request whose values CAF has dropped, because it could not deserialise one.
+[[nodiscard]] call_error unreadable_request_error(const entities_options& options);
+
 /// Whether another member has returned a forwarded request with this error.
 [[nodiscard]] bool is_returned(const caf::error& error);
 /// Whether CAF reports that the receiver has ended or thrown an exception. Those errors name
 /// neither the key nor the group.
 [[nodiscard]] bool is_receiver_failure(const caf::error& error);
+/// Describes the exception behind such an error. Empty if there was none, or if it is unknown.
+[[nodiscard]] std::string exception_of(const caf::error& receiver_failure);
 /// Whether CAF 1.1 reports a dropped response promise. CAF 0.17 sends no answer instead.
 [[nodiscard]] bool is_dropped_promise(const caf::error& error);
 

@@ -22,6 +22,8 @@ TROUPE_SESSION_MESSAGE(troupe::groups::listen_event);
 namespace troupe::groups {
 namespace {
 
+using namespace std::chrono_literals;
+
 constexpr milliseconds tick_period{100};
 constexpr milliseconds join_patience{2'000};
 constexpr milliseconds listen_pause{1'000};
@@ -34,7 +36,14 @@ constexpr std::size_t max_reported = 8, max_reported_key_bytes = 100;
 constexpr std::string_view not_joined =
     "this member has not joined the group; check that it reaches the servers";
 
-bool is_strict(const entities_options& options) { return options.network || options.durable; }
+routing::stall_policy policy_of(const entities_options& options) {
+  return options.network || options.durable ? routing::bounded_policy : routing::unbounded_policy;
+}
+
+/// The time after which a stopping member kills its children.
+milliseconds stop_limit(const entities_options& options) {
+  return options.stop_timeout + (policy_of(options).abandons_stuck_actors ? leave_time : 0ms);
+}
 
 std::string random_name() {
   std::random_device source;
@@ -79,13 +88,12 @@ private:
 
 group_member::group_member(caf::actor_config& config, endpoint servers, entities_options options,
                            bool is_host)
-    : relaying(config,
-               settings{std::move(servers), "entities " + options.group, options.session_timeout,
-                        options.stop_timeout + (is_strict(options) ? leave_time : milliseconds{})}),
-      setup_(std::move(options)), is_host_(is_host), is_strict_(is_strict(setup_)),
+    : relaying(config, settings{std::move(servers), "entities " + options.group,
+                                options.session_timeout, stop_limit(options)}),
+      setup_(std::move(options)), is_host_(is_host), policy_(policy_of(setup_)),
       takeover_key_(random_name()),
       router_({setup_.partitions, setup_.max_buffered, setup_.idle_timeout, setup_.request_timeout,
-               setup_.stop_timeout, is_strict_, setup_.durable && is_host, setup_.max_unanswered},
+               setup_.stop_timeout, policy_, setup_.durable && is_host, setup_.max_unanswered},
               *this),
       is_reachable_(!is_host || !setup_.network), join_obstacle_(not_joined) {
   if (!is_host && setup_.address.empty()) setup_.address = "client-" + random_name().substr(0, 12);
@@ -334,7 +342,7 @@ void group_member::on_stop() {
            if (!outcome) core().stop_alone();
            after_event();
          });
-  if (is_strict_) after(setup_.stop_timeout + leave_time, [this] { end_actor(); });
+  if (policy_.abandons_stuck_actors) after(stop_limit(setup_), [this] { end_actor(); });
   after_event();
 }
 
@@ -348,7 +356,7 @@ void group_member::leave_group() {
 
 void group_member::end_actor() {
   // `finish` would wait for ever for an actor that outlives its kill.
-  if (is_strict_ && live_actors_ > 0)
+  if (policy_.abandons_stuck_actors && live_actors_ > 0)
     quit(fatal_ ? to_caf_error(*fatal_) : caf::error{caf::exit_reason::user_shutdown});
   else
     finish();

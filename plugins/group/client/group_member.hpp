@@ -44,6 +44,7 @@ protected:
   bool on_listen_event(const caf::message& content);
   void leave_group();
   void adopt(const caf::actor& child);
+  void on_child_end(const caf::actor_addr& child, const caf::error& reason) override;
 
   [[nodiscard]] const entities_options& setup() const noexcept { return setup_; }
   /// Zero unless the current session has joined.
@@ -86,7 +87,6 @@ private:
   void on_session() override;
   void on_session_end() override;
   void on_stop() override;
-  void on_child_end(const caf::actor_addr& child, const caf::error& reason) override;
   void release_partition(routing::partition_grant released) override;
 
   void listen();
@@ -100,7 +100,8 @@ private:
   void end_actor();
 
   entities_options setup_;
-  const bool is_host_, is_strict_;
+  const bool is_host_;
+  const routing::stall_policy policy_;
   const std::string takeover_key_;
   routing::router router_;
   std::shared_ptr<listener> listener_;  ///< Set from the first attempt to listen.

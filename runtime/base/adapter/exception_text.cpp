@@ -1,4 +1,4 @@
-#include "runtime/base/adapter/exception_text.hpp"
+#include <troupe/adapter/exception_text.hpp>
 
 #include <exception>
 #include <string>

@@ -3,10 +3,10 @@
 
 #include <caf/sec.hpp>
 
+#include <troupe/adapter/exception_text.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 
-#include "runtime/base/adapter/exception_text.hpp"
 #include "runtime/base/adapter/worker_replies.hpp"
 
 namespace troupe::embed {

@@ -9,7 +9,117 @@ std::string without(const std::string& part, std::string text) {
   return position == std::string::npos ? text : text.erase(position, part.size());
 }
 
+/// Saves each argument as its state, with a due alarm. It has no handler for a failed save, and
+/// without `throws` none for a wake.
+caf::behavior careless(caf::event_based_actor* self, const caf::actor& runtime, bool throws) {
+  const auto write = [=](const std::string& /*verb*/, const std::string& state) {
+    auto promise = self->make_response_promise();
+    self->request(runtime, caf::infinite, groups::save{.state = state, .wake_after = 0ms})
+        .await([=]() mutable { promise.deliver(state); });
+    return promise;
+  };
+  if (!throws) return {write};
+  return {write, [](groups::wake) { throw std::out_of_range{"no row 7"}; }};
+}
+
+struct error_world : notebook_world {
+  caf::actor add_careless_host(bool throws) {
+    return add_member("ann", [&system = app.system, throws](const groups::entity& id) {
+      return system.spawn(careless, id.runtime, throws);
+    });
+  }
+
+  void set_quota() {
+    const std::string quota = "/zookeeper/quota/troupe/groups/";
+    call(znodes::create{.path = quota + "zookeeper_limits",
+                        .data = "count=-1,bytes=-1=;byteHardLimit=50000;countHardLimit=-1",
+                        .parents = true});
+    call(znodes::create{.path = quota + "zookeeper_stats", .data = "count=0,bytes=0"});
+  }
+
+  /// Sends each verb to the key eve without waiting. Each of these requests must fail.
+  std::vector<call_error> errors_of(const caf::actor& member, const std::vector<std::string>& verbs,
+                                    const std::string& argument = {}) {
+    const auto failed = std::make_shared<channel<std::pair<std::size_t, call_error>>>();
+    app.system.spawn([=](caf::event_based_actor* self) {
+      for (std::size_t i = 0; i < verbs.size(); ++i)
+        self->request(member, caf::infinite, std::string{"eve"}, verbs[i], argument)
+            .then([=](const std::string&) { failed->push({i, {.message = "it has succeeded"}}); },
+                  [=](const caf::error& error) { failed->push({i, to_call_error(error)}); });
+    });
+    std::vector<call_error> errors(verbs.size());
+    for (std::size_t count = 0; count < verbs.size(); ++count) {
+      auto [index, error] = failed->pop();
+      errors[index] = std::move(error);
+    }
+    return errors;
+  }
+
+  std::string await_wake_warning() {
+    std::string line;
+    while (line.find("the wake of the key eve") == std::string::npos)
+      line = log.pop();
+    return line;
+  }
+};
+
 }  // namespace
+
+TEST_CASE("entities: each request that a full quota fails names that quota", "[embed]") {
+  error_world world;
+  world.set_quota();
+  const std::string too_much(100'000, 'x');
+  std::vector<call_error> errors;
+  SECTION("the entity passes on the error of its save") {
+    const auto ann = world.add_member("ann");
+    errors = world.errors_of(ann, {"hold", "add", "add"}, too_much);
+    CHECK(errors[1].is(client::fault::quota_exceeded));
+    CHECK(world.ask(ann, "eve", "add", "a") == "a");
+  }
+  SECTION("the entity ends with that error") {
+    errors = world.errors_of(world.add_careless_host(false), {"write", "write"}, too_much);
+  }
+  CHECK(errors.front().is(groups::entity_error::entity_failed));
+  for (const auto& error : errors) {
+    CHECK_THAT(to_string(error), Catch::Contains("quota_exceeded"));
+    CHECK(groups::is_over_quota(error));
+    CHECK(error.path == "/troupe/groups");
+    CHECK(error.limit == 50'000);
+  }
+}
+
+TEST_CASE("entities: another failed save is named, and is no full quota", "[embed]") {
+  error_world world;
+  const auto errors =
+      world.errors_of(world.add_member("ann"), {"hold", "add"}, std::string(300'000, 'x'));
+  CHECK_THAT(to_string(errors.front()), Catch::Matches("entity_failed.*limit_exceeded.*"));
+  CHECK(std::ranges::none_of(errors, groups::is_over_quota));
+}
+
+TEST_CASE("entities: a request that expires behind others names the overload", "[embed]") {
+  error_world world;
+  world.options.max_unanswered = 1;
+  world.options.request_timeout = 1s;
+  const auto ann = world.add_member("ann");
+  world.call_until(groups::list{},
+                   [&](const auto&) { return world.ask(ann, "eve", "read").empty(); });
+  const auto errors = world.errors_of(ann, {"hold", "read"});
+  CHECK(errors[0].is(groups::entity_error::unanswered));
+  CHECK(errors[1].is(groups::entity_error::no_owner));
+  CHECK_THAT(errors[1].message, Catch::Contains("overloaded") && !Catch::Contains("no member"));
+}
+
+TEST_CASE("entities: the log says why a wake fails", "[embed]") {
+  error_world world;
+  sdk::log::set_level(sdk::log::level::warning);
+  const bool throws = GENERATE(true, false);
+  CHECK(world.ask(world.add_careless_host(throws), "eve", "write", "a") == "a");
+  if (throws)
+    CHECK_THAT(world.await_wake_warning(),
+               Catch::Contains("no row 7") && !Catch::Contains("a handler for"));
+  else
+    CHECK_THAT(world.await_wake_warning(), Catch::Contains("give the entity a handler for"));
+}
 
 TEST_CASE("entities: a state and an alarm move with their partition", "[embed]") {
   notebook_world world;
@@ -241,7 +351,9 @@ TEST_CASE("entities: members exchange the frozen probes, deadlines and farewells
   CHECK_THAT(forward(clock, add), Catch::StartsWith("no_owner"));
   CHECK(forward(clock + 600'000, add) == "ab");
   // This is what arrives of a request with a type that one of the two processes has not registered.
-  CHECK_THAT(forward(clock + 600'000, {}), Catch::Contains("register each of its types"));
+  // So does a request with a type that has more fields in the receiver.
+  CHECK_THAT(forward(clock + 600'000, {}),
+             Catch::Matches(".*has other fields.*add a new type.*register each of its types.*"));
 
   send_frozen(self, frozen_entities::probe{peer.incarnation, "another group"})
       .receive([](bool is_same_group) { CHECK_FALSE(is_same_group); },

@@ -160,7 +160,8 @@ TEST_CASE("entities: the next request replaces an ended actor", "[embed]") {
   const auto ann = world.add_member("ann");
   CHECK_THAT(world.ask(ann, "bad"), Catch::Matches("spawn_failed.*no such customer.*"));
   SECTION("it throws") {
-    CHECK_THAT(world.ask(ann, "eve", "throw"), Catch::Matches("entity_failed.*key eve.*"));
+    CHECK_THAT(world.ask(ann, "eve", "throw"),
+               Catch::Matches("entity_failed.*key eve.*exception.*broken.*"));
   }
   SECTION("it quits") {
     CHECK_THAT(world.ask(ann, "eve", "quit"), Catch::Matches("entity_failed.*out of stock.*"));

@@ -146,7 +146,7 @@ struct process final : effects {
     const auto& options = all.options;
     expect(!receiver.must_stop, "a request follows the exit message");
     expect(++receiver.unanswered <= options.max_unanswered + options.max_per_key() ||
-               !options.is_strict,
+               !options.policy.bounds_mailboxes,
            "a mailbox exceeds its bound");
     const auto answer = [this, id, &receiver, alarm = handed.alarm](bool is_success) {
       if (all.fault(60)) return;
@@ -325,7 +325,7 @@ struct process final : effects {
   void release_partition(partition_grant released) override {
     for (const auto* running : actors)
       expect(running->grant.partition != released.partition ||
-                 (all.options.is_strict && running->is_killed),
+                 (all.options.policy.abandons_stuck_actors && running->is_killed),
              "a partition is released before its actors have ended");
     seen_revoked.erase(released.partition);
     released_tokens.insert(released.token);
@@ -397,7 +397,8 @@ struct process final : effects {
   void tick() {
     if (core.needs_ticks()) core.on_tick();
     const auto is_overdue = [&](duration since) {
-      return all.options.is_strict && all.now - since >= all.options.stop_timeout;
+      return all.options.policy.abandons_stuck_actors &&
+             all.now - since >= all.options.stop_timeout;
     };
     const char* const violation = "a partition stays beyond stop_timeout";
     if (stopping_since) return expect(!is_overdue(*stopping_since) || core.is_drained(), violation);

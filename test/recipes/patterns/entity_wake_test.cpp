@@ -79,7 +79,7 @@ struct host final : effects {
   void connect(member_id, const std::string&) override {}
   void probe(member_id) override {}
 
-  router core{{1, 10'000, 120s, 30s, 10s, true, true, 32}, *this};
+  router core{{1, 10'000, 120s, 30s, 10s, bounded_policy, true, 32}, *this};
   duration now{0};
   request_id last_id = 0, last_wake = 0;
   operation_id stored_operation = 0, probe_operation = 0;

@@ -156,7 +156,8 @@ private:
     const auto on_stop = [this] {
       if (fails_to_stop) throw std::runtime_error{"broken"};
     };
-    embed::settings added{.plugin_path = {TROUPE_PLUGINS}};
+    embed::settings added{.overrides = {"tree.enforce_quota=true"},
+                          .plugin_path = {TROUPE_PLUGINS}};
     added.log = [this](const embed::log_event& event) { log.push(event.text); };
     added.types.add(own_type("app.faulty", {.on_stop = on_stop}));
     return added;

@@ -17,22 +17,42 @@ using operation_id = std::uint64_t;  ///< Names a load, a write or a probe. Neve
 using member_id = std::uint64_t;     ///< A member's incarnation. Zero is no member.
 using actor_ref = void*;             ///< Opaque. Valid from `spawn_actor` until `on_actor_end`.
 
+/// What a member does about an actor or another member that stalls. There are two policies.
+struct stall_policy {
+  /// If set, `max_unanswered` bounds each mailbox, and `max_per_key` the requests outside of it.
+  /// Otherwise a running actor gets every request at once.
+  bool bounds_mailboxes;
+  /// If set, a stopping actor has all of `stop_timeout` for its answers. It is then killed, and
+  /// neither its partition nor its member waits for its end. Otherwise it gets an exit message
+  /// after half of that time, and both wait.
+  bool abandons_stuck_actors;
+  /// If set, requests wait for an owner that is silent or unreachable. Otherwise they are sent to a
+  /// silent owner, and fail with the first failed `connect`.
+  bool holds_requests_for_owner;
+};
+/// The policy of a member with `network` or `durable`.
+inline constexpr stall_policy bounded_policy{true, true, true};
+/// The policy of any other member, as in release 0.6.
+inline constexpr stall_policy unbounded_policy{false, false, false};
+
 struct limits {
   std::uint32_t partitions;
   std::size_t max_buffered;
   duration idle_timeout, request_timeout, stop_timeout;
-  /// Set with `network` or `durable`. Mailboxes are then bounded, a handover does not wait for a
-  /// stuck actor, and requests wait for an unreachable owner.
-  bool is_strict = false;
+  stall_policy policy = unbounded_policy;
   bool is_durable = false;
   std::uint32_t max_unanswered = 0;
 
   [[nodiscard]] std::size_t max_per_key() const noexcept {
     return std::max<std::size_t>(max_buffered / 10, 1);
   }
+  /// The time that a stopping actor or a draining partition has for its answers.
+  [[nodiscard]] duration drain_time() const noexcept {
+    return policy.abandons_stuck_actors ? stop_timeout : stop_timeout / 2;
+  }
 };
 
-/// The values of `entity_error`, and one that only members see.
+/// The values of `entity_error`, and two that only members see.
 enum class failure : std::uint8_t {
   buffer_full,
   no_owner,
@@ -44,6 +64,8 @@ enum class failure : std::uint8_t {
   unanswered,
   /// This member will never serve the token of the forwarded request, or the wake is obsolete.
   returned,
+  /// The request has expired while its running entity was busy. Callers get `no_owner`.
+  overloaded,
 };
 
 /// Members exchange these numbers, so they never change.

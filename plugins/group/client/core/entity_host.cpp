@@ -106,8 +106,8 @@ void entity_host::admit(request_id id) {
   if (!entity.details) entity.details = std::make_unique<entity_details>();
   if (is_wake && !make_way_for_wake(entity, added.alarm))
     return requests_.reject(id, failure::returned);
-  const bool is_key_full =
-      !is_wake && options.is_strict && entity.details->waiting.size() >= options.max_per_key();
+  const bool is_key_full = !is_wake && options.policy.bounds_mailboxes &&
+                           entity.details->waiting.size() >= options.max_per_key();
   entity.details->waiting.emplace(rank_of(added), id);
   requests_.move(added, place::key);
   advance(*found);
@@ -125,7 +125,7 @@ bool entity_host::takes(const partition_state& partition, const entity_state& en
       entity.phase == entity_phase::draining && next.is_call() &&
       (partition.draining_since || shared_.now - entity.since < options.stop_timeout / 2);
   if (entity.phase != entity_phase::running && !takes_call) return false;
-  if (!options.is_strict) return true;
+  if (!options.policy.bounds_mailboxes) return true;
   // Two entities with full mailboxes must still be able to call each other.
   const auto reserve = rank_of(next) == rank::outside ? 0 : options.max_per_key();
   return entity.unanswered + entity.overdue < options.max_unanswered + reserve;
@@ -151,7 +151,7 @@ void entity_host::hand_over(const partition_state& partition, entry& target) {
     if (!takes(partition, entity, next)) return;
     withdraw(entity, id);
     if (next.deadline <= shared_.now)
-      requests_.reject(id, failure::no_owner, "its entity is busy");
+      requests_.reject(id, failure::overloaded);
     else
       deliver(id, next, entity);
   }
@@ -203,7 +203,7 @@ void entity_host::expire(request_id id) {
   auto& entity = target.second;
   const bool was_delivered = expired.where == place::entity;
   withdraw(entity, id);
-  if (was_delivered && shared_.options.is_strict) {
+  if (was_delivered && shared_.options.policy.bounds_mailboxes) {
     overdue_.emplace(id, entity.actor);
     ++entity.overdue;
     partition.next_sweep = shared_.now;
@@ -213,10 +213,10 @@ void entity_host::expire(request_id id) {
   else if (entity.actor == nullptr)
     requests_.reject(id, failure::spawn_failed,
                      "the key's state has not been loaded within request_timeout");
+  else if (entity.phase == entity_phase::running)
+    requests_.reject(id, failure::overloaded);
   else
-    requests_.reject(id, failure::no_owner,
-                     entity.phase == entity_phase::running ? "its entity is busy"
-                                                           : "its last actor has not ended");
+    requests_.reject(id, failure::no_owner, "its last actor has not ended");
   advance(target);
 }
 
@@ -398,13 +398,14 @@ void entity_host::sweep(partition_state& partition) {
     if (entity.has_waiting() || entity.is_waking()) advance(target);
     const auto age = shared_.now - entity.since;
     // An entity that never answers its expired requests would block its key for ever.
-    const bool is_clogged = options.is_strict && entity.overdue >= options.max_unanswered;
+    const bool is_clogged =
+        options.policy.bounds_mailboxes && entity.overdue >= options.max_unanswered;
     if (entity.phase == entity_phase::running) {
       if (!entity.is_busy(shared_.now) &&
           age >= (is_clogged ? options.request_timeout : options.idle_timeout))
         send_exit(partition, entity);
-    } else if (!options.is_strict && entity.phase == entity_phase::draining) {
-      if (age >= options.stop_timeout / 2) send_exit(partition, entity);
+    } else if (entity.phase == entity_phase::draining && !options.policy.abandons_stuck_actors) {
+      if (age >= options.drain_time()) send_exit(partition, entity);
     } else if (age >= options.stop_timeout) {
       kill(target);
     }

@@ -55,7 +55,7 @@ bool link_table::prepare(member_id peer) {
   if (state->phase != link_phase::open) return false;
   const auto silence = shared_.now - state->since;
   if (silence >= probe_period && !state->probed_at) probe(peer, *state);
-  return !shared_.options.is_strict || silence < max_silence;
+  return !shared_.options.policy.holds_requests_for_owner || silence < max_silence;
 }
 
 duration link_table::current_offset(const link& state) const {

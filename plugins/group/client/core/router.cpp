@@ -17,7 +17,8 @@ constexpr int turn_divisor = 100;
 router::router(const limits& options, effects& out)
     : shared_{options, out}, partitions_(options.partitions) {
   TROUPE_CHECK(options.partitions > 0, "a router has no partitions");
-  TROUPE_CHECK(options.is_strict || !options.is_durable, "durable entities need bounds");
+  TROUPE_CHECK(options.policy.bounds_mailboxes || !options.is_durable,
+               "durable entities need bounds");
 }
 
 // ---------------------------------------------------------------- requests
@@ -301,9 +302,9 @@ void router::check_deadlines(std::uint32_t number) {
     return;
   const auto& options = shared_.options;
   const auto age = shared_.now - partition.since;
-  if (age >= (options.is_strict ? options.stop_timeout : options.stop_timeout / 2)) {
+  if (age >= options.drain_time()) {
     close(number);
-    if (options.is_strict) host_.abandon(number);
+    if (options.policy.abandons_stuck_actors) host_.abandon(number);
   } else if (partition.turn_end <= shared_.now) {
     const auto units = ++partition.turn % 2 == 0 ? 1 + partition.turn / 2 : 1;
     partition.turn_end = shared_.now + options.stop_timeout / turn_divisor * units;
@@ -370,7 +371,7 @@ void router::on_probe_answer(member_id peer, std::optional<duration> clock) {
 }
 
 void router::on_connect_failed(member_id peer, const std::string& reason) {
-  if (!links_.on_failed(peer, reason) || shared_.options.is_strict) return;
+  if (!links_.on_failed(peer, reason) || shared_.options.policy.holds_requests_for_owner) return;
   for (const auto id : requests_.select([&](const request& open) {
          const auto& grant = partitions_[open.partition].grant;
          return open.where == place::partition && grant.owner == peer && !grant.is_revoked &&

@@ -114,6 +114,10 @@ enum class entity_error : std::uint8_t {
 };
 std::string_view name_of(entity_error error) noexcept;
 
+/// Whether a full quota has refused a save of the request's entity. The error is then that of the
+/// save, which the entity has passed on, or `entity_failed`. Its `path` names the quota.
+bool is_over_quota(const call_error& error) noexcept;
+
 /// The same in all releases and on all platforms. `partitions` must be positive.
 std::uint32_t partition_of(std::string_view key, std::uint32_t partitions);
 

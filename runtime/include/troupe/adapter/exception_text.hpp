@@ -1,4 +1,5 @@
 /// Keeps the text of an exception that ends an application's actor.
+/// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
 #include <caf/actor.hpp>
