@@ -14,9 +14,17 @@ target_link_libraries(orders PRIVATE Troupe::queue_pool Troupe::lock_structs)
 add_executable(bookkeeper bookkeeper.cpp)
 target_link_libraries(bookkeeper PRIVATE Troupe::singleton)
 
-if(TARGET Troupe::entities_tcp) # It needs CAF's io module.
+# These examples need CAF's io module, and declare their messages as CAF 0.17 does.
+if(TARGET Troupe::entities_tcp AND CAF_VERSION VERSION_LESS 1)
+  find_package(nlohmann_json REQUIRED)
+  add_executable(auction auction.cpp)
+  target_link_libraries(auction PRIVATE Troupe::entities_tcp nlohmann_json::nlohmann_json)
+
+  add_executable(auction_test auction_test.cpp)
+  target_link_libraries(auction_test PRIVATE Troupe::entities nlohmann_json::nlohmann_json)
+
   add_executable(bank bank.cpp)
-  target_link_libraries(bank PRIVATE Troupe::entities_tcp)
+  target_link_libraries(bank PRIVATE Troupe::entities_tcp nlohmann_json::nlohmann_json)
 endif()
 
 # CAF 1.1 has another syntax for typed actors, and another test framework.

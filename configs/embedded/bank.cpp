@@ -1,90 +1,188 @@
-// A bank whose accounts are durable entities. An input line is "ACCOUNT [NUMBER PAYEE AMOUNT]".
+// A bank whose accounts are durable entities. Each process also embeds one server.
+// An input line is "PAYER NUMBER PAYEE AMOUNT" for a transfer, or "ACCOUNT" for its balance.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <iostream>
+#include <map>
 #include <sstream>
+#include <string>
 #include <syncstream>
 
 #include <caf/all.hpp>
 #include <caf/io/middleman.hpp>
+#include <nlohmann/json.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/patterns/entities_tcp.hpp>
+#include <troupe/patterns/stateful.hpp>
 
 namespace groups = troupe::groups;
-using std::int64_t, std::string;
 
-struct account : caf::event_based_actor {
-  account(caf::actor_config& config, const groups::entity& id) : event_based_actor{config}, id{id} {
-    std::istringstream state{id.state};
-    for (string entry; state >> entry;)
-      state >> ledger[entry];
-  }
+// ---------------------------------------------------------------- the state
 
-  caf::behavior make_behavior() override {
-    return {[this](int64_t number, const string& payee, int64_t amount) -> caf::result<int64_t> {
-              if (number <= ledger["number"]) return commit();  // A repeat changes nothing.
-              if (amount < 0 || amount > balance) return make_error(caf::sec::invalid_argument);
-              ledger["number"] = number, ledger["to:" + payee] += amount, balance -= amount;
-              return commit();
-            },
-            [this](const string& payer, int64_t total) {  // `total` is all that it has ever paid.
-              auto& received = ledger["from:" + payer];
-              if (total > received) balance += total - std::exchange(received, total);
-              return commit();
-            },
-            [this](groups::wake) {
-              const auto interest = std::min<int64_t>(balance / 100, 10);
-              ledger["interest"] += interest, balance += interest;
-              return commit(true);
-            }};
-  }
+constexpr std::int64_t opening_balance = 1000;
+constexpr std::int64_t max_interest = 10;
+constexpr std::chrono::seconds interest_period{5};
 
-  // Saves the ledger, and only then answers and pays. `await` holds back all other messages.
-  caf::result<int64_t> commit(bool has_woken = false) {
-    groups::save change{.state = ""};
-    for (const auto& [entry, value] : ledger)
-      *change.state += entry + ' ' + std::to_string(value) + '\n';
-    if (std::exchange(is_new, false) || has_woken) change.wake_after = std::chrono::seconds{5};
-    auto answer = make_response_promise<int64_t>();
-    request(id.runtime, caf::infinite, change).await([this, answer]() mutable {
-      answer.deliver(balance);
-      for (const auto& [entry, total] : ledger)
-        if (entry.starts_with("to:") && std::exchange(sent[entry], total) < total)
-          request(id.runtime, caf::infinite, entry.substr(3), id.key, total)
-              .then([](int64_t) {}, [&known = sent[entry]](const caf::error&) { known = 0; });
-    });
-    return answer;
-  }
+struct ledger {
+  bool is_open = false;
+  std::int64_t balance = 0;
+  std::int64_t interest = 0;       // The part of the balance that is interest.
+  std::int64_t last_transfer = 0;  // The number of this account's last transfer.
+  // Totals since the account was opened, by the name of the other account.
+  std::map<std::string, std::int64_t> paid;
+  std::map<std::string, std::int64_t> confirmed;  // The part of `paid` that the payee has saved.
+  std::map<std::string, std::int64_t> received;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ledger, is_open, balance, interest, last_transfer,
+                                                paid, confirmed, received)
 
-  const groups::entity id;
-  bool is_new = id.state.empty();
-  std::map<string, int64_t> ledger{{"balance", 1000}}, sent;  // A new actor sends all totals again.
-  int64_t& balance = ledger["balance"];
+std::string encode(const ledger& state) { return nlohmann::json(state).dump(); }
+ledger decode(const std::string& text) { return nlohmann::json::parse(text).get<ledger>(); }
+
+// ---------------------------------------------------------------- the messages
+
+// From a customer to the payer's account.
+struct transfer {
+  std::int64_t number = 0;
+  std::string payee;
+  std::int64_t amount = 0;
 };
 
-void teller(caf::event_based_actor* self, const caf::actor& accounts, const string& line) {
-  const auto print = [=](auto end) { std::osyncstream{std::cout} << line << end << std::endl; };
-  string name, payee;
-  int64_t number = 0, amount = 0;
-  std::istringstream{line} >> name >> number >> payee >> amount;
-  self->request(accounts, caf::infinite, name, number, payee, amount)
-      .then([=](int64_t balance) { print(": " + std::to_string(balance)); },
-            [=](const caf::error& why) { print(": " + to_string(troupe::to_call_error(why))); });
+// From the payer's account to the payee's. A total, unlike an amount, may arrive twice.
+struct payment {
+  std::string payer;
+  std::int64_t total = 0;
+};
+
+// From the payee's account to the payer's.
+struct receipt {
+  std::string payee;
+  std::int64_t total = 0;
+};
+
+// CAF uses these functions to send the messages to other hosts.
+template <class Inspector>
+auto inspect(Inspector& fields, transfer& message) {
+  return fields(caf::meta::type_name("transfer"), message.number, message.payee, message.amount);
+}
+template <class Inspector>
+auto inspect(Inspector& fields, payment& message) {
+  return fields(caf::meta::type_name("payment"), message.payer, message.total);
+}
+template <class Inspector>
+auto inspect(Inspector& fields, receipt& message) {
+  return fields(caf::meta::type_name("receipt"), message.payee, message.total);
 }
 
+// ---------------------------------------------------------------- the rules
+
+using account_context = groups::context<ledger>;
+
+void open_if_new(account_context& account) {
+  if (account.state.is_open) return;
+  account.state.is_open = true;
+  account.state.balance = opening_balance;
+  account.wake_after(interest_period);
+}
+
+std::int64_t get_balance(account_context& account, caf::get_atom /*request*/) {
+  open_if_new(account);
+  return account.state.balance;
+}
+
+caf::expected<std::int64_t> pay(account_context& account, const transfer& order) {
+  open_if_new(account);
+  auto& state = account.state;
+  const bool is_repeat = order.number <= state.last_transfer;
+  if (is_repeat) return state.balance;
+  if (order.amount < 0 || order.amount > state.balance)
+    return caf::make_error(caf::sec::invalid_argument, "the amount must be within the balance");
+
+  state.last_transfer = order.number;
+  state.balance -= order.amount;
+  state.paid[order.payee] += order.amount;
+  account.send(order.payee, payment{account.key, state.paid[order.payee]});
+  return state.balance;
+}
+
+void take_payment(account_context& account, const payment& incoming) {
+  open_if_new(account);
+  auto& received = account.state.received[incoming.payer];
+  if (incoming.total > received) {
+    account.state.balance += incoming.total - received;
+    received = incoming.total;
+  }
+  account.send(incoming.payer, receipt{account.key, received});
+}
+
+void take_receipt(account_context& account, const receipt& incoming) {
+  auto& confirmed = account.state.confirmed[incoming.payee];
+  confirmed = std::max(confirmed, incoming.total);
+}
+
+void add_interest_and_repeat_payments(account_context& account, groups::wake /*alarm*/) {
+  auto& state = account.state;
+  const auto interest = std::min(state.balance / 100, max_interest);
+  state.interest += interest;
+  state.balance += interest;
+  // A failure can lose a payment or its receipt.
+  for (const auto& [payee, total] : state.paid) {
+    if (state.confirmed[payee] < total) account.send(payee, payment{account.key, total});
+  }
+  account.wake_after(interest_period);
+}
+
+// ---------------------------------------------------------------- the program
+
 struct options : caf::actor_system_config {
-  options() { opt_group{custom_options_, "global"}.add(id, "id", "").add(host, "host", ""); }
-  string id = "1", host = "127.0.0.1";
+  options() {
+    add_message_type<transfer>("transfer");
+    add_message_type<payment>("payment");
+    add_message_type<receipt>("receipt");
+    opt_group{custom_options_, "global"}
+        .add(id, "id", "the id of this process's server")
+        .add(host, "host", "the name at which the other hosts reach this one");
+  }
+  std::string id = "1";
+  std::string host = "127.0.0.1";
 };
+
+void teller(caf::event_based_actor* self, const caf::actor& accounts, const std::string& line) {
+  const auto print_balance = [line](std::int64_t balance) {
+    std::osyncstream{std::cout} << line << ": " << balance << std::endl;
+  };
+  const auto print_error = [line](const caf::error& error) {
+    const auto text = to_string(troupe::to_call_error(error));
+    std::osyncstream{std::cout} << line << ": " << text << std::endl;
+  };
+  std::string name;
+  transfer order;
+  std::istringstream{line} >> name >> order.number >> order.payee >> order.amount;
+  if (order.payee.empty())
+    self->request(accounts, caf::infinite, name, caf::get_atom::value)
+        .then(print_balance, print_error);
+  else
+    self->request(accounts, caf::infinite, name, order).then(print_balance, print_error);
+}
 
 void caf_main(caf::actor_system& system, const options& given) {
   const troupe::embed::deployment server{
       system, troupe::embed::yaml::file("bank.yaml"), {.overrides = {"node.id=" + given.id}}};
-  const groups::entities_options group{
-      .group = "accounts", .network = groups::tcp(system, given.host, 4242), .durable = true};
-  const auto accounts = groups::spawn_entities(
-      system, server, group, [&](const groups::entity& id) { return system.spawn<account>(id); });
-  for (string line; std::getline(std::cin, line);)
+  const auto rules =
+      groups::stateful<ledger>(system, {encode, decode}, get_balance, pay, take_payment,
+                               take_receipt, add_interest_and_repeat_payments);
+  const groups::entities_options group{.group = "accounts",
+                                       .network = groups::tcp(system, given.host, 4242)};
+  const auto accounts = groups::spawn_entities(system, server, group, rules);
+
+  for (std::string line; std::getline(std::cin, line);)
     system.spawn(teller, accounts, line);
-  caf::anon_send_exit(accounts, caf::exit_reason::user_shutdown);
-  caf::scoped_actor { system } -> wait_for(accounts);  // The accounts move before the server stops.
+
+  // This host's accounts move to the other hosts before its server stops.
+  const caf::scoped_actor self{system};
+  self->send_exit(accounts, caf::exit_reason::user_shutdown);
+  self->wait_for(accounts);
 }
+
 CAF_MAIN(caf::io::middleman)

@@ -33,11 +33,22 @@ endfunction()
 troupe_example_test(orders Orders)
 troupe_example_test(singleton Singleton)
 if(TARGET bank)
-  troupe_do_not_optimise(bank)
-  troupe_process_test(embedded:bank embedded/test_bank.py 300 BUSY ARGUMENTS Example Compact
+  set(EXAMPLES_DIR "${PROJECT_SOURCE_DIR}/configs/embedded")
+  include(embedded/upgraded_examples.cmake)
+  troupe_do_not_optimise(bank bank_upgraded auction auction_upgraded auction_test)
+  set_target_properties(auction_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+  troupe_example_test(auction Auction NEEDS auction_test)
+  troupe_process_test(embedded:bank embedded/test_bank.py 300 BUSY ARGUMENTS Compact
                       NEEDS bank ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(embedded:bank_faults embedded/test_bank.py 1200 BUSY TIER long
-                      ARGUMENTS Faults NEEDS bank ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+                      ARGUMENTS Faults WithAuctions NEEDS bank bank_upgraded auction auction_upgraded
+                      ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
+endif()
+if(TARGET troupe_entities)
+  troupe_process_test(
+    embedded:stateful_errors embedded/test_stateful_errors.py 180 ENVIRONMENT
+    "CXX=${CMAKE_CXX_COMPILER}"
+    "CPATH=$<JOIN:$<TARGET_PROPERTY:troupe_entities,INCLUDE_DIRECTORIES>,:>")
 endif()
 if(CAF_VERSION VERSION_LESS 1)
   add_subdirectory("${PROJECT_SOURCE_DIR}/test/frozen/release-0.6.0/carts"
@@ -99,7 +110,8 @@ if(TROUPE_SANITIZE)
   return()
 endif()
 
-troupe_example_test(installed Installed TIER long)
+troupe_process_test(embedded:installed embedded/test_examples.py 1500 TIER long
+                    ARGUMENTS Installed ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
 if(TARGET carts)
   troupe_process_test(embedded:carts_installed embedded/test_carts.py 600 TIER long
                       ARGUMENTS Installed ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")

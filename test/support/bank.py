@@ -1,7 +1,8 @@
 """The bank of configs/embedded on three hosts with their own networks, and its customers.
 
 The calling process must be in a private network (`network.enter`). BANK_PROGRAM names a bank that
-was built against an installation; the default is that of the build TROUPE_BUILD.
+was built against an installation; the default is that of the build TROUPE_BUILD. The other example
+programs are in the same folder.
 """
 
 import collections
@@ -28,7 +29,7 @@ from .servers import ROOT, troupe_program, wait_until
 
 EXAMPLES = ROOT / "configs" / "embedded"
 BUILD = pathlib.Path(os.environ.get("TROUPE_BUILD", ROOT / "build" / "release"))
-PROGRAM = os.environ.get("BANK_PROGRAM", BUILD / "bin" / "bank")
+PROGRAM = pathlib.Path(os.environ.get("BANK_PROGRAM", BUILD / "bin" / "bank"))
 PLUGINS = {} if "BANK_PROGRAM" in os.environ else {
     "TROUPE_PLUGIN_PATH": str(BUILD / "lib/troupe/plugins")}
 BANK_PORT, PEER_PORT = 4242, 2888
@@ -47,12 +48,17 @@ def partition_of(key: str) -> int:
 
 
 class Host:
-    """One run of the program. `failures` gets the errors that it prints while it takes requests."""
+    """One run of a program that prints "LINE: ANSWER" for each input line.
 
-    def __init__(self, command: list[str], log: pathlib.Path, failures: list[str]) -> None:
+    `failures` gets the errors that it prints while it takes requests, and `observe` all its output.
+    """
+
+    def __init__(self, command: list[str], log: pathlib.Path, failures: list[str],
+                 observe: Callable[[str, str], None] = lambda _line, _answer: None) -> None:
         self.takes_requests = True
+        self._observe = observe
         self._log, self._failures, self._lock = log, failures, threading.Lock()
-        self._waiting: dict[str, list[queue.SimpleQueue[bool]]] = {}
+        self._waiting: dict[str, list[queue.SimpleQueue[str]]] = {}
         with log.open("ab") as errors:
             self.process = subprocess.Popen(
                 command, cwd=log.parent, env={**os.environ, **PLUGINS}, stdin=subprocess.PIPE,
@@ -63,30 +69,34 @@ class Host:
     def _read(self) -> None:
         for text in self.process.stdout or ():
             line, _, answer = text.strip().partition(": ")
+            self._observe(line, answer)
             with self._lock:
                 if not answer.isdigit() and self.takes_requests:
                     self._failures.append(text.strip())
                 for waiting in self._waiting.pop(line, []):
-                    waiting.put(answer.isdigit())
+                    waiting.put(answer)
         self._turn_away()
 
     def _turn_away(self) -> None:
         with self._lock:
             self.takes_requests = False
             for waiting in itertools.chain(*self._waiting.values()):
-                waiting.put(False)
+                waiting.put("")
             self._waiting.clear()
 
-    def send(self, line: str) -> queue.SimpleQueue[bool]:
-        """The queue gets whether the bank has confirmed the line."""
-        outcome: queue.SimpleQueue[bool] = queue.SimpleQueue()
+    def send(self, line: str) -> queue.SimpleQueue[str]:
+        """The queue gets the answer, or an empty text if the host takes no requests."""
+        outcome: queue.SimpleQueue[str] = queue.SimpleQueue()
         with self._lock, contextlib.suppress(BrokenPipeError):  # The reader then sees the end.
             if self.takes_requests:
                 self._waiting.setdefault(line, []).append(outcome)
                 print(line, file=self.process.stdin, flush=True)
             else:
-                outcome.put(False)
+                outcome.put("")
         return outcome
+
+    def ask(self, line: str) -> str:
+        return self.send(line).get(timeout=DEADLINE_S)
 
     def pause(self) -> None:
         """The customers repeat their transfers elsewhere, so each may arrive twice."""
@@ -158,10 +168,10 @@ class Bank:
             logs = [f"host {number}: {host.log()[-2000:]}" for number, host in self.hosts.items()]
             raise AssertionError("\n".join([str(error), *self.failures[-5:], *logs])) from error
 
-    def start(self, number: int) -> None:
+    def start(self, number: int, program: str = "bank") -> None:
         host = self.hosts[number] = Host(
-            [*self.network.inside(number), str(PROGRAM), f"--id={number}", f"--host=host-{number}"],
-            self.folder / f"{number}.log", self.failures)
+            [*self.network.inside(number), str(PROGRAM.with_name(program)), f"--id={number}",
+             f"--host=host-{number}"], self.folder / f"{number}.log", self.failures)
         self.case.addCleanup(host.kill)
 
     def stop(self, number: int) -> None:
@@ -192,7 +202,7 @@ class Bank:
         (self.folder / "bank.yaml").write_text(text, "utf-8")
         for number in (1, 2, 3):
             self.start(number)
-        self._await_owners(serving)
+        self.await_owners(serving)
         self._opened_at = time.monotonic()
         self._confirm_all((name, *serving) for name in self._capital)
         self._customers = [Worker(self._pay_others, name, serving) for name in CUSTOMERS]
@@ -203,7 +213,7 @@ class Bank:
         """Repeats a line until one of these hosts has confirmed it."""
         def is_confirmed() -> bool:
             hosts = [self.hosts[number] for number in numbers if self.hosts[number].takes_requests]
-            return bool(hosts) and random.choice(hosts).send(line).get(timeout=DEADLINE_S)
+            return bool(hosts) and random.choice(hosts).ask(line).isdigit()
         wait_until(is_confirmed, f"the confirmation of '{line}'", 3 * DEADLINE_S)
 
     def _confirm_all(self, requests: Iterable[tuple[Any, ...]]) -> None:
@@ -224,23 +234,23 @@ class Bank:
             self.transfer(name, payee, amount, *through)
             self._confirm(payee, *through)  # Otherwise payments could pile up at a slow account.
 
-    def partitions(self, through: int) -> dict[int, set[int]]:
+    def partitions(self, through: int, name: str = "accounts") -> dict[int, set[int]]:
         """The partitions of each member, by its host. Empty while partitions move."""
-        group = self.troupe(through, "group", "describe", "accounts")
+        group = self.troupe(through, "group", "describe", name)
         owned = {int(re.findall(r"\d", member["member"])[0]):
                  {grant["partition"] for grant in member["owned"]}
                  for member in (group["members"] if group else [])}
         return owned if sum(map(len, owned.values())) == PARTITIONS else {}
 
-    def _await_owners(self, numbers: tuple[int, ...]) -> None:
+    def await_owners(self, numbers: tuple[int, ...], group: str = "accounts") -> None:
         def is_shared() -> bool:
-            owned = self.partitions(min(numbers))
+            owned = self.partitions(min(numbers), group)
             return owned.keys() == set(numbers) and all(owned.values())
-        self.wait(is_shared, f"the hosts {numbers} to share the accounts")
+        self.wait(is_shared, f"the hosts {numbers} to share the {group}")
 
     def await_service(self, *numbers: int) -> None:
         """Exactly these hosts own partitions, each serves each customer, and all customers pay."""
-        self._await_owners(numbers)
+        self.await_owners(numbers)
         self._confirm_all(itertools.product(CUSTOMERS, numbers))
         before = self._transfers.copy()
         self.wait(lambda: all(self._transfers[name] > before[name] + 2 for name in CUSTOMERS),
@@ -263,13 +273,15 @@ class Bank:
         for customer in self._customers:
             customer.finish(DEADLINE_S)
 
-    def _ledger(self, name: str) -> collections.Counter[str]:
-        """Reads the stored state, which starts no entity."""
+    def stored_state(self, group: str, name: str) -> dict[str, Any]:
+        """This starts no entity."""
         through = min(number for number, host in self.hosts.items() if host.takes_requests)
-        stored = wait_until(lambda: self.troupe(through, "group", "state", "accounts", name),
+        stored = wait_until(lambda: self.troupe(through, "group", "state", group, name),
                             f"the state of {name}", DEADLINE_S)
-        return collections.Counter({entry: int(value) for entry, value
-                                    in map(str.split, stored["data"].splitlines())})
+        return json.loads(stored["data"])
+
+    def _ledger(self, name: str) -> dict[str, Any]:
+        return self.stored_state("accounts", name)
 
     def capital(self, name: str) -> int:
         ledger = self._ledger(name)

@@ -1,7 +1,7 @@
 // Compares entities with plain CAF actors. Two actor systems in this process talk over loopback.
 // Prints the rate of plain requests, that of requests to entities, and the extra bytes per entity.
-// The mode `durable` prints the rates of guarded writes and of saves, and the milliseconds of a
-// handover with few and with many stored entities.
+// The mode `durable` prints the rates of guarded writes, of hand-written saves and of `stateful`,
+// and the milliseconds of a handover with few and with many stored entities.
 #include <malloc.h>
 
 #include <algorithm>
@@ -22,6 +22,7 @@
 #include <troupe/adapter/actors.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/patterns/entities.hpp>
+#include <troupe/patterns/stateful.hpp>
 
 namespace {
 
@@ -183,7 +184,9 @@ public:
   local_group(caf::actor_system& system, troupe::endpoint servers, std::string name)
       : system_(system), servers_(std::move(servers)), name_(std::move(name)) {}
 
-  caf::actor add_member(std::function<caf::actor(const groups::entity&)> spawn_entity) {
+  /// `entities` is a function that spawns an entity, or the result of `groups::stateful`.
+  template <class Entities>
+  caf::actor add_member(Entities entities) {
     const std::lock_guard guard{mutex_};
     const auto address = std::to_string(members_.size());
     const auto connect = [this](const std::string& target) {
@@ -193,7 +196,7 @@ public:
     return members_[address] = groups::spawn_entities(
                system_, servers_,
                {.group = name_, .address = address, .connect = connect, .durable = true},
-               std::move(spawn_entity));
+               std::move(entities));
   }
 
   /// Its entities save each number. With `sets_alarms`, every tenth one also gets an alarm.
@@ -215,7 +218,19 @@ private:
   std::map<std::string, caf::actor> members_;
 };
 
-/// Both kinds of entities get the same requests, and differ only in how they write.
+/// Its entities count their requests, so each request needs a save.
+groups::entity_rules counting_rules(caf::actor_system& system) {
+  return groups::stateful<std::uint64_t>(
+      system,
+      {[](std::uint64_t count) { return std::to_string(count); },
+       [](const std::string& text) { return std::stoull(text); }},
+      [](groups::context<std::uint64_t>& counter, std::uint64_t number) {
+        ++counter.state;
+        return number;
+      });
+}
+
+/// All kinds of entities get the same requests, and differ only in how they write.
 void print_write_rates(caf::actor_system& system, const troupe::endpoint& servers,
                        std::uint64_t requests) {
   namespace znodes = troupe::znodes;
@@ -233,12 +248,16 @@ void print_write_rates(caf::actor_system& system, const troupe::endpoint& server
     });
   })};
   const scoped_exit saving{saving_group.add_saving_member(false)};
-  std::vector<double> plain_rates, save_rates;
+  local_group stateful_group{system, servers, "stateful"};
+  const scoped_exit stateful{stateful_group.add_member(counting_rules(system))};
+  std::vector<double> plain_rates, save_rates, stateful_rates;
   for (int round = 0; round < 5; ++round) {
     plain_rates.push_back(run(system, {always(plain.actor), savers, requests}, savers));
     save_rates.push_back(run(system, {always(saving.actor), savers, requests}, savers));
+    stateful_rates.push_back(run(system, {always(stateful.actor), savers, requests}, savers));
   }
-  std::cout << median(plain_rates) << ' ' << median(save_rates) << ' ';
+  std::cout << median(plain_rates) << ' ' << median(save_rates) << ' ' << median(stateful_rates)
+            << ' ';
 }
 
 /// Returns the milliseconds from a member's stop until its successor has served 100 stored keys.

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The bank of configs/embedded on three hosts, under load and through faults of all kinds."""
+"""The bank and the auction of configs/embedded on three hosts, under load and through faults."""
 
 import subprocess
 import sys
@@ -8,19 +8,12 @@ import unittest
 
 from bench.runner.relays import DelayProxy
 from support import network
-from support.bank import BANK_PORT, EXAMPLES, PEER_PORT, Bank
+from support.auctions import Auctions
+from support.bank import BANK_PORT, DEADLINE_S, MAX_INTEREST, PEER_PORT, SAVERS, Bank
 from support.case import main
-from support.servers import ROOT
+from support.servers import wait_until
 
 WHY_NOT = network.impossible()
-
-
-class Example(unittest.TestCase):
-
-    def test_the_manual_shows_the_whole_bank(self):
-        source = (EXAMPLES / "bank.cpp").read_text("utf-8")
-        self.assertIn(source, (ROOT / "docs/use/embedding.md").read_text("utf-8"))
-        self.assertLessEqual(len(source.splitlines()), 90)
 
 
 @unittest.skipIf(WHY_NOT, WHY_NOT)
@@ -51,6 +44,78 @@ class Compact(BankCase):
         self.assertEqual(self.bank.failures, [])
         self.vanish_and_return(2)
         self.bank.audit()
+
+
+class WithAuctions(BankCase):
+    """Each host runs a process of the bank and one of the auction, which fail together."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.auctions = Auctions(self.bank)
+        self.programs = (self.auctions, self.bank)  # An auction needs the bank's server to stop.
+
+    def await_service(self, *numbers: int) -> None:
+        for program in self.programs:
+            program.await_service(*numbers)
+
+    def kill_and_pause(self, killed: int, paused: int) -> None:
+        for program in self.programs:
+            program.hosts[killed].kill()
+        self.await_service(*{1, 2, 3} - {killed})
+        for program in self.programs:
+            program.start(killed)
+        self.await_service(1, 2, 3)
+        for program in self.programs:
+            program.hosts[paused].pause()
+        self.await_service(*{1, 2, 3} - {paused})
+        for program in self.programs:
+            program.hosts[paused].resume()
+        self.await_service(1, 2, 3)
+
+    def fill_the_quota(self) -> None:
+        payer, payee = self.bank.new_account_at(1), self.bank.new_account_at(2)
+        self.assertIsNotNone(self.bank.troupe(1, "quota-set", "/troupe/groups", "--hard-bytes=1"))
+        teller, auctioneer = self.bank.hosts[3], self.auctions.hosts[3]
+        self.bank.wait(lambda: teller.ask(f"{payer} 1 {payee} 7").startswith("quota_exceeded"),
+                       "the refusal of a transfer")
+        balance = wait_until(lambda: (answer := teller.ask(payer)).isdigit() and answer,
+                             "the payer's balance", DEADLINE_S)
+        self.assertEqual(int(balance) % MAX_INTEREST, 0)
+        self.assertEqual([self.bank.capital(name) for name in (payer, payee)], [1000, 1000])
+        self.bank.wait(lambda: "quota" in auctioneer.ask("vase ann 7"), "the refusal of a bid")
+        price = wait_until(lambda: (answer := auctioneer.ask("vase")).isdigit() and answer,
+                           "the price", DEADLINE_S)
+        self.assertEqual(price, "0")
+        self.assertIsNotNone(self.bank.troupe(1, "quota-remove", "/troupe/groups"))
+        self.bank.transfer(payer, payee, 7, 3)
+        self.await_service(1, 2, 3)
+
+    def upgrade(self, number: int) -> None:
+        for program in self.programs:
+            program.stop(number)
+        self.bank.start(number, "bank_upgraded")
+        self.auctions.start(number, "auction_upgraded")
+        self.await_service(1, 2, 3)
+
+    def test_kills_a_pause_a_full_quota_and_an_upgrade_that_adds_a_field(self) -> None:
+        self.bank.open()
+        self.auctions.open()
+        self.kill_and_pause(killed=3, paused=2)
+        self.fill_the_quota()
+        self.upgrade(1)
+        # Old hosts take over states with the new field.
+        for program in self.programs:
+            program.hosts[1].kill()
+        self.await_service(2, 3)
+        self.bank.start(1, "bank_upgraded")
+        self.auctions.start(1, "auction_upgraded")
+        self.await_service(1, 2, 3)
+        self.upgrade(2)
+        self.upgrade(3)
+        self.auctions.audit()
+        self.bank.audit()
+        for name in SAVERS:
+            self.assertGreater(self.bank.stored_state("accounts", name)["wakes"], 0)
 
 
 class Faults(BankCase):

@@ -24,7 +24,7 @@ ELECTION = "/troupe/locks/bookkeeper"
 
 def run(*command, **variables):
     done = subprocess.run([str(word) for word in command], capture_output=True, text=True,
-                          check=False, timeout=280, env={**os.environ, **variables})
+                          check=False, timeout=900, env={**os.environ, **variables})
     if done.returncode != 0:
         raise AssertionError(f"{command}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
     return done.stdout
@@ -132,19 +132,35 @@ class Reception(ExampleCase):
         self.assertEqual(sorted(os.listdir(self.folder)), ["test.log", "test.out"])
 
 
+class Auction(ExampleCase):
+
+    def test_the_manual_shows_the_rules_and_their_test(self) -> None:
+        page = (ROOT / "docs/use/embedding.md").read_text("utf-8")
+        for name, start in (("auction.hpp", "struct auction"), ("auction_test.cpp", "CAF_TEST")):
+            source = (EXAMPLES / name).read_text("utf-8")
+            self.assertIn(source[source.index(start):], page)
+
+    def test_the_unit_test_passes(self) -> None:
+        output = run(PROGRAMS / "auction_test", "-n")
+        self.assertIn("vase sold: 20\n", output)
+
+
 class Installed(ExampleCase):
 
     def test_the_examples_build_against_the_installed_package(self):
         prefix, source = self.folder / "prefix", self.folder / "application"
         run("cmake", "--install", BUILD, "--prefix", prefix)
         shutil.copytree(EXAMPLES, source)
+        upgraded = pathlib.Path(__file__).with_name("upgraded_examples.cmake").read_text("utf-8")
+        with (source / "CMakeLists.txt").open("a", encoding="utf-8") as project:
+            project.write(f'set(EXAMPLES_DIR "{source}")\n{upgraded}')
         run("cmake", "-G", "Ninja", "-S", source, "-B", source / "build",
             f"-DCMAKE_PREFIX_PATH={prefix}",
             f"-DCMAKE_CXX_FLAGS={os.environ.get('CXXFLAGS', '')} -Wall -Wextra -Wpedantic -Werror")
         run("cmake", "--build", source / "build", "--parallel", "1")
         self.check_orders(source / "build" / "orders", plugins=None)
         run(sys.executable, "-B", pathlib.Path(__file__).with_name("test_bank.py"), "Compact",
-            BANK_PROGRAM=str(source / "build" / "bank"))
+            "WithAuctions", BANK_PROGRAM=str(source / "build" / "bank"))
 
 
 class FencedStore:

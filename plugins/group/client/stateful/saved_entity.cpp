@@ -1,0 +1,116 @@
+#include "saved_entity.hpp"
+
+#include <exception>
+#include <stdexcept>
+#include <utility>
+
+#include <troupe/base/check.hpp>
+
+#include "../failures.hpp"
+
+namespace troupe::groups {
+namespace {
+
+/// Requires an exception in flight.
+std::string text_of_thrown() {
+  try {
+    throw;
+  } catch (const std::exception& error) {
+    return error.what();
+  } catch (...) {
+    return "an exception that is no std::exception";
+  }
+}
+
+call_error rules_failure(std::string message) {
+  return {troupe::client::fault::refused, std::string{name_of(entity_error::entity_failed)},
+          std::move(message)};
+}
+
+}  // namespace
+
+saved_entity::saved_entity(std::shared_ptr<const detail::erased_rules> rules, std::string key,
+                           const std::string& stored)
+    : rules_(std::move(rules)), key_(std::move(key)) {
+  try {
+    state_ = rules_->decode(stored);
+    encoding_ = rules_->encode(state_.get());
+  } catch (...) {
+    throw std::runtime_error{"its stored state cannot be decoded, and stays as it is: " +
+                             text_of_thrown() + "; `troupe group state` prints it"};
+  }
+}
+
+call_error saved_entity::refusal(const std::string& reason) const {
+  return bad_request("the entity " + key_as_text(key_) + " " + reason);
+}
+
+std::unique_ptr<saved_entity::prepared_request> saved_entity::prepare(caf::message request) const {
+  auto prepared = std::make_unique<prepared_request>();
+  auto& call = prepared->call;
+  call.request = std::move(request);
+  const char* step = "the handler";
+  try {
+    rules_->handle(key_, state_.get(), call);
+    call.effects.has_returned = true;
+    step = "the codec";
+    if (!call.new_state)
+      call.error = to_caf_error(refusal(
+          "has no handler for the types of this request; send exactly the types of a "
+          "handler's parameters, and deploy a new handler to all hosts before its callers"));
+    else if (!call.error && call.effects.changes.wake_after && !rules_->handles_wake())
+      call.error = to_caf_error(refusal("calls wake_after; add a handler for groups::wake"));
+    else if (!call.error)
+      plan_save(*prepared);
+  } catch (...) {
+    call.error =
+        to_caf_error(rules_failure(std::string{step} + " of the entity " + key_as_text(key_) +
+                                   " has failed, so nothing is saved: " + text_of_thrown()));
+  }
+  return prepared;
+}
+
+void saved_entity::plan_save(prepared_request& prepared) const {
+  const auto& call = prepared.call;
+  auto changes = call.effects.changes;
+  if (call.request.match_elements<wake>() && !changes.wake_after) changes.cancel_wake = true;
+
+  auto bytes = rules_->encode(call.new_state.get());
+  if (call.effects.erases || bytes != encoding_) {
+    if (call.effects.erases || bytes.empty()) {
+      if (bytes == rules_->encode(rules_->decode({}).get()))
+        bytes.clear();
+      else if (bytes.empty())
+        throw std::length_error{"only the state of a new key may have an empty encoding"};
+    }
+    // Later requests see what a restarted entity would, and no undecodable state is stored.
+    prepared.state = rules_->decode(bytes);
+    prepared.encoding = rules_->encode(prepared.state.get());
+    changes.state = std::move(bytes);
+  }
+  if (changes.state || changes.wake_after || changes.cancel_wake)
+    prepared.changes = std::move(changes);
+}
+
+std::vector<call_error> saved_entity::commit(prepared_request& saved) {
+  TROUPE_CHECK(!saved.call.error, "a failed request changes its entity");
+  if (saved.state) {
+    state_ = std::move(saved.state);
+    encoding_ = std::move(saved.encoding);
+  }
+  std::vector<call_error> errors;
+  auto& functions = saved.call.effects.after_save;
+  while (!functions.empty()) {  // A function may add another.
+    for (const auto& function : std::exchange(functions, {})) {
+      try {
+        function();
+      } catch (...) {
+        errors.push_back(rules_failure("an after_save function of the entity " + key_as_text(key_) +
+                                       " has thrown: " + text_of_thrown()));
+      }
+    }
+  }
+  return errors;
+}
+
+}  // namespace troupe::groups
