@@ -23,6 +23,7 @@ using cli::recipe_client;
 
 struct arguments {
   std::string queue, receipt, group, dedup_id, reason;
+  const cli::argument_spec* dedup_option = nullptr;
   cli::value_source data;
   std::uint32_t priority = 100, count = 1;
   double delay_s = 0, wait_s = 0;
@@ -74,6 +75,9 @@ int put_messages(recipe_client& client, const arguments& given) {
   if (given.ttl_s == 0)
     client.at.err << "troupe: warning: with --ttl 0, the message never expires; to drop it unless "
                      "a consumer waits, pass a short time such as 100ms\n";
+  if (given.dedup_option->given() && given.dedup_id.empty())
+    client.at.err << "troupe: warning: --dedup-id is empty, so a repeated command adds the message "
+                     "again\n";
   cli::send_batches(given.data, client.at.err,
                     [&](auto batch) { put_batch(client, given, batch); });
   return cli::exit_ok;
@@ -234,7 +238,7 @@ void add_put(const cli::recipe_commands& commands) {
   cli::add_duration(command, "--delay", given.delay_s, "Deliver the message only after this time");
   cli::add_duration(command, "--ttl", given.ttl_s,
                     "Drop the message if it is still waiting after this time");
-  command.add_option(
+  given.dedup_option = command.add_option(
       "--dedup-id", given.dedup_id,
       "A second put of this id to the queue within the mount's dedup_window adds nothing");
   command.add_option("--group", given.group,

@@ -21,6 +21,7 @@ using cli::recipe_client;
 
 struct arguments {
   std::string topic, group, dedup_id, to;
+  const cli::argument_spec* dedup_option = nullptr;
   cli::value_source data;
   std::optional<std::int64_t> max_messages, max_bytes, max_age_ms;
 };
@@ -50,6 +51,9 @@ void publish_batch(recipe_client& client, const arguments& given,
 }
 
 int publish_messages(recipe_client& client, const arguments& given) {
+  if (given.dedup_option->given() && given.dedup_id.empty())
+    client.at.err << "troupe: warning: --dedup-id is empty, so a repeated command adds the message "
+                     "again\n";
   cli::send_batches(given.data, client.at.err,
                     [&](auto batch) { publish_batch(client, given, batch); });
   return cli::exit_ok;
@@ -134,7 +138,7 @@ void add_topic_commands(cli::command_host& host) {
     auto [command, given] =
         add("publish", "Append a message, and print its offset", publish_messages);
     cli::add_messages(command, "DATA", given.data, "The message (default: read from stdin)");
-    command.add_option(
+    given.dedup_option = command.add_option(
         "--dedup-id", given.dedup_id,
         "Add nothing if the topic stored a message with this id within the mount's dedup_window");
   }

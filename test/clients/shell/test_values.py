@@ -100,6 +100,12 @@ class Values(CommandCase):
             self.assertEqual(self.troupe(*words, stdin="a\n\nc").stdout.count("\n"), 3)
             self.assertEqual(self.troupe(*read[:3], "-n", "3").stdout, "a\n\nc\n")
 
+    def test_an_empty_id_gets_a_warning(self) -> None:
+        for write, _ in self.stores("unnamed")[-2:]:
+            done = self.troupe(*write, "--dedup-id", "", stdin="a")
+            self.assertIn("--dedup-id is empty", done.stderr)
+            self.assertEqual(self.troupe(*write, stdin="a").stderr, "")
+
     def send_list(self, write: list[str], content: bytes, *words: str,
                   code: int = 0) -> subprocess.CompletedProcess[str]:
         (self.home / "list").write_bytes(content)
