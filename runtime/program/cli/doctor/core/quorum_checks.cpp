@@ -140,7 +140,8 @@ private:
             : "";
     if (!awaited.empty()) {
       add(severity::warning, check::member, {member.id}, "runs, but " + awaited + ", so " + link,
-          "read its /health or its log, which say what it needs. Do not delete any data directory",
+          "read its /health or its log, which say what it needs. Keep its data directory, unless "
+          "another finding says to move it away",
           "member_waiting");
       return;
     }
