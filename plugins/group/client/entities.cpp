@@ -14,7 +14,6 @@
 #include <troupe/adapter/exception_text.hpp>
 
 #include "../core/key_hash.hpp"
-#include "../core/state_limits.hpp"
 #include "failures.hpp"
 #include "linked_member.hpp"
 #include "mailbox_probe.hpp"
@@ -33,24 +32,6 @@ constexpr milliseconds alarm_pause{1'000};
 constexpr milliseconds wake_warning_period{60'000};
 /// No deadline within this time overflows.
 constexpr milliseconds max_period = std::chrono::years{100};
-
-/// A call far above a limit would close the connection, so a host does not send it.
-std::optional<call_error> check_size(const size_limit& limit, std::size_t size) {
-  if (size <= limit.max_bytes) return std::nullopt;
-  return call_error{.kind = troupe::client::fault::limit_exceeded,
-                    .code = "limit_exceeded",
-                    .message = std::to_string(size) + " is more than " + std::string{limit.name} +
-                               " (" + std::to_string(limit.max_bytes) + "); stay within this limit",
-                    .limit = limit.max_bytes,
-                    .size = size};
-}
-
-std::optional<call_error> check_save(const save& changes) {
-  if (changes.wake_after > max_period)
-    return bad_request("wake_after is " + std::to_string(changes.wake_after->count()) +
-                       " ms, which is more than 100 years; for no alarm, set cancel_wake");
-  return check_size(state_limit, changes.state ? changes.state->size() : 0);
-}
 
 routing::actor_ref ref_of(const caf::actor_addr& address) {
   return caf::actor_cast<caf::actor_control_block*>(address);

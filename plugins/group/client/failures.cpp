@@ -1,6 +1,7 @@
 #include "failures.hpp"
 
 #include <array>
+#include <chrono>
 #include <utility>
 
 #include <caf/sec.hpp>
@@ -62,6 +63,23 @@ bool is_over_quota(const call_error& error) noexcept {
 
 call_error bad_request(std::string message) {
   return {troupe::client::fault::bad_arguments, "bad_arguments", std::move(message)};
+}
+
+std::optional<call_error> check_size(const size_limit& limit, std::size_t size) {
+  if (size <= limit.max_bytes) return std::nullopt;
+  return call_error{.kind = troupe::client::fault::limit_exceeded,
+                    .code = "limit_exceeded",
+                    .message = std::to_string(size) + " is more than " + std::string{limit.name} +
+                               " (" + std::to_string(limit.max_bytes) + "); stay within this limit",
+                    .limit = limit.max_bytes,
+                    .size = size};
+}
+
+std::optional<call_error> check_save(const save& changes) {
+  if (changes.wake_after > std::chrono::years{100})
+    return bad_request("wake_after is " + std::to_string(changes.wake_after->count()) +
+                       " ms, which is more than 100 years; for no alarm, use cancel_wake");
+  return check_size(state_limit, changes.state ? changes.state->size() : 0);
 }
 
 std::string key_as_text(std::string_view key) {

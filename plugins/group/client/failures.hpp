@@ -1,17 +1,23 @@
 /// The errors that callers of entities receive.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include <troupe/patterns/entities.hpp>
 
+#include "../core/state_limits.hpp"
 #include "core/effects.hpp"
 
 namespace troupe::groups {
 
 [[nodiscard]] call_error bad_request(std::string message);
+
+/// A call far above a limit would close the connection, so a host checks it before it sends it.
+[[nodiscard]] std::optional<call_error> check_size(const size_limit& limit, std::size_t size);
+[[nodiscard]] std::optional<call_error> check_save(const save& changes);
 
 /// A key may have any bytes. Returns its start, with `?` for each byte that is not printable.
 [[nodiscard]] std::string key_as_text(std::string_view key);

@@ -117,6 +117,7 @@ void check_failures_leave_no_trace() {
   CHECK(notes.stored("eve") == "-123");
   CHECK(notes.events->is_empty());
   CHECK_THAT(notes.ask("fay", "w", "9000000000000"), Catch::Contains("more than 100 years"));
+  CHECK_THAT(notes.ask(std::string(600'000, 'k'), "").substr(0, 12), Catch::Equals("spawn_failed"));
 
   CHECK(notes.ask("gus", "a", "1") == "-1");
   CHECK(notes.ask("gus", "ea", "2") == "-2");
@@ -176,6 +177,16 @@ TEST_CASE("stateful: no request sees a change whose save has failed", "[embed]")
     CHECK(notes.events->pop() == expected);
   }
   CHECK(notes.events->is_empty());
+}
+
+TEST_CASE("stateful: a change beyond a limit fails only its own request", "[embed]") {
+  served_notes notes;
+  const auto too_large = notes.world.begin(notes.member, "eve", "a", std::string(300'000, 'x'), 20);
+  const auto too_late = notes.world.begin(notes.member, "fay", "w", "9000000000000", 20);
+  for (int i = 0; i < 20; ++i) {
+    REQUIRE_THAT(too_large->pop(), Catch::StartsWith("limit_exceeded"));
+    REQUIRE_THAT(too_late->pop(), Catch::StartsWith("bad_arguments"));
+  }
 }
 
 TEST_CASE("stateful: a wake ends its alarm in the save of its change", "[embed]") {
@@ -240,6 +251,24 @@ TEST_CASE("stateful: the tester fires alarms in order, and never early", "[embed
   notes.tester.advance(1h);
   CHECK(notes.stored("a") == "-!");
   CHECK(notes.tester.errors().empty());
+}
+
+TEST_CASE("stateful: a delay in another unit never wakes early", "[embed]") {
+  application app;
+  groups::entity_tester tester{groups::stateful<note>(
+      app.system, note_codec(),
+      [](note_context& page, std::int64_t count) { page.wake_after(std::chrono::seconds{count}); },
+      [](note_context& page, caf::timespan delay) { page.wake_after(delay); },
+      [](note_context& page, groups::wake) { page.state.text += '!'; })};
+  CHECK_FALSE(tester.request("never", std::int64_t{std::chrono::seconds::max().count()}));
+  CHECK(tester.request("past", std::int64_t{std::chrono::seconds::min().count()}));
+  CHECK(tester.request("soon", caf::timespan{2'001us}));
+  tester.advance(2ms);
+  CHECK(tester.state("never").empty());
+  CHECK(tester.state("past") == "-!");
+  CHECK(tester.state("soon").empty());
+  tester.advance(1ms);
+  CHECK(tester.state("soon") == "-!");
 }
 
 TEST_CASE("stateful: the tester fails the save of a request, a wake or a message", "[embed]") {

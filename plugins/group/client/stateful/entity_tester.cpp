@@ -1,12 +1,10 @@
 #include <troupe/patterns/entity_tester.hpp>
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 
 #include <troupe/adapter/relay.hpp>
 
-#include "../../core/state_limits.hpp"
 #include "../failures.hpp"
 #include "saved_entity.hpp"
 
@@ -62,8 +60,10 @@ caf::message entity_tester::handle(const std::string& key, caf::message content,
                                    std::vector<caf::message>& outbox) {
   std::optional<saved_entity> loaded;
   try {
+    if (const auto error = check_size(key_limit, key.size()))
+      throw std::length_error{error->message};
     loaded.emplace(rules_.erased, key, state(key));
-  } catch (const std::runtime_error& error) {
+  } catch (const std::exception& error) {
     return failed_answer({troupe::client::fault::refused,
                           std::string{name_of(entity_error::spawn_failed)},
                           "the entity " + key_as_text(key) + " cannot start: " + error.what()});
@@ -80,12 +80,6 @@ caf::message entity_tester::handle(const std::string& key, caf::message content,
 }
 
 std::optional<call_error> entity_tester::store(const std::string& key, const save& changes) {
-  if (changes.wake_after > std::chrono::years{100})
-    return bad_request("wake_after is more than 100 years; for no alarm, call cancel_wake");
-  if (changes.state && changes.state->size() > state_limit.max_bytes)
-    return to_call_error({.what = troupe::client::fault::limit_exceeded,
-                          .text = std::to_string(changes.state->size()) + " is more than " +
-                                  std::string{state_limit.name}});
   if (failing_keys_.erase(key) > 0)
     return to_call_error({.what = troupe::client::fault::quota_exceeded,
                           .text = "the test has failed this save with fail_next_save"});

@@ -88,7 +88,10 @@ void saved_entity::plan_save(prepared_request& prepared) const {
     prepared.encoding = rules_->encode(prepared.state.get());
     changes.state = std::move(bytes);
   }
-  if (changes.state || changes.wake_after || changes.cancel_wake)
+  // A save that the host refuses would stop the entity, and fail the requests in its mailbox.
+  if (const auto error = check_save(changes))
+    prepared.call.error = to_caf_error(*error);
+  else if (changes.state || changes.wake_after || changes.cancel_wake)
     prepared.changes = std::move(changes);
 }
 

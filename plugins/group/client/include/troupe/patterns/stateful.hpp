@@ -5,6 +5,7 @@
 /// or an exception discards the change.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -42,6 +43,15 @@ public:
   /// Replaces the key's one alarm, which calls the handler for `groups::wake`. A successful call of
   /// that handler ends the alarm, unless it sets the next one. At most 100 years.
   void wake_after(milliseconds delay) { effects_.set_alarm(delay); }
+  /// The same for any other unit. It rounds up, so the alarm is never early.
+  template <class Rep, class Period>
+  void wake_after(std::chrono::duration<Rep, Period> delay) {
+    // The conversion of a value such as `hours::max()` would overflow.
+    constexpr std::chrono::duration<double> overflow_bound = std::chrono::years{200};
+    if (delay <= delay.zero()) return wake_after(milliseconds{0});
+    wake_after(delay < overflow_bound ? std::chrono::ceil<milliseconds>(delay)
+                                      : milliseconds::max());
+  }
   void cancel_wake() { effects_.set_alarm(std::nullopt); }
 
   /// Resets `state` and cancels the alarm. That deletes the key, unless the handler changes one of
