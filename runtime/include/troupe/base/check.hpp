@@ -10,6 +10,9 @@ namespace troupe {
 [[noreturn]] void check_failed(std::string_view condition, std::string_view explanation,
                                std::string_view file, int line) noexcept;
 
+/// Prints the error of a result whose value the program has read, and ends the process.
+[[noreturn]] void abort_for_unchecked_error(std::string_view code, std::string_view text) noexcept;
+
 /// Whether `TROUPE_AUDIT` checks its conditions. The simulator switches this on for its process.
 [[nodiscard]] bool audits_enabled() noexcept;
 void enable_audits() noexcept;

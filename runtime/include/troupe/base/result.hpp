@@ -1,7 +1,9 @@
 /// A value or the reason why there is none.
 #pragma once
 
+#include <concepts>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -26,11 +28,11 @@ public:
   [[nodiscard]] explicit operator bool() const noexcept { return ok(); }
 
   [[nodiscard]] T& value() & {
-    TROUPE_CHECK(ok(), "value() of a result that holds an error");
+    if (!ok()) abort_with_error();
     return std::get<0>(state_);
   }
   [[nodiscard]] const T& value() const& {
-    TROUPE_CHECK(ok(), "value() of a result that holds an error");
+    if (!ok()) abort_with_error();
     return std::get<0>(state_);
   }
   [[nodiscard]] T&& value() && { return std::move(value()); }
@@ -46,6 +48,19 @@ public:
   }
 
 private:
+  [[noreturn]] void abort_with_error() const noexcept {
+    [[maybe_unused]] const E& held = error();
+    std::string_view code, text;
+    if constexpr (requires { code = held.code; }) code = held.code;
+    if constexpr (requires { text = held.message; })
+      text = held.message;
+    else if constexpr (requires { text = held.text; })
+      text = held.text;
+    else if constexpr (std::same_as<E, std::string>)
+      text = held;
+    abort_for_unchecked_error(code, text);
+  }
+
   std::variant<T, E> state_;
 };
 

@@ -18,7 +18,7 @@ class blocking_session {
 public:
   /// Begins to connect; `wait_until_connected` waits for it.
   explicit blocking_session(settings how, listener told = {});
-  /// Drops the connection without closing the session. Calls of other threads must have returned.
+  /// Closes the session, and does not tell the listener. Calls of other threads must have returned.
   ~blocking_session();
   blocking_session(const blocking_session&) = delete;
   blocking_session& operator=(const blocking_session&) = delete;
