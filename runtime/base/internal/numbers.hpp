@@ -38,11 +38,12 @@ inline std::string hex_number(std::uint64_t value, std::size_t min_digits = 1) {
 template <class Bytes>
 std::string hex_bytes(const Bytes& bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
+  std::string text(2 * bytes.size(), '0');
+  auto next = text.begin();
   for (const auto byte : bytes) {
     const auto value = static_cast<unsigned char>(byte);
-    text += digits[value / 16U];
-    text += digits[value % 16U];
+    *next++ = digits[value / 16U];
+    *next++ = digits[value % 16U];
   }
   return text;
 }
