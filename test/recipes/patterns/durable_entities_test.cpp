@@ -130,7 +130,11 @@ TEST_CASE("entities: a state and an alarm move with their partition", "[embed]")
   CHECK(world.ask(ann, key, "alarm", "300") == "a");
   stop(ann);
   CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
-  CHECK_FALSE(world.network->members.contains("ann"));
+  // CAF 1.1 reports an actor's end before its `on_exit`, which closes the network.
+  world.call_until(groups::list{}, [&](const auto&) {
+    const std::lock_guard guard{world.network->mutex};
+    return !world.network->members.contains("ann");
+  });
 
   const auto bob = world.add_member("bob");
   CHECK(world.seen->events.pop() == "wake eve");
