@@ -187,7 +187,7 @@ private:
     else if (error && is_wake(pending))
       warn_of_wake(pending, to_call_error(error).message, error == caf::sec::unexpected_message);
     else if (error)
-      warn(to_call_error(error));
+      warn(plain_message_error(setup(), to_call_error(error)));
     else if (pending.sender && !answer.empty())
       send(pending.sender, std::move(answer));
     pending_.erase(id);

@@ -127,6 +127,13 @@ call_error wake_error(const entities_options& options, std::string_view key,
                              : "correct that cause, or delete the key's state")};
 }
 
+call_error plain_message_error(const entities_options& options, call_error cause) {
+  cause.message = "an entity of the group " + options.group +
+                  " has answered with an error, but the message's sender awaits no answer: " +
+                  cause.message;
+  return cause;
+}
+
 call_error unreadable_request_error(const entities_options& options) {
   return bad_request(
       "a request to the entities " + options.group + " has arrived empty at " + options.address +

@@ -33,6 +33,8 @@ namespace troupe::groups {
 /// The warning about a wake that has ended with `cause`.
 [[nodiscard]] call_error wake_error(const entities_options& options, std::string_view key,
                                     const std::string& cause, bool lacks_handler);
+/// The warning about an entity's error that no caller awaits, as after `context::send`.
+[[nodiscard]] call_error plain_message_error(const entities_options& options, call_error cause);
 /// The error for a request whose values CAF has dropped, because it could not deserialise one.
 [[nodiscard]] call_error unreadable_request_error(const entities_options& options);
 
