@@ -18,7 +18,6 @@
 #include <caf/delegated.hpp>
 #include <caf/error.hpp>
 #include <caf/expected.hpp>
-#include <caf/make_message.hpp>
 #include <caf/message.hpp>
 #include <caf/result.hpp>
 
