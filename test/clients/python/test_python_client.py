@@ -303,7 +303,9 @@ class PythonClient(PythonCase):
         self.addCleanup(signal.signal, signal.SIGUSR1, previous)
         with self.client.lock("interrupted") as held:
             interrupter = Worker(interrupt)
-            self.assertRaises(KeyboardInterrupt, self.enterContext, self.client.lock("interrupted"))
+            # Without a timeout, the server would end this wait as a deadlock.
+            self.assertRaises(KeyboardInterrupt, self.enterContext,
+                              self.client.lock("interrupted", timeout=DEADLINE_S))
             interrupter.finish()
             wait_for_claims(self.client, held.path, 1)
             self.client.transaction(held.guard())
