@@ -128,9 +128,9 @@ call_error wake_error(const entities_options& options, std::string_view key,
 }
 
 call_error plain_message_error(const entities_options& options, call_error cause) {
-  cause.message = "an entity of the group " + options.group +
-                  " has answered with an error, but the message's sender awaits no answer: " +
-                  cause.message;
+  cause.message =
+      "an entity of the group " + options.group +
+      " has answered with an error, but the message's sender awaits no answer: " + cause.message;
   return cause;
 }
 

@@ -38,8 +38,8 @@ recipe_driver::recipe_driver(recipe_actor& actor, component_context& context, bl
       report_(context_, mount_), methods_(declared_.schema),
       lead_(mount_, context.ports.timers,
             [this](read_op op) {
-              coordinator_.send(role::coordinator::read{
-                  client_, next_token_, {}, as_server, std::move(op)});
+              coordinator_.send(
+                  role::coordinator::read{client_, next_token_, {}, as_server, std::move(op)});
               return next_token_++;
             }),
       admission_(context.options),

@@ -135,8 +135,8 @@ void keeper::replicate() {
   });
   if (!write) return;
   write_token_ = link_.next_token();
-  link_.coordinator.send(role::coordinator::write{
-      link_.client, write_token_, {}, as_server, *std::move(write)});
+  link_.coordinator.send(
+      role::coordinator::write{link_.client, write_token_, {}, as_server, *std::move(write)});
 }
 
 /// The reporter keeps the file of a fatal fault until the znode has the fault.
