@@ -15,6 +15,11 @@
 #include <utility>
 #include <vector>
 
+// CAF 0.17's result.hpp needs this header, but does not include it. CAF 1.1 lacks the header.
+#if __has_include(<caf/make_message.hpp>)
+#include <caf/make_message.hpp>
+#endif
+
 #include <caf/delegated.hpp>
 #include <caf/error.hpp>
 #include <caf/expected.hpp>
