@@ -27,7 +27,7 @@ inline std::string logged(const std::function<void()>& action,
   sdk::log::set_level(sdk::log::level::none);
   (void)dup2(original, STDERR_FILENO);
   close(original);
-  std::rewind(file);
+  REQUIRE(std::fseek(file, 0, SEEK_SET) == 0);
   std::string text;
   for (int byte = std::fgetc(file); byte != EOF; byte = std::fgetc(file))
     text += static_cast<char>(byte);
