@@ -1,4 +1,4 @@
-/// What the plugin adds to the catalog.
+/// The component types that the plugin adds to the catalog.
 #pragma once
 
 #include <troupe/sdk/typed_recipe.hpp>

@@ -17,7 +17,7 @@ using operation_id = std::uint64_t;  ///< Names a load, a write or a probe. Neve
 using member_id = std::uint64_t;     ///< A member's incarnation. Zero is no member.
 using actor_ref = void*;             ///< Opaque. Valid from `spawn_actor` until `on_actor_end`.
 
-/// What a member does about an actor or another member that stalls. There are two policies.
+/// The policy selects how a member treats a stalled actor or member. Two policies exist.
 struct stall_policy {
   /// If set, `max_unanswered` bounds each mailbox, and `max_per_key` the requests outside of it.
   /// Otherwise a running actor gets every request at once.

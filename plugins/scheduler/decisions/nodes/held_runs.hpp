@@ -11,7 +11,7 @@
 namespace scheduler {
 
 bool is_held_by_restore(const postponement& place);
-/// Of a place that is held.
+/// Returns the due time of a postponed run that a restore holds.
 instant held_date(const postponement& place);
 
 /// These change the run's entry in the backlog, and its record if that is readable.

@@ -11,7 +11,7 @@
 
 namespace scheduler {
 
-/// What followers need to know of a finished run. It outlasts the run's record.
+/// The data of a finished run that followers need. It outlasts the run's record.
 struct run_end {
   std::string run;
   instant since = 0;  ///< A run of another job matches if it held the key at this time.

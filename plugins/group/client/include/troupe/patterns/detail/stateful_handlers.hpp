@@ -37,7 +37,7 @@ class context;
 
 namespace detail {
 
-/// What a handler has requested through its context, apart from the new state.
+/// The effects that a handler has requested through its context, apart from the new state.
 struct handler_effects {
   void set_alarm(std::optional<milliseconds> delay) {
     if (has_returned)
