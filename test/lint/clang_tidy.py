@@ -28,6 +28,7 @@ FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-inc
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
+HEADER_FILTER = re.compile(r"^HeaderFilterRegex:.*\n", re.MULTILINE)
 # clang-tidy is about a sixth faster with this allocator, which the build needs anyway.
 ENVIRONMENT = {**os.environ, "LD_PRELOAD": ctypes.util.find_library("mimalloc") or ""}
 # A line of the include trace that -H prints.
@@ -115,18 +116,28 @@ def parser_flags(unit: Unit) -> tuple[str, ...]:
     return (*_prelude(), *unit.flags, "-fsized-deallocation")
 
 
+def _configuration(root: Path, reported: list[Path]) -> str:
+    """Returns the project's settings, restricted to findings in `reported`.
+
+    The filter is in a file, because Linux limits a single argument to 128 KiB.
+    """
+    names = "|".join(re.sub(r"([][.^$*+?(){}|\\])", r"\\\1", str(file)) for file in reported)
+    settings = HEADER_FILTER.sub("", (root / ".clang-tidy").read_text("utf-8"))
+    return f"{settings}\nHeaderFilterRegex: {json.dumps(f'^({names})$', ensure_ascii=False)}\n"
+
+
 def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Outcome:
     """Checks `files` together with the flags of `unit`, reporting only on `reported`."""
-    names = "|".join(re.sub(r"([][.^$*+?(){}|\\])", r"\\\1", str(file)) for file in reported)
     with tempfile.TemporaryDirectory(prefix="troupe-lint-") as folder:
+        configuration = Path(folder, "settings.yaml")
+        configuration.write_text(_configuration(root, reported), "utf-8")
         main = files[0]
         if len(files) > 1 or main.suffix != ".cpp":
             main = Path(folder, "group.cpp")
             main.write_text("".join(f'#include "{file}"  // NOLINT\n' for file in files), "utf-8")
         done = subprocess.run(
-            [PROGRAM, "--quiet", f"--config-file={root / '.clang-tidy'}",
-             "--warnings-as-errors=*", f"--header-filter=^({names})$", str(main), "--",
-             *parser_flags(unit), "-w", "-H"],
+            [PROGRAM, "--quiet", f"--config-file={configuration}", "--warnings-as-errors=*",
+             str(main), "--", *parser_flags(unit), "-w", "-H"],
             cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
             check=False)
     system = tuple(f"{value}/" for flag, value in zip(unit.flags, unit.flags[1:])

@@ -144,6 +144,15 @@ class Findings(Tree):
                 output = self.assert_only_failure("clang-tidy", r"new\.hpp:1:.*misc-redundant")
                 self.assertEqual(output.count("error:"), 1, output)
 
+    def test_clang_tidy_takes_more_paths_than_fit_one_argument(self):
+        headers = [f"{'long' * 50}/{'name' * 50}{number}.hpp" for number in range(400)]
+        for number, header in enumerate(headers):
+            self.write(header, "" if number else REDUNDANT_CPP)
+        self.write("a.cpp", "".join(f'#include "{header}"\n' for header in headers))
+        self.compile("a.cpp")
+        findings = clang_tidy.check(self.root, self.root / "build", ["a.cpp", *headers], 1)
+        self.assertRegex(findings, r"name0\.hpp:1:.*misc-redundant-expression")
+
     def test_clang_tidy_fails_on_a_source_that_is_not_built(self):
         self.write("a.cpp", CLEAN_CPP)
         self.assert_only_failure("clang-tidy", r"a\.cpp: no entry in")
