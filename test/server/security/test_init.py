@@ -316,6 +316,7 @@ class Init(unittest.TestCase):
         shutil.rmtree(self.site)
         self.init("127.0.0.1")
         self.start(self.site / "127.0.0.1")
+        servers.wait_until((self.site / "127.0.0.1/data/ensemble").exists, "the ensemble's id")
         backup = self.home / "new.backup"
         info = json.loads(run_troupe("--json", "--timeout", "60", "backup", "save", backup,
                                      variables={"TROUPE_SECURITY_DIR": self.site / "admin"}).stdout)
