@@ -6,7 +6,7 @@ import contextlib
 import warnings
 
 from support.case import main
-from support.python_package import PythonCase, aio
+from support.python_package import PythonCase, aio, troupe
 
 
 class Arguments(PythonCase):
@@ -67,6 +67,16 @@ class Arguments(PythonCase):
             self.client.job("slow").define(backoff=3600)
         with self.expect_warning("a timeout of 600 s, but its task ends after 5 s"):
             self.client.job("cut").define(timeout=600, total_timeout=5)
+
+    def test_the_keys_of_a_job(self):
+        job = self.client.job("invoice")
+        job.define(pool="db", unique_keys=True, on_failure={"queue": "failures"})
+        stored = self.client.recipe("tasks").describe_job(job="invoice")["definition"]
+        self.assertEqual((stored["tasks"][0]["pool"], stored["unique_keys"],
+                          stored["on_failure"]["queue"]), ("db", True, "failures"))
+        self.assertRaisesRegex(TypeError, "must be a dict", job.define, on_failure=print)
+        for action in ({}, {"mail": "ops"}, {"queue": ""}, {"queue": "a", "topic": "b"}):
+            self.assertRaisesRegex(troupe.Error, "must map one of", job.define, on_failure=action)
 
     def test_a_shorter_session_timeout_is_logged(self):
         with self.assertLogs("troupe", "WARNING") as logged:

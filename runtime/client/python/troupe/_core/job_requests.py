@@ -5,6 +5,7 @@ import hashlib
 import math
 import re
 import uuid
+from collections.abc import Mapping
 
 from .._errors import Error
 from .._values import Json, encode_value
@@ -19,6 +20,7 @@ DEFAULT_BACKLOG = 100_000
 DEFAULT_MAX_BACKOFF_MS = 60_000
 LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
 
+_FAILURE_TARGETS = ("receiver", "webhook", "queue", "topic", "job")
 _PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MILLISECOND = datetime.timedelta(milliseconds=1)
@@ -96,8 +98,20 @@ def start_fields(parameters: object, priority: int | None, allow_empty: bool, te
     return fields
 
 
+def _failure_action(on_failure: Mapping[str, str]) -> Json:
+    if not isinstance(on_failure, Mapping):
+        raise TypeError('on_failure must be a dict such as {"job": "cleanup"}, not '
+                        f"{type(on_failure).__name__}; a worker of that job gets each failure")
+    if len(on_failure) != 1 or not all(kind in _FAILURE_TARGETS and name and isinstance(name, str)
+                                       for kind, name in on_failure.items()):
+        raise _invalid(f"on_failure must map one of {', '.join(_FAILURE_TARGETS)} to a name, as in "
+                       '{"queue": "failures"}')
+    return dict(on_failure)
+
+
 def definition(name: str, max_active: int, backlog: int, max_attempts: int | None,
-               durations: dict[str, Duration | None]) -> Json:
+               durations: dict[str, Duration | None], *, pool: str | None, unique_keys: bool,
+               on_failure: Mapping[str, str] | None) -> Json:
     """Every library must build the same job, or their programs would replace each other's."""
     task: Json = {f"{key}_ms": duration_ms(value, key)
                   for key, value in durations.items() if value is not None}
@@ -110,8 +124,15 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
              f"after {task['total_timeout_ms'] / 1000:g} s; raise total_timeout")
     if max_attempts is not None:
         task["max_attempts"] = max_attempts
-    return {"name": name, "max_active": max_active, "backlog": backlog,
-            "tasks": [{"name": "main", **task}]}
+    if pool:
+        task["pool"] = pool
+    job: Json = {"name": name, "max_active": max_active, "backlog": backlog,
+                 "tasks": [{"name": "main", **task}]}
+    if unique_keys:
+        job["unique_keys"] = True
+    if on_failure is not None:
+        job["on_failure"] = _failure_action(on_failure)
+    return job
 
 
 def newest_need(fields: Json) -> str:

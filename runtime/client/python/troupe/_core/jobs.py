@@ -61,7 +61,9 @@ class Job:
     async def define(self, *, timeout: Duration | None = None, max_attempts: int | None = None,
                      backoff: Duration | None = None, total_timeout: Duration | None = None,
                      max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
-                     max_backoff: Duration | None = None) -> "Job":
+                     max_backoff: Duration | None = None, pool: str | None = None,
+                     unique_keys: bool = False,
+                     on_failure: Mapping[str, str] | None = None) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
@@ -69,11 +71,16 @@ class Job:
         before the first retry. The bound doubles up to `max_backoff`, by default a minute. Beyond
         `max_active` runs, up to `backlog` more can wait.
 
+        The task counts against the limit of `pool`, which `troupe tasks pool` sets. With
+        `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
+        is announced, as in a job file: `{"queue": "failures"}`.
+
         It raises BadVersion instead of replacing a job that a file or an operator has defined.
         """
         job = definition(self.name, max_active, backlog, max_attempts,
                          {"timeout": timeout, "backoff": backoff, "total_timeout": total_timeout,
-                          "max_backoff": max_backoff})
+                          "max_backoff": max_backoff},
+                         pool=pool, unique_keys=unique_keys, on_failure=on_failure)
         try:
             await self._scheduler.sessions.call_repeatable(
                 await name_of(self._scheduler.component), "define_job",
