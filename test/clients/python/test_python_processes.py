@@ -28,6 +28,16 @@ def is_alive(pid: int) -> bool:
     return False
 
 
+def is_stopped(pid: int) -> bool:
+    return all(_read(stat).rpartition(") ")[2].startswith("T")
+               for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+
+
+def has_unread_input(pid: int) -> bool:
+    listing = subprocess.check_output(["ss", "--unix", "--processes", "--no-header"], text=True)
+    return any(f"pid={pid}," in line and line.split()[2] != "0" for line in listing.splitlines())
+
+
 def descendants(pid: int) -> list[int]:
     children = [int(child) for thread in pathlib.Path(f"/proc/{pid}/task").glob("*/children")
                 for child in _read(thread).split()]
@@ -132,10 +142,27 @@ class Blocking(PythonCase):  # type: ignore[misc]
             self.assertRegex(self.log(run), f"^{last_words}\n+.*{cause}")
         idle = self.result("pid")
         os.kill(idle, signal.SIGKILL)
-        self.await_ends([idle])
         self.assertNotEqual(self.result("pid"), idle)
         (self.folder / bystander.key).touch()
         self.assertEqual([bystander.json(timeout=DEADLINE_S)], pids)
+
+    def test_a_task_that_a_child_has_not_begun_goes_to_another(self) -> None:
+        self.launch()
+        idle = self.result("pid")
+        os.kill(idle, signal.SIGSTOP)
+        wait_until(lambda: is_stopped(idle), "the child to stop", DEADLINE_S)
+        run = self.start("pid")
+        wait_until(lambda: has_unread_input(idle), "the task to reach the child", DEADLINE_S)
+        os.kill(idle, signal.SIGKILL)
+        self.assertNotEqual(run.json(timeout=DEADLINE_S), idle)
+        self.assertEqual((self.details(run)["attempt"], self.log(run)), (1, ""))
+        self.assertIn("an idle process of the worker was killed by SIGKILL", self.output())
+
+    def test_a_task_fails_if_no_child_lives_to_begin_it(self) -> None:
+        (self.folder / "stillborn").touch()
+        self.launch()
+        with self.assertRaisesRegex(troupe.RunFailed, "3 new processes .* exited with the code 4"):
+            self.result("pid")
 
     def test_a_hung_child_is_killed_and_an_obedient_one_is_kept(self) -> None:
         self.launch()

@@ -13,6 +13,7 @@ class Kind(enum.IntEnum):
     TASK = enum.auto()  # The assignment, its details and its secrets.
     CANCELLED = enum.auto()  # Whether `task.cancelled` is set now.
     # From the child.
+    BEGUN = enum.auto()  # Until this message, the task has had no effect.
     LOG = enum.auto()  # Bytes, which the worker masks.
     PROGRESS = enum.auto()
     SEEN = enum.auto()  # The function has seen its cancellation.

@@ -121,6 +121,7 @@ class Child:
             self._arrival.clear()
             if (task := self._task) is None:
                 break
+            task.outbox.send(Kind.BEGUN)
             outcome = await call_function(self.port, self._function, task, task.has_finished)
             flush_output()
             if self._has_stop_request():

@@ -20,6 +20,7 @@ from .worker_forks import ChildMain, ForkServer, PrivateSocket
 CHECK_S = 0.05  # How often a running attempt looks for its cancellation.
 SEND_RETRY_S = 0.001  # A socket's buffer takes all but the largest tasks at once.
 EXIT_WAIT_S = 1.0  # How long idle children may take to close their sessions.
+MAX_NEW_CHILDREN = 3  # For one attempt. The program may crash in every child.
 
 
 def _cause_of_end(status: str) -> str:
@@ -39,6 +40,7 @@ class _Process:
     def __init__(self, port: Port, channel: PrivateSocket, control: PrivateSocket) -> None:
         self.channel = channel
         self.control = control
+        self.begun_tasks = 0
         self._port = port
         self._reader = MessageReader(channel)
         self._unsent = bytearray()
@@ -81,44 +83,57 @@ class Processes:
         self._is_closed = False
 
     async def execute(self, attempt: Attempt) -> Json | None:
-        """Implements `Services.execute`."""
-        try:
-            process = await self._take()
-        except OSError as error:
-            return self._cannot_start(attempt, str(error)) if attempt.note_return() else None
-        try:
-            has_returned, outcome = await self._follow(process, attempt)
-        except BaseException:
-            process.control.end_output()
-            raise
+        """Implements `Services.execute`. If a child ends before it begins the task, another one
+        gets the task in the same attempt."""
+        new_children = 0
+        while True:
+            try:
+                process = self._take()
+            except OSError as error:
+                return self._cannot_start(attempt, str(error)) if attempt.note_return() else None
+            begun_before = process.begun_tasks
+            new_children += begun_before == 0
+            try:
+                has_returned, outcome = await self._follow(process, attempt)
+            except BaseException:
+                process.control.end_output()
+                raise
+            status = await self._release(process, has_returned)
+            has_begun = process.begun_tasks > begun_before
+            is_unborn = bool(status) and not status.lstrip("-").isdecimal()
+            if not has_begun and attempt.is_cancelled:
+                attempt.task.cancelled.was_seen = True
+            elif not (has_begun or is_unborn) and new_children < MAX_NEW_CHILDREN:
+                log.warning("an idle process of the worker %s", _cause_of_end(status))
+                continue
+            if not attempt.note_return():
+                return None
+            if has_returned:
+                return outcome
+            if is_unborn:
+                return self._cannot_start(attempt, status)
+            subject = ("the process that ran the function" if has_begun else
+                       f"{new_children} new processes ended before the function began; the last")
+            return Outcomes(attempt.task).of_accident("process-crashed",
+                                                      f"{subject} {_cause_of_end(status)}")
+
+    def _take(self) -> _Process:
+        with self._mutex:
+            if self._is_closed:
+                raise ConnectionAbortedError("the worker has ended")
+            process = (self._idle.pop() if self._idle
+                       else _Process(self._port, *self._server.start_child()))
+            self._busy.add(process)
+        return process
+
+    async def _release(self, process: _Process, has_returned: bool) -> str:
+        """Keeps the child for later tasks, or ends it and returns its keeper's message."""
         with self._mutex:
             self._busy.discard(process)
-            if is_kept := has_returned and not self._is_closed:
+            if has_returned and not self._is_closed:
                 self._idle.append(process)
-        status = "" if is_kept else await process.end()
-        if not attempt.note_return():
-            return None
-        if has_returned:
-            return outcome
-        if status and not status.lstrip("-").isdecimal():
-            return self._cannot_start(attempt, status)
-        return Outcomes(attempt.task).of_accident(
-            "process-crashed", f"the process that ran the function {_cause_of_end(status)}")
-
-    async def _take(self) -> _Process:
-        while True:
-            with self._mutex:
-                if self._is_closed:
-                    raise ConnectionAbortedError("the worker has ended")
-                is_new = not self._idle
-                process = (_Process(self._port, *self._server.start_child()) if is_new
-                           else self._idle.pop())
-                self._busy.add(process)
-            if is_new or not await self._port.readable(process.channel, 0):
-                return process
-            with self._mutex:
-                self._busy.discard(process)
-            log.warning("an idle process of the worker %s", _cause_of_end(await process.end()))
+                return ""
+        return await process.end()
 
     async def _follow(self, process: _Process, attempt: Attempt) -> tuple[bool, Json | None]:
         """Returns whether the function has returned, and its outcome."""
@@ -126,7 +141,9 @@ class Processes:
         process.send(Kind.TASK, (task._assignment, task._details, task.secrets))
         while (messages := await process.exchange()) is not None:
             for kind, value in messages:
-                if kind == Kind.LOG:
+                if kind == Kind.BEGUN:
+                    process.begun_tasks += 1
+                elif kind == Kind.LOG:
                     task.log.write(value)
                 elif kind == Kind.PROGRESS:
                     task.progress(value)
