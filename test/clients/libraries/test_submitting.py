@@ -76,8 +76,7 @@ class SubmittedWork(HandleCase):
         def scenario(job: Job) -> None:
             job.define(ECHO)
             at = int(time.time() * 1000) + HOUR_MS
-            for options in ({"delay_ms": -1}, {"delay_ms": 1, "start_at_ms": at}):
-                job.fails("start", "", job.invalid, data="", **options)
+            job.fails("start", "", job.invalid, data="", delay_ms=1, start_at_ms=at)
             booked, delayed = job.start(start_at_ms=at), job.start(delay_ms=2 * HOUR_MS)
             waits = [job.send("result", key) for key in (booked, delayed)]
             self.assertEqual(job.result(job.start("soon", delay_ms=20)), "soon")

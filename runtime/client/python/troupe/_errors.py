@@ -1,5 +1,8 @@
 """The exceptions of the package."""
 
+from collections.abc import Sequence
+from typing import Any
+
 from ._values import Json
 
 
@@ -7,6 +10,10 @@ class Error(Exception):
     """The base of all exceptions. `code` is the HTTP API's error code, or a recipe's own."""
 
     code = "error"
+    #: From `Job.start_many`: the runs of the first items, which have started.
+    started: Sequence[Any] = ()
+    #: From `Job.start_many`: the runs of the next items, which may have started.
+    in_doubt: Sequence[Any] = ()
 
     def __init__(self, message: str, problem: Json | None = None) -> None:
         super().__init__(message)
@@ -112,7 +119,7 @@ class Quarantined(Error):
 
 
 class JobFull(Error):
-    """The job has its maximum of unfinished runs, so no run has started."""
+    """The job has its maximum of unfinished runs, so the run has not started."""
 
     code = "quota_exceeded"
 

@@ -22,6 +22,12 @@ _DEFINITION = "pass `timeout`, `max_attempts` and `backoff` to `job.define`"
 _QUEUE_OR_JOB = f"`queue.put(DATA)` adds a message; to run a function, {_START}"
 _EXPIRY = "znodes do not expire; `client.create(PATH, ephemeral=True)` ties one to the session"
 _KEPT = "results last for the scheduler's option `keep_runs`"
+_START_MANY = "`job.start_many(ITEMS)` starts a run for each item"
+_RATE = ("in the function, call `client.sync.rate_limit(NAME).acquire()`, and raise "
+         "`troupe.RetryLater(SECONDS)` if that returns False")
+_AUTORETRY = ("every exception is retried up to the `max_attempts` of `job.define`; raise "
+              "`troupe.PermanentError` to fail at once")
+_OWN_JOB = "a job is its own queue; give other workers another job, with `client.job(NAME)`"
 
 CONSTRUCTORS = {
     "Client": _CONNECT,
@@ -42,7 +48,8 @@ NAMES = {
         "enqueue submit send_task": _START,
         "AsyncResult Result": _FIND_RUN,
         "get_current_job current_task": "a worker's function gets its task as its argument",
-        "chain chord group signature": _GRAPH,
+        "chain chord signature": _GRAPH,
+        "group enqueue_many": _START_MANY,
         "crontab schedule Scheduler": _SCHEDULE,
         "Retry Reject": _RETRY,
         "Ignore": "raise `troupe.PermanentError` to fail a task without a retry",
@@ -78,6 +85,7 @@ NAMES = {
             "call `client.job(NAME)`; `client.recipe('tasks')` has all methods of the scheduler",
         "task": f"`client.job(NAME).define()` makes a job; {_WORKER}",
         "send_task enqueue submit delay apply_async start_run start_job": _START,
+        "enqueue_many start_many": f"call `client.job(NAME)`; {_START_MANY}",
         "AsyncResult fetch_job get_job run result": f"call `client.job(NAME)`; {_FIND_RUN}",
         "worker_main work serve Worker": _WORKER,
         "control inspect": "`run.cancel()` cancels a run; `troupe tasks workers` lists the workers",
@@ -114,7 +122,8 @@ NAMES = {
             "call `job.start(PARAMETERS)`",
         "enqueue_in enqueue_at": _DELAY,
         "schedule cron": f"{_DELAY}; {_SCHEDULE}",
-        "s si signature map starmap chunks": f"call `job.start` for each value; {_GRAPH}",
+        "enqueue_many submit_many add_bulk start_all start_runs map starmap chunks": _START_MANY,
+        "s si signature": f"{_START_MANY}; {_GRAPH}",
         "task handler work consume register": _WORKER,
         "create configure": "call `job.define()`",
         "AsyncResult fetch fetch_job get get_run": _FIND_RUN,
@@ -134,13 +143,14 @@ NAMES = {
         "revoke abort stop kill terminate": "call `run.cancel()`",
         "traceback exc_info exception error":
             "`run.result()` raises `troupe.RunFailed`, which has the `error`",
-        "forget delete": _KEPT,
+        "forget remove": "call `run.delete()`",
         "requeue retry rerun": "`troupe tasks rerun JOB RUN` repairs a failed run",
         "then add_done_callback": "call `run.wait()` in a thread, or use `troupe.aio`",
         "created started": "`run.is_new` says whether this start has created the run",
     },
     "Worker": {
         "delay apply_async apply enqueue submit send s si": f"this is the worker; {_START}",
+        "enqueue_many start_many map starmap chunks": f"this is the worker; {_START_MANY}",
         "start work serve run_forever":
             f"`worker.run()` executes tasks until `worker.stop()`, and {_START}",
         "close shutdown request_stop": "call `worker.stop()`",
@@ -159,7 +169,8 @@ NAMES = {
     "Queue": {
         "enqueue enqueue_call enqueue_in enqueue_at delay submit": _QUEUE_OR_JOB,
         "push lpush rpush send publish add append put_nowait": "call `queue.put(DATA)`",
-        "put_all enqueue_many": "call `queue.put_many(ITEMS)`",
+        "put_all enqueue_many":
+            f"`queue.put_many(ITEMS)` adds messages; to run a function, {_START_MANY}",
         "get get_nowait pop lpop rpop blpop brpop dequeue receive":
             "call `queue.take(wait=SECONDS)`, and then `message.ack()`",
         "ack task_done release": "call `message.ack()` or `message.nack()`",
@@ -203,8 +214,9 @@ _WORKER_ARGUMENTS = {
     "concurrency threads workers max_workers": "pass `slots`",
     "pool": "pass `processes=True` to `job.worker` for child processes",
     "bind": "the function always gets its task as its argument",
-    "timeout time_limit soft_time_limit max_retries max_attempts retry autoretry_for retry_backoff":
-        _DEFINITION,
+    "timeout time_limit soft_time_limit max_retries max_attempts retry retry_backoff": _DEFINITION,
+    "autoretry_for dont_autoretry_for": _AUTORETRY,
+    "rate_limit": _RATE,
     "queue queues job name": "call `client.job(NAME).worker()`, or `client.worker(jobs=[NAME])`",
 }
 
@@ -240,7 +252,14 @@ ARGUMENTS = {
         "at_front": "pass `priority=9`",
         "result_ttl failure_ttl ignore_result": _KEPT,
         "depends_on link link_error on_success on_failure": _GRAPH,
-        "queue routing_key": "a run goes to the workers of its job",
+        "queue routing_key": _OWN_JOB,
+        "rate_limit": _RATE,
+    },
+    "Job.start_many": {
+        POSITIONAL: "pass one iterable, which has the parameters of each run",
+        "keys ids job_ids": "pass `key`, a function that returns an item's key",
+        "tenants": "pass `tenant`, a function that returns an item's tenant",
+        "batch_size chunk_size chunksize": "the library divides the items among its calls",
     },
     "Job.define": {
         POSITIONAL: f"it takes only keywords; {_WORKER}",
@@ -251,6 +270,9 @@ ARGUMENTS = {
         "concurrency": "pass `slots` to `job.worker`, or `max_active` for all workers together",
         "schedule cron": _SCHEDULE,
         "tasks depends_on command": _GRAPH,
+        "autoretry_for dont_autoretry_for": _AUTORETRY,
+        "rate_limit": _RATE,
+        "queue routing_key": _OWN_JOB,
     },
     "Run.result": {"propagate": "`run.wait()` returns the state, and raises no RunFailed"},
     "Run.wait": {POSITIONAL: "pass `timeout=SECONDS`"},

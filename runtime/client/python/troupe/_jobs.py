@@ -4,10 +4,11 @@ import atexit
 import datetime
 import functools
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from ._core import jobs, runs
+from ._core.bulk_start import BulkStart, Item, KeyOf, TenantOf
 from ._core.job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key
 from ._core.scheduler import Scheduler
 from ._hints import hinted
@@ -37,6 +38,7 @@ class Run:
     json = blocking(runs.Run.json)
     is_cut = staticmethod(runs.Run.is_cut)
     cancel = blocking(runs.Run.cancel)
+    delete = blocking(runs.Run.delete)
 
 
 class JobWorker(Worker):
@@ -135,6 +137,18 @@ class Job:
         return Run(run(self._core.start(parameters, key=key, priority=priority,
                                         allow_empty=allow_empty, tenant=tenant, delay=delay,
                                         at=at)))
+
+    def start_many(self, parameters: Iterable[Item], *, key: KeyOf[Item] | None = None,
+                   priority: int | None = None, allow_empty: bool = False,
+                   tenant: TenantOf[Item] | None = None, delay: Duration | None = None,
+                   at: datetime.datetime | None = None) -> list[Run]:
+        """Starts a run for each item as `start` does, but in few calls. It keeps their order.
+
+        `key` is a function of the item, and `tenant` can be one. All items are checked first. After
+        that, an error or an interruption has the runs that have `started`, and those `in_doubt`.
+        """
+        bulk = BulkStart(self._core, Run, priority, allow_empty, delay, at)
+        return run(bulk.start(parameters, key, tenant))
 
     def run(self, key: Key) -> Run:
         """Returns the handle of the run that was started with this key. It sends no request."""

@@ -8,6 +8,8 @@ from typing import Any
 
 Json = dict[str, Any]
 
+_VALUE_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False)
+
 
 @dataclasses.dataclass(frozen=True)
 class Stat:
@@ -66,7 +68,7 @@ def encode_value(value: object) -> bytes:
     """Every type but bytes and str becomes JSON."""
     if isinstance(value, (bytes, str)):
         return to_bytes(value)
-    return json.dumps(value, ensure_ascii=False, allow_nan=False).encode()
+    return _VALUE_ENCODER.encode(value).encode()
 
 
 def bytes_in(fields: Json, name: str) -> bytes:

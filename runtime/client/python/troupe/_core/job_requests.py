@@ -51,15 +51,19 @@ def run_name(key: str) -> str:
     return f"h-{hashlib.sha256(key.encode()).hexdigest()[:32]}"
 
 
-def duration_ms(duration: Duration, what: str) -> int:
-    """Rounds up, so that nothing happens early."""
+def _seconds(duration: Duration, what: str) -> float:
     if isinstance(duration, datetime.timedelta):
-        duration = duration.total_seconds()
+        return duration.total_seconds()
     if isinstance(duration, (str, datetime.date)):
         raise TypeError(f"{what} must be seconds or a timedelta, not {type(duration).__name__}")
-    if not 0 <= duration < math.inf:
-        raise _invalid(f"{what} must be zero or more seconds, not {duration}")
-    return math.ceil(round(duration * 1000, 3))
+    return duration
+
+
+def duration_ms(duration: Duration, what: str) -> int:
+    """Rounds up, so that nothing happens early."""
+    if not 0 <= (seconds := _seconds(duration, what)) < math.inf:
+        raise _invalid(f"{what} must be zero or more seconds, not {seconds}")
+    return math.ceil(round(seconds * 1000, 3))
 
 
 def _time_ms(at: datetime.datetime) -> int:
@@ -88,7 +92,8 @@ def start_fields(parameters: object, priority: int | None, allow_empty: bool, te
         fields["tenant"] = name
     if delay is not None and at is not None:
         raise _invalid("a run can have a delay or a start time, but not both")
-    if delay is not None and (delay_ms := duration_ms(delay, "delay")):
+    # A negative delay is the rest of a time that has passed.
+    if delay is not None and (delay_ms := duration_ms(max(_seconds(delay, "delay"), 0), "delay")):
         if delay_ms > MAX_DELAY_MS:
             raise _invalid(f"a delay of {delay_ms // 1000} seconds is over ten years; for a point "
                            "in time, pass `at=` with a datetime")

@@ -4,13 +4,14 @@ import datetime
 import functools
 import os
 import uuid
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from .._errors import Error, JobFull, OutcomeUnknown, Unavailable
 from .._hints import hinted
 from .._log import log
 from .._values import Json
+from .bulk_start import BulkStart, Item, KeyOf, TenantOf
 from .calls import UNSUPPORTED
 from .components import name_of
 from .job_requests import (DEFAULT_BACKLOG, LEVEL_7, MAX_ACTIVE, Duration, Key, definition,
@@ -128,7 +129,21 @@ class Job:
         if parameters is not None and reply.get("used_default"):
             log.warning("the parameters are empty, so %s has the job's default parameters; pass "
                         "allow_empty=True for an empty value, or None for the default", run)
+        if not run.is_new and not reply.get("waiting"):
+            await run._warn_if_cancelled()
         return run
+
+    async def start_many(self, parameters: Iterable[Item], *, key: KeyOf[Item] | None = None,
+                         priority: int | None = None, allow_empty: bool = False,
+                         tenant: TenantOf[Item] | None = None, delay: Duration | None = None,
+                         at: datetime.datetime | None = None) -> list[Run]:
+        """Starts a run for each item as `start` does, but in few calls. It keeps their order.
+
+        `key` is a function of the item, and `tenant` can be one. All items are checked first. After
+        that, an error or an interruption has the runs that have `started`, and those `in_doubt`.
+        """
+        bulk = BulkStart(self, lambda run: run, priority, allow_empty, delay, at)
+        return await bulk.start(parameters, key, tenant)
 
     def run(self, key: Key) -> Run:
         """Returns the handle of the run that was started with this key. It sends no request."""

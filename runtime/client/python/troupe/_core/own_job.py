@@ -11,9 +11,10 @@ from collections.abc import Iterator
 from .port import Event
 from .transport import Request
 
-_METHODS = re.compile(r"/v1/recipes/[^/]+/(start_run|rerun|control)")
+_METHODS = re.compile(r"/v1/recipes/[^/]+/(start_runs?|rerun|control)")
 _REPAIRS = ("rerun", "skip_task", "mark_success")
 _FLAGS = ("from_task", "now")
+_FLAGS_BY_METHOD = {"start_run": _FLAGS, "start_runs": ("from_task",)}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -56,6 +57,6 @@ def own_job_variants(request: Request) -> list[Request]:
             or fields.get("delay_ms") or fields.get("start_at_ms")  # These exclude `now`.
             or fields.get("action", "rerun") not in _REPAIRS):
         return []
-    flags = _FLAGS if request.target.endswith("/start_run") else ("now",)
+    flags = _FLAGS_BY_METHOD.get(request.target.rpartition("/")[2], ("now",))
     return [dataclasses.replace(request, body=json.dumps(fields | {flag: True}).encode())
             for flag in flags]

@@ -138,6 +138,21 @@ class Run:
             except NoNode as error:
                 raise self._missing(error) from None
 
+    async def delete(self) -> None:
+        """Deletes the run with its results, and stops its tasks. Its key can then start a run."""
+        try:
+            await self._scheduler.call("control", job=self.job, action="delete_run", run=self.name)
+        except NoNode as error:
+            raise self._missing(error) from None
+
+    async def _warn_if_cancelled(self) -> None:
+        """The start has succeeded, so a failure of this read is no error."""
+        found = await self._scheduler.reads.once(
+            "describe_run", {"job": self.job, "run": self.name}, math.inf, lambda: False)
+        if found and (found.get("summary") or {}).get("state") == "cancelled":
+            log.warning("%s was cancelled, and its key starts no other run; call the run's "
+                        "delete() first, or use another key", self)
+
     def _missing(self, cause: NoNode) -> NoNode:
         text = (f"{self} was deleted, has expired, was lost in a restore or was never started "
                 f"({cause})")

@@ -323,7 +323,14 @@ class Sessions:
     async def call_sessionless(self, component: str, method: str, parameters: Json,
                                timeout: float | None = None) -> Json:
         """Makes a call whose attempts the server recognises, also after the loss of a session."""
-        request = _call_request(component, method, parameters)
+        return await self._send_sessionless(_call_request(component, method, parameters), timeout)
+
+    async def call_encoded(self, component: str, method: str, body: bytes) -> Json:
+        """Like `call_sessionless`, for parameters in JSON that ask for no wait."""
+        return await self._send_sessionless(
+            Request("POST", call_target(component, method), body, JSON_CONTENT), None)
+
+    async def _send_sessionless(self, request: Request, timeout: float | None) -> Json:
         request = dataclasses.replace(
             request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex})
         for variant in own_job_variants(request):
