@@ -37,8 +37,28 @@ struct ledger {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ledger, is_open, balance, interest, last_transfer,
                                                 paid, confirmed, received)
 
+// The bank of release 0.7.0 stored lines such as "balance 930" and "to:bob 70".
+ledger decode_lines(const std::string& text) {
+  ledger state;
+  state.is_open = true;
+  std::istringstream lines{text};
+  std::string name;
+  for (std::int64_t value = 0; lines >> name >> value;) {
+    if (name == "balance") state.balance = value;
+    if (name == "interest") state.interest = value;
+    if (name == "number") state.last_transfer = value;
+    if (name.starts_with("to:")) state.paid[name.substr(3)] = value;
+    if (name.starts_with("from:")) state.received[name.substr(5)] = value;
+  }
+  return state;
+}
+
+ledger decode(const std::string& text) {
+  if (text.starts_with("balance ")) return decode_lines(text);
+  return nlohmann::json::parse(text).get<ledger>();
+}
+
 std::string encode(const ledger& state) { return nlohmann::json(state).dump(); }
-ledger decode(const std::string& text) { return nlohmann::json::parse(text).get<ledger>(); }
 
 // ---------------------------------------------------------------- the messages
 

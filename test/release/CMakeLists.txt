@@ -38,7 +38,7 @@ if(TARGET bank)
   troupe_do_not_optimise(bank bank_upgraded auction auction_upgraded auction_test)
   set_target_properties(auction_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   troupe_example_test(auction Auction NEEDS auction_test)
-  troupe_process_test(embedded:bank embedded/test_bank.py 300 BUSY ARGUMENTS Compact
+  troupe_process_test(embedded:bank embedded/test_bank.py 300 BUSY ARGUMENTS Compact Upgrade
                       NEEDS bank ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
   troupe_process_test(embedded:bank_faults embedded/test_bank.py 1200 BUSY TIER long
                       ARGUMENTS Faults WithAuctions NEEDS bank bank_upgraded auction auction_upgraded

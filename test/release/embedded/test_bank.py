@@ -1,17 +1,24 @@
 #!/usr/bin/python3
 """The bank and the auction of configs/embedded on three hosts, under load and through faults."""
 
+import json
+import pathlib
+import re
+import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 
 from bench.runner.relays import DelayProxy
 from support import network
 from support.auctions import Auctions
-from support.bank import BANK_PORT, DEADLINE_S, MAX_INTEREST, PEER_PORT, SAVERS, Bank
+from support.bank import (BANK_PORT, DEADLINE_S, EXAMPLES, MAX_INTEREST, PEER_PORT, PROGRAM, SAVERS,
+                          Bank, Host)
 from support.case import main
-from support.servers import wait_until
+from support.secure import run_troupe
+from support.servers import ROOT, wait_until
 
 WHY_NOT = network.impossible()
 
@@ -44,6 +51,33 @@ class Compact(BankCase):
         self.assertEqual(self.bank.failures, [])
         self.vanish_and_return(2)
         self.bank.audit()
+
+
+@unittest.skipIf(WHY_NOT, WHY_NOT)
+class Upgrade(unittest.TestCase):
+
+    def test_the_accounts_of_release_0_7_0_keep_their_money_and_their_numbers(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree(ROOT / "test/frozen/release-0.7.0/bank", folder / "bank-data/1")
+        ensemble = (EXAMPLES / "bank.yaml").read_text("utf-8")
+        (folder / "bank.yaml").write_text(re.sub(r', [23]: "[^"]*"', "", ensemble), "utf-8")
+        network.ip("link", "set", "lo", "up")
+        host = Host([str(PROGRAM)], folder / "bank.log", [])
+        self.addCleanup(host.kill)
+
+        def is_settled():
+            """Each old payment is sent again, and must not count twice."""
+            states = [run_troupe("--server", "127.0.0.1:2191", "group", "state", "accounts",
+                                 name).stdout for name in ("ann", "bob")]
+            ledgers = [json.loads(state) for state in states if state.startswith("{")]
+            return len(ledgers) == 2 and all(
+                ledger["paid"] == ledger["confirmed"] for ledger in ledgers) and ledgers
+
+        for line in ("ann 1 bob 70", "ann 2 bob 10"):  # The first transfer is a repetition.
+            wait_until(lambda line=line: host.ask(line).isdigit(), line, DEADLINE_S)
+        ledgers = wait_until(is_settled, "the receipts of all payments", DEADLINE_S, 0.2)
+        self.assertEqual([ledger["balance"] - ledger["interest"] for ledger in ledgers],
+                         [1000 - 70 + 5 - 10, 1000 + 70 - 5 + 10])
 
 
 class WithAuctions(BankCase):
