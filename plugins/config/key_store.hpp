@@ -40,21 +40,6 @@ std::vector<std::string> keys_after(sdk::txn& txn, std::string_view after, std::
 /// Returns the stored key whose public znode is `path`, if there is one.
 std::optional<std::string> key_at(sdk::txn& txn, std::string_view path);
 
-/// Returns nothing if the znode is missing or corrupt. `touch` reads the record's texts and lists,
-/// which throws if a pointer has the wrong type.
-template <class Struct, class Touch>
-std::optional<sdk::record<Struct>> find_record(sdk::txn& txn, const sdk::znode& node, Touch touch) {
-  try {
-    auto found = sdk::read_record<Struct>(txn, node);
-    if (found) touch(**found);
-    return found;
-  } catch (const troupe::decision_refused&) {
-    return std::nullopt;
-  } catch (const kj::Exception&) {
-    return std::nullopt;
-  }
-}
-
 struct key_state {
   std::int64_t latest = 0;   ///< The highest revision number so far.
   std::int64_t current = 0;  ///< The revision in the znode. Zero if the key has no value.

@@ -199,7 +199,7 @@ bool mark_unconfirmed(sdk::txn& txn, const settings& options, const key_store& k
 bool lacks_staged(sdk::txn& txn, const key_store& key, std::string_view subscriber) {
   if (subscriber.empty() || subscriber.find('/') != std::string_view::npos) return false;
   const sdk::znode node{key.subscribers().path() + "/" + std::string{subscriber}};
-  const auto stored = find_record<api::StoredSubscriber>(txn, node, [](auto /*stored*/) {});
+  const auto stored = sdk::read_valid_record<api::StoredSubscriber>(txn, node);
   return stored && (*stored)->getApplied() != key.state().staged;
 }
 
@@ -429,11 +429,6 @@ void status(sdk::txn& txn, const settings& options, Config::StatusParams::Reader
   results.setRevertedWrite(key.state().reverted_write);
   results.setSchema(key.schema());
   const auto parent = key.subscribers();
-  std::vector<std::pair<std::string, sdk::record<api::StoredSubscriber>>> valid;
-  const auto read_labels = [](api::StoredSubscriber::Reader stored) {
-    for (const auto label : stored.getLabels())
-      static_cast<void>(label);
-  };
   const auto present = txn.children(parent, subscribers_limit);
   std::vector<std::string> left;
   std::ranges::set_difference(txn.children(key.unconfirmed(), subscribers_limit), present,
@@ -441,11 +436,7 @@ void status(sdk::txn& txn, const settings& options, Config::StatusParams::Reader
   auto left_names = results.initLeftUnconfirmed(static_cast<unsigned>(left.size()));
   for (unsigned i = 0; i < left_names.size(); ++i)
     left_names.set(i, left[i]);
-  for (const auto& name : present) {
-    const sdk::znode node{parent.path() + "/" + name};
-    if (auto stored = find_record<api::StoredSubscriber>(txn, node, read_labels))
-      valid.emplace_back(name, *std::move(stored));
-  }
+  const auto valid = sdk::read_valid_records<api::StoredSubscriber>(txn, parent, present);
   auto all = results.initSubscribers(static_cast<unsigned>(valid.size()));
   for (unsigned i = 0; i < all.size(); ++i) {
     const auto& [name, stored] = valid[i];
