@@ -49,6 +49,7 @@ class NestedLocks(ProxiedCase):
                 error = go_on(second).next("error")
                 self.assertEqual(error["code"], "deadlock")
                 self.assertRegex(error["message"], f"{a}.*{b}|{b}.*{a}")
+                self.assertNotIn("deadlock: deadlock:", error["message"])
                 first.result()
 
     def test_a_lock_inside_itself_fails_and_inside_another_is_granted(self) -> None:

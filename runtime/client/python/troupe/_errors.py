@@ -167,4 +167,6 @@ _BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
 
 def error_from(problem: Json) -> Error:
     """Returns the exception for an `application/problem+json` document."""
-    return _BY_CODE.get(problem["code"], Error)(f"{problem['code']}: {problem['detail']}", problem)
+    prefix = f"{problem['code']}: "
+    message = prefix + problem["detail"].removeprefix(prefix)
+    return _BY_CODE.get(problem["code"], Error)(message, problem)
