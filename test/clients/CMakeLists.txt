@@ -85,6 +85,7 @@ if(TARGET plugin_scheduler)
                       SPLIT default test_znodes_and_errors test_a_granted_acquire_leaves_no_lock
                             test_a_consumer_acknowledges_a_finished_message)
   troupe_process_test(clients:python_aio_http python/test_python_aio_http.py 60)
+  troupe_process_test(clients:python_applications python/test_python_applications.py 120)
   troupe_process_test(clients:python_arguments python/test_python_arguments.py 60)
   troupe_process_test(clients:python_awaited_runs python/test_python_awaited_runs.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)

@@ -129,6 +129,8 @@ async def serve_asyncio() -> None:
 
 
 signal.signal(signal.SIGINT, signal.default_int_handler)  # A shell may have disabled it.
+if pathlib.Path(folder, "two-tasks-each").exists():
+    OPTIONS["max_tasks_per_child"] = 2
 if pathlib.Path(folder, "stillborn").exists():
     faulthandler.enable = lambda *_, **__: os._exit(4)  # A child calls it before its first task.
 if flavour == "asyncio":

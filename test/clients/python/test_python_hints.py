@@ -75,9 +75,7 @@ class Hints(PythonCase):
                 self.assertIn(attribute, dir(owners[owner]), name)
 
     def test_constructors_name_their_factories(self) -> None:
-        for construct, text in ((lambda: troupe.Client(self.url), "troupe.connect"),
-                                (lambda: aio.Client(hosts=self.url), "troupe.connect"),
-                                (lambda: troupe.Queue("low", connection=None), "client.queue"),
+        for construct, text in ((lambda: troupe.Queue("low", connection=None), "client.queue"),
                                 (lambda: troupe.Lock(self.client, "/lock"), "with client.lock"),
                                 (lambda: troupe.Worker(["low"]), "@job.worker"),
                                 (lambda: troupe.Job("job"), "client.job")):

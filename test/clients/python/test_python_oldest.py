@@ -10,8 +10,8 @@ import unittest
 from support.case import main
 
 FOLDER = pathlib.Path(__file__).resolve().parent
-SUITES = ("install", "client", "aio", "aio_http", "fork", "helpers", "hints", "nesting",
-          "processes", "scripts", "waits", "worker")
+SUITES = ("install", "client", "aio", "aio_http", "applications", "fork", "helpers", "hints",
+          "nesting", "processes", "scripts", "waits", "worker")
 
 
 @unittest.skipUnless(shutil.which("micromamba"), "micromamba is not installed")

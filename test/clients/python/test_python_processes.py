@@ -164,6 +164,19 @@ class Blocking(PythonCase):  # type: ignore[misc]
         with self.assertRaisesRegex(troupe.RunFailed, "3 new processes .* exited with the code 4"):
             self.result("pid")
 
+    def test_a_child_is_replaced_after_its_share_of_tasks(self) -> None:
+        (self.folder / "two-tasks-each").touch()
+        self.launch()
+        first = self.result("pid")
+        path = self.start("use_client").result(timeout=DEADLINE_S).decode()
+        self.assertFalse(is_alive(first))
+        second = self.result("pid")
+        self.assertNotEqual(second, first)
+        self.assertEqual(self.output(), "loaded\n")
+        self.assertEqual(self.start("raise_error").wait(timeout=DEADLINE_S), "failed")
+        self.assertNotEqual(self.result("pid"), second)
+        wait_until(lambda: not self.client.exists(path), "the end of its session", DEADLINE_S)
+
     def test_a_hung_child_is_killed_and_an_obedient_one_is_kept(self) -> None:
         self.launch()
         run, pids = self.begin("obey")
@@ -263,6 +276,10 @@ class Arguments(PythonCase):  # type: ignore[misc]
             self.client.worker(processes=True)(coroutine)
         with self.assertRaisesRegex(TypeError, "`slots` sets their number"):
             self.client.worker(processes=4)(print)
+        with self.assertRaisesRegex(ValueError, "needs processes=True"):
+            self.client.worker(max_tasks_per_child=10)(print)
+        with self.assertRaisesRegex(ValueError, "1 or more, or None, not 0"):
+            self.client.worker(processes=True, max_tasks_per_child=0)(print)
         with unittest.mock.patch.object(os, "fork"), self.assertRaisesRegex(ValueError, "os.fork"):
             del os.fork  # As on Windows.
             self.client.worker(processes=True)(print)

@@ -160,6 +160,77 @@ class Scripts(PythonCase):
                                  r".*a str .*`result\(\).decode\(\)`.*\n$")
         self.assertEqual(errors, "")
 
+    def test_the_first_run_of_another_program_is_reported(self) -> None:
+        job = self.client.job(self._testMethodName).define()
+        for key in ("first", "second"):
+            job.start(0, key=key)
+        output, errors = self.execute(WORKER, """
+            later = lambda number: number + 1
+            print(job.start(1).json())
+            """)
+        self.assertEqual(output, "2\n")
+        self.assertRegex(errors, r"^this script executes run k-(first|second) of job \S+, which it "
+                                 r"has not started.*\n$")
+
+    def test_a_child_logs_through_the_workers_queue_handlers(self) -> None:
+        for make_queue in ("queue.SimpleQueue", "multiprocessing.Queue"):
+            with self.subTest(make_queue):
+                self.assertEqual(self.execute(f"""
+                    import logging, logging.handlers, multiprocessing, queue
+                    records, logger = {make_queue}(), logging.getLogger("shop")
+                    printer = logging.StreamHandler(sys.stdout)
+                    printer.setFormatter(logging.Formatter("%(message)s for %(user)s"))
+                    listener = logging.handlers.QueueListener(records, printer)
+                    listener.start()
+                    logger.addHandler(logging.handlers.QueueHandler(records))
+                    logger.warning("started", extra=dict(user="all"))
+                    job = client.job(sys.argv[2]).define(max_attempts=1)
+
+                    @job.worker(processes=True, max_tasks_per_child=1)
+                    def work(task):
+                        logger.warning("order %d", 7, extra=dict(user="ann", lock=threading.Lock()))
+
+                    job.start().result(timeout={DEADLINE_S})
+                    listener.stop()
+                    """), ("started for all\norder 7 for ann\n", ""))
+
+    def test_a_child_uses_multiprocessing_after_its_parent_has(self) -> None:
+        (self.folder / "program.py").write_text(textwrap.dedent(f"""
+            import multiprocessing, sys, troupe
+            context = multiprocessing.get_context("forkserver")  # The default since Python 3.14.
+
+            def absolute(number):
+                with context.Pool(1) as pool:
+                    return pool.apply(abs, [number])
+
+            if __name__ == "__main__":
+                results = context.Queue()
+                results.put(absolute(-1))
+                job = troupe.connect(sys.argv[1]).job(sys.argv[2]).define(max_attempts=1)
+
+                @job.worker(processes=True)
+                def work(task):
+                    results.put(absolute(task.json()))
+
+                print(results.get(timeout={DEADLINE_S}))
+                job.start(-2).result(timeout={DEADLINE_S})
+                print(results.get(timeout={DEADLINE_S}))
+            """))
+        self.assertEqual(self.execute("""
+            client.close()
+            os.execv(sys.executable, [sys.executable, "-B", "program.py", *sys.argv[1:]])
+            """), ("1\n2\n", ""))
+
+    def test_processes_on_macos_give_a_warning(self) -> None:
+        output, errors = self.execute("""
+            job = client.job(sys.argv[2]).define()
+            work = job.worker(processes=True)(lambda task: 1)
+            sys.platform = "darwin"
+            print(job.start().json())
+            """)
+        self.assertEqual(output, "1\n")
+        self.assertRegex(errors, "^processes=True forks without exec.*on macOS.*\n$")
+
     def test_an_imported_worker_never_starts(self) -> None:
         self.write("module.py", WORKER)
         self.assertEqual(self.execute("""

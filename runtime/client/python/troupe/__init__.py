@@ -10,6 +10,7 @@
 import typing as _typing
 
 from . import _hints
+from . import testing as testing  # noqa: F401
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._core.mirror import Mirror

@@ -24,7 +24,7 @@ from ._topics import Topic
 from ._triggers import Triggers
 from ._values import Json, to_bytes
 from ._watch import Watch
-from ._worker import TaskFunction, Worker
+from ._worker import Around, TaskFunction, Worker
 
 
 @hinted_arguments("connect")
@@ -49,16 +49,11 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
     CleartextTokenWarning. The server may grant another `session_timeout`. A write that may have
     taken effect is retried for at most 120 s, the servers' default `retry_window`.
     """
-    transport, limits = client.configure(
-        ThreadPort(), servers, auth, token, token_file,
-        (tls_ca, tls_certificate, tls_key, tls_password), timeout, session_timeout, max_outage)
-    try:
-        core = client.Client(transport, limits)
-        run(core._open(wait_for_server))
-        return Client(core)
-    except BaseException:
-        transport.connections.close()
-        raise
+    made = Client(servers, auth=auth, session_timeout=session_timeout, timeout=timeout, token=token,
+                  tls_ca=tls_ca, tls_certificate=tls_certificate, tls_key=tls_key,
+                  tls_password=tls_password, token_file=token_file, max_outage=max_outage)
+    run(made._core._open(wait_for_server))
+    return made
 
 
 class Recipe:
@@ -79,11 +74,21 @@ class Recipe:
 
 @hinted("Client")
 class Client:
-    """Made by `connect`. Threads may share a client, which sends their writes to the tree one at a
-    time. In a forked child, the client opens its own connections and sessions."""
+    """Takes the arguments of `connect`, but contacts no server before its first request.
 
-    def __init__(self, core: client.Client) -> None:
-        self._core = core
+    Threads may share a client, which sends their writes to the tree one at a time. In a forked
+    child, the client opens its own connections and sessions.
+    """
+
+    def __init__(self, servers: str | Sequence[str] = "127.0.0.1:2180", *,
+                 auth: tuple[str, str] | None = None, session_timeout: float = 10,
+                 timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
+                 tls_certificate: File | None = None, tls_key: File | None = None,
+                 tls_password: str | None = None, token_file: File | None = None,
+                 max_outage: float | None = None) -> None:
+        self._core = core = client.Client(*client.configure(
+            ThreadPort(), servers, auth, token, token_file,
+            (tls_ca, tls_certificate, tls_key, tls_password), timeout, session_timeout, max_outage))
         self._choose = core._components.choose
         self._find_lock = core._components.find_lock
         self._sessions = Sessions(core._sessions)
@@ -181,8 +186,9 @@ class Client:
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                name_prefix: str = "", resources: Mapping[str, int] | None = None,
-               load: float | Callable[[], float] = 0,
-               processes: bool = False) -> Callable[[TaskFunction], Worker]:
+               load: float | Callable[[], float] = 0, processes: bool = False,
+               around: Around | None = None,
+               max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
@@ -194,11 +200,17 @@ class Client:
         with a low `load`: a number, or a function that is called every second in another thread.
 
         With `processes`, the function runs in forked children, which see the program as it was when
-        the worker started. They use all cores, and are killed if they outlast their task.
+        the worker started. They use all cores, and are killed if they outlast their task. A child
+        is replaced after `max_tasks_per_child` tasks.
+
+        `around(task)` returns a context manager in which the worker calls the function. It ends
+        before the report, and its exception fails the attempt. If Django is loaded, the worker then
+        closes the thread's connections.
         """
         component = self._choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions.core, component, function, slots, labels,
-                                       jobs, secrets_dir, name_prefix, resources, load, processes)
+                                       jobs, secrets_dir, name_prefix, resources, load, processes,
+                                       around, max_tasks_per_child)
 
     def job(self, name: str, *, recipe: str | None = None) -> Job:
         """Returns the handle of a job of the scheduler `recipe`. It sends no request."""

@@ -30,7 +30,6 @@ _AUTORETRY = ("every exception is retried up to the `max_attempts` of `job.defin
 _OWN_JOB = "a job is its own queue; give other workers another job, with `client.job(NAME)`"
 
 CONSTRUCTORS = {
-    "Client": _CONNECT,
     "Job": "call `client.job(NAME)`",
     "Run": f"`job.start()` returns one, and {_FIND_RUN}",
     "Worker": _WORKER,
@@ -77,7 +76,7 @@ NAMES = {
         "aclose": "await `client.close()`",
     },
     "Client": {
-        "start connect": "a client is connected when `troupe.connect` returns it",
+        "start connect": "a client connects by itself, at the latest for its first request",
         "stop disconnect quit shutdown": "call `client.close()`",
         "ping connected state add_listener":
             "the client reconnects by itself; `client.exists('/')` tests the connection",
@@ -220,15 +219,18 @@ _WORKER_ARGUMENTS = {
     "queue queues job name": "call `client.job(NAME).worker()`, or `client.worker(jobs=[NAME])`",
 }
 
+_CLIENT_ARGUMENTS = {
+    f"{POSITIONAL} host hosts port url broker backend address server":
+        "pass the members' HTTP addresses as one argument, such as 'db-1:2180,db-2:2180'",
+    "username user password auth_data": "pass `auth=(USER, PASSWORD)`, or `token`",
+    "ssl use_ssl ca ssl_ca_certs certfile keyfile": "pass an https:// address, and `tls_ca`",
+    "socket_timeout socket_connect_timeout": "pass `timeout`",
+    "decode_responses": "data is always bytes",
+}
+
 ARGUMENTS = {
-    "connect": {
-        f"{POSITIONAL} host hosts port url broker backend address server":
-            "pass the members' HTTP addresses as one argument, such as 'db-1:2180,db-2:2180'",
-        "username user password auth_data": "pass `auth=(USER, PASSWORD)`, or `token`",
-        "ssl use_ssl ca ssl_ca_certs certfile keyfile": "pass an https:// address, and `tls_ca`",
-        "socket_timeout socket_connect_timeout": "pass `timeout`",
-        "decode_responses": "data is always bytes",
-    },
+    "connect": _CLIENT_ARGUMENTS,
+    "Client": _CLIENT_ARGUMENTS,
     "Client.get": {f"{POSITIONAL} watch": _WATCH},
     "Client.exists": {f"{POSITIONAL} watch": _WATCH},
     "Client.create": {"makepath": "pass `parents=True`", "sequence": "pass `sequential=True`",

@@ -89,6 +89,8 @@ def hinted(*subjects: str) -> Callable[[Class], Class]:
             subject, _, method = entry.rpartition(".")
             if subject in subjects and method not in members and hasattr(kind, method):
                 members[method] = hinted_arguments(entry)(getattr(kind, method))
+        if public := [subject for subject in subjects if subject in ARGUMENTS]:
+            members["__init__"] = hinted_arguments(public[0])(vars(kind)["__init__"])
         if constructed := [subject for subject in subjects if subject in CONSTRUCTORS]:
             members["__init__"] = _guarded(vars(kind)["__init__"], constructed[0])
         for name, member in members.items():

@@ -13,7 +13,7 @@ from ._core.job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key
 from ._core.scheduler import Scheduler
 from ._hints import hinted
 from ._threads import blocking, run
-from ._worker import TaskFunction, Worker
+from ._worker import Around, TaskFunction, Worker
 
 
 @hinted("Run")
@@ -47,6 +47,7 @@ class JobWorker(Worker):
     def __init__(self, scheduler: Scheduler, job: str, function: TaskFunction,
                  **options: Any) -> None:
         arguments = scheduler.sessions, scheduler.component, function
+        options["define"] = functools.partial(scheduler.definitions.send_lazy, job)
         super().__init__(*arguments, jobs=[job], **options)
         functools.update_wrapper(self, function, updated=())
         self._standby = scheduler.standbys().add(
@@ -85,8 +86,8 @@ class Job:
                backoff: Duration | None = None, total_timeout: Duration | None = None,
                max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
                max_backoff: Duration | None = None, pool: str | None = None,
-               unique_keys: bool = False,
-               on_failure: Mapping[str, str] | None = None) -> "Job":
+               unique_keys: bool = False, on_failure: Mapping[str, str] | None = None,
+               lazy: bool = False) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
@@ -98,18 +99,22 @@ class Job:
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
         is announced, as in a job file: `{"queue": "failures"}`.
 
+        With `lazy`, this call sends no request. The job's worker defines the job when it starts,
+        and `start` defines it only if it is missing.
+
         It raises BadVersion instead of replacing a job that a file or an operator has defined.
         """
         run(self._core.define(timeout=timeout, max_attempts=max_attempts, backoff=backoff,
                               total_timeout=total_timeout, max_active=max_active, backlog=backlog,
                               max_backoff=max_backoff, pool=pool, unique_keys=unique_keys,
-                              on_failure=on_failure))
+                              on_failure=on_failure, lazy=lazy))
         return self
 
     def worker(self, *, slots: int = 1, processes: bool = False, labels: Sequence[str] = (),
                secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
                resources: Mapping[str, int] | None = None,
-               load: float | Callable[[], float] = 0) -> Callable[[TaskFunction], Worker]:
+               load: float | Callable[[], float] = 0, around: Around | None = None,
+               max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of this job. Its `run` executes tasks.
 
         Decorating starts nothing, so any program may import the function's module. If the function
@@ -119,7 +124,7 @@ class Job:
         return functools.partial(
             JobWorker, self._core._scheduler, self.name, slots=slots, processes=processes,
             labels=labels, secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources,
-            load=load)
+            load=load, around=around, max_tasks_per_child=max_tasks_per_child)
 
     def start(self, parameters: object = None, *, key: Key | None = None,
               priority: int | None = None, allow_empty: bool = False, tenant: Key | None = None,

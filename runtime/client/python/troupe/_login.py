@@ -5,9 +5,9 @@ import ipaddress
 import os
 import re
 import urllib.parse
-import warnings
 from collections.abc import Sequence
 
+from ._core.arguments import warn
 from ._core.port import Member
 from ._tls import File
 
@@ -76,8 +76,8 @@ class Login:
         exposed = [member.url for member in members
                    if not member.uses_tls and not _is_on_this_machine(member)]
         if exposed and self._has_token:
-            warnings.warn(f"the token is sent to {', '.join(exposed)} without TLS, so it can be "
-                          "read on the network; use https://", CleartextTokenWarning, stacklevel=5)
+            warn(f"the token is sent to {', '.join(exposed)} without TLS, so it can be "
+                 "read on the network; use https://", CleartextTokenWarning)
 
     def renew(self, rejected: str | None) -> bool:
         """Reads the token file again. Returns whether there is another header than `rejected`."""

@@ -1,10 +1,12 @@
 """The blocking form of work queues."""
 
+import contextlib
 import json
 import threading
 from collections.abc import Callable
 from typing import Any
 
+from . import _django
 from ._core import messages, queues
 from ._hints import hinted
 from ._threads import blocking, run
@@ -81,11 +83,15 @@ class Queue:
 
         RetryLater sets the delay of one redelivery, and PermanentError makes a dead letter.
 
-        With a `concurrency` of 1, the handler runs in the calling thread.
+        With a `concurrency` of 1, the handler runs in the calling thread. Otherwise each message
+        has a new thread, whose Django connections are closed afterwards.
         """
-        run(self._core.consume(lambda message: handler(Message(message)), visibility=visibility,
-                               retry_delay=retry_delay, stop=stop, concurrency=concurrency,
-                               prefetch=prefetch))
+        def handle(message: messages.Message) -> object:
+            with _django.closing_connections() if concurrency > 1 else contextlib.nullcontext():
+                return handler(Message(message))
+
+        run(self._core.consume(handle, visibility=visibility, retry_delay=retry_delay, stop=stop,
+                               concurrency=concurrency, prefetch=prefetch))
 
     def peek(self, count: int = 10, *, dead: bool = False, after: str = "") -> list[Message]:
         """Returns ready messages, or dead letters, behind the id `after` without taking them."""

@@ -1,14 +1,17 @@
 """The blocking form of a scheduler worker."""
 
+import contextlib
 import inspect
 import os
 import threading
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, cast
 
+from . import _django
 from ._core import worker
 from ._core.components import Component
 from ._core.session import Sessions
+from ._core.task_function import check_around
 from ._hints import hinted
 from ._threads import blocking, run
 
@@ -62,23 +65,32 @@ class Task:
 
 
 TaskFunction = Callable[[Task], Any]
+Around = Callable[[Task], contextlib.AbstractContextManager[object]]
 
 
 @hinted("Worker")
 class Worker:
-    """A function that executes the scheduler's tasks. Calling the worker calls the function."""
+    """A function that executes the scheduler's tasks.
+
+    Calling the worker calls only the function, without `around`.
+    """
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
                  secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
                  resources: Mapping[str, int] | None = None,
-                 load: float | Callable[[], float] = 0, processes: bool = False) -> None:
+                 load: float | Callable[[], float] = 0, processes: bool = False,
+                 around: Around | None = None, max_tasks_per_child: int | None = None,
+                 define: Callable[[], Awaitable[None]] | None = None) -> None:
         if inspect.iscoroutinefunction(function) or processes and not callable(function):
             raise TypeError(f"this worker cannot call {function!r}; pass a plain function, or use "
                             "troupe.aio for an `async` one")
+        check_around(around)
         self._function = function
+        self._around: Around = contextlib.nullcontext if around is None else around
         self._core = worker.Worker(sessions, component, self._execute, slots, labels, jobs,
-                                   secrets_dir, name_prefix, resources, load, processes)
+                                   secrets_dir, name_prefix, resources, load, processes,
+                                   max_tasks_per_child=max_tasks_per_child, define=define)
 
     def __call__(self, task: Task) -> Any:
         return self._function(task)
@@ -95,7 +107,8 @@ class Worker:
         self._core.stop()
 
     def _execute(self, core: worker.Task) -> Any:
-        task = Task(core)
-        result = self._function(task)
+        task, result = Task(core), None
+        with _django.closing_connections(), self._around(task):
+            result = self._function(task)
         core.items = task.items  # The function may have replaced the list.
         return result

@@ -1,4 +1,4 @@
-"""A temporary server for an application's tests. The manual is docs/use/testing.md."""
+"""A temporary server and made-up tasks for tests. The manual is docs/use/testing.md."""
 
 import json
 import os
@@ -7,8 +7,9 @@ import tempfile
 import threading
 
 from ._login import foreign_tokens, token_variables
+from ._test_tasks import aio_task, task
 
-__all__ = ["TemporaryServer"]
+__all__ = ["TemporaryServer", "aio_task", "task"]
 
 _START_TIMEOUT = 60
 

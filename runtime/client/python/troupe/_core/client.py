@@ -56,6 +56,13 @@ class Client:
 
     async def _open(self, waits: bool) -> None:
         """Opens the first session. Even if it `waits`, a wrong port or certificate is an error."""
+        try:
+            await self._open_session(waits)
+        except BaseException:
+            self._transport.connections.close()
+            raise
+
+    async def _open_session(self, waits: bool) -> None:
         runner = Runner(self._sessions, "the client", drains=False)
         while True:
             try:

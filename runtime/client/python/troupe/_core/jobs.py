@@ -14,10 +14,11 @@ from .._values import Json
 from .bulk_start import BulkStart, Item, KeyOf, TenantOf
 from .calls import UNSUPPORTED
 from .components import name_of
-from .job_requests import (DEFAULT_BACKLOG, LEVEL_7, MAX_ACTIVE, Duration, Key, definition,
+from .job_requests import (DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key, definition,
                            newest_need, start_fields)
 from .runs import Run
 from .scheduler import Scheduler
+from .task_function import Around
 from .worker import Task, Worker
 from .worker_load import Load
 
@@ -30,6 +31,7 @@ class JobWorker(Worker):
     def __init__(self, scheduler: Scheduler, job: str, function: TaskFunction,
                  **options: Any) -> None:
         arguments = scheduler.sessions, scheduler.component, function
+        options["define"] = functools.partial(scheduler.definitions.send_lazy, job)
         super().__init__(*arguments, jobs=[job], **options)
         functools.update_wrapper(self, function, updated=())
         self._standby = scheduler.standbys().add(
@@ -63,8 +65,8 @@ class Job:
                      backoff: Duration | None = None, total_timeout: Duration | None = None,
                      max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
                      max_backoff: Duration | None = None, pool: str | None = None,
-                     unique_keys: bool = False,
-                     on_failure: Mapping[str, str] | None = None) -> "Job":
+                     unique_keys: bool = False, on_failure: Mapping[str, str] | None = None,
+                     lazy: bool = False) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
@@ -76,27 +78,23 @@ class Job:
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
         is announced, as in a job file: `{"queue": "failures"}`.
 
+        With `lazy`, this call sends no request. The job's worker defines the job when it starts,
+        and `start` defines it only if it is missing.
+
         It raises BadVersion instead of replacing a job that a file or an operator has defined.
         """
         job = definition(self.name, max_active, backlog, max_attempts,
                          {"timeout": timeout, "backoff": backoff, "total_timeout": total_timeout,
                           "max_backoff": max_backoff},
                          pool=pool, unique_keys=unique_keys, on_failure=on_failure)
-        try:
-            await self._scheduler.sessions.call_repeatable(
-                await name_of(self._scheduler.component), "define_job",
-                {"job": job, "by_program": True})
-        except Error as error:
-            if error.code not in UNSUPPORTED:
-                raise
-            raise Error(f"{self} was not defined, because `define` {LEVEL_7}; upgrade them, or "
-                        f"use a job file ({error})", {"code": "unimplemented"}) from error
+        await self._scheduler.definitions.define(job, lazy)
         return self
 
     def worker(self, *, slots: int = 1, processes: bool = False, labels: Sequence[str] = (),
                secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
                resources: Mapping[str, int] | None = None,
-               load: Load = 0) -> Callable[[TaskFunction], Worker]:
+               load: Load = 0, around: Around | None = None,
+               max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of this job. Its `run` executes tasks.
 
         Decorating starts nothing, so any program may import the function's module. If the function
@@ -105,7 +103,8 @@ class Job:
         """
         return functools.partial(
             JobWorker, self._scheduler, self.name, slots=slots, processes=processes, labels=labels,
-            secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources, load=load)
+            secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources, load=load,
+            around=around, max_tasks_per_child=max_tasks_per_child)
 
     async def start(self, parameters: object = None, *, key: Key | None = None,
                     priority: int | None = None, allow_empty: bool = False,
@@ -123,8 +122,8 @@ class Job:
         """
         run = self.run(uuid.uuid4().hex if key is None else key)
         fields = start_fields(parameters, priority, allow_empty, tenant, delay, at)
-        reply = await self._request_start(run, {"job": self.name, "key": run.key, **fields},
-                                          is_key_random=key is None)
+        reply = await self._scheduler.definitions.start_run(self.name, lambda: self._request_start(
+            run, {"job": self.name, "key": run.key, **fields}, is_key_random=key is None))
         run.is_new = key is None or reply["started"]
         if parameters is not None and reply.get("used_default"):
             log.warning("the parameters are empty, so %s has the job's default parameters; pass "

@@ -64,7 +64,7 @@ class Run:
         #: Whether the `start` that returned this handle has created the run.
         self.is_new = False
         self._scheduler = scheduler
-        scheduler.standbys().has_used_runs = True
+        scheduler.standbys().note_run(job, self.name)
 
     def __repr__(self) -> str:
         key = f" (key {self.key!r})" if self.name.startswith("h-") else ""

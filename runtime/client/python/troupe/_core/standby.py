@@ -14,9 +14,11 @@ from .._fork import Origin
 from .._log import log
 from .own_job import current_task
 from .port import Event, Port
-from .worker import Worker
+from .worker import Task, Worker
 
 QUIET_DRAIN_S = 2.0  # A longer wait for the worker's tasks is logged.
+# How many runs a process remembers as its own, with and without a worker in its main script.
+MAX_OWN_RUNS, MAX_EARLY_RUNS = 1_000_000, 1000
 
 
 @dataclasses.dataclass
@@ -41,11 +43,12 @@ class Standby:
     def is_unused(self) -> bool:
         return self._may_start
 
-    def start(self) -> None:
+    def start(self, on_task: Callable[[Task], None]) -> None:
         if self._may_start:
             self._may_start = False
             worker = self._make_worker()
             worker._abandon_hung_functions()
+            worker._on_task = on_task
             worker.prepare()
             self._background = _Background(worker, self._port.event())
             self._port.spawn(self._serve(self._background), "troupe-worker")
@@ -83,7 +86,26 @@ class Standbys:
         self._port = port
         self._mutex = threading.Lock()
         self._by_job: dict[str, list[Standby]] = {}
-        self.has_used_runs = False  # The script may just be a client this time.
+        self._has_used_runs = False  # The script may just be a client this time.
+        # Hashes of the runs that have a handle here. None after the warning, or beyond the limit.
+        self._own_runs: set[int] | None = set()
+
+    def note_run(self, job: str, run: str) -> None:
+        self._has_used_runs = True
+        if (own := self._own_runs) is not None:
+            own.add(hash((job, run)))
+            if len(own) > (MAX_OWN_RUNS if self._by_job else MAX_EARLY_RUNS):
+                self._own_runs = None
+
+    def _warn_if_foreign(self, task: Task) -> None:
+        with self._mutex:
+            if (own := self._own_runs) is None or hash((task.job, task.run)) in own:
+                return
+            self._own_runs = None
+        log.warning("this script executes run %s of job %s, which it has not started: while the "
+                    "script waits, its function is a worker for all runs of that job; to prevent "
+                    "this, move the function to a module, or use a server of your own",
+                    task.run, task.job)
 
     def add(self, job: str, function: object, make_worker: Callable[[], Worker]) -> Standby:
         """A function replaces an earlier one of its name, as when a notebook repeats a cell."""
@@ -101,7 +123,7 @@ class Standbys:
         if job in self._by_job and current_task() is None:
             with self._mutex:
                 for standby in self._by_job[job]:
-                    standby.start()
+                    standby.start(self._warn_if_foreign)
 
     async def finish(self) -> None:
         """Runs when the client closes or the script ends."""
@@ -109,7 +131,7 @@ class Standbys:
             standbys = [standby for each in self._by_job.values() for standby in each]
         has_failed = sys.exc_info()[0] is not None or hasattr(sys, "last_value")
         if (standbys and all(standby.is_unused for standby in standbys)
-                and not self.has_used_runs and not has_failed):
+                and not self._has_used_runs and not has_failed):
             log.warning("the worker %s has never run; call %s.run() to execute tasks",
                         standbys[0].name, standbys[0].name)
         for standby in standbys:

@@ -1,8 +1,11 @@
 """Calls a worker's function for one attempt, in the process that executes it."""
 
+import contextlib
+import inspect
 from collections.abc import Callable
 from typing import Any
 
+from .. import _django
 from .._fork import Origin
 from .._task_log import capturing
 from .._values import Json
@@ -12,6 +15,32 @@ from .task import Task
 from .task_outcome import Outcomes
 
 TaskFunction = Callable[[Task], Any]
+Around = Callable[[Task], contextlib.AbstractContextManager[object]
+                  | contextlib.AbstractAsyncContextManager[object]]
+
+
+def check_around(around: object) -> None:
+    is_bare = (inspect.isgeneratorfunction(around) or inspect.isasyncgenfunction(around)
+               or inspect.iscoroutinefunction(around))
+    is_manager = hasattr(type(around), "__exit__")
+    if around is not None and (is_bare or is_manager or not callable(around)):
+        raise TypeError("`around` must be a function that takes the task and returns a context "
+                        f"manager, not {around!r}; pass `lambda task: MANAGER`, or decorate a "
+                        "generator with contextlib.contextmanager")
+
+
+def surrounded(function: TaskFunction, around: Around) -> TaskFunction:
+    """For an event loop. The context manager also sees the function's CancelledError."""
+    async def call(task: Task) -> object:
+        async with contextlib.AsyncExitStack() as stack:
+            if isinstance(manager := around(task), contextlib.AbstractAsyncContextManager):
+                await stack.enter_async_context(manager)
+            else:
+                stack.enter_context(manager)
+            result = function(task)
+            return await result if inspect.isawaitable(result) else result
+        return None  # The context manager has suppressed an exception.
+    return call
 
 
 async def call_function(port: Port, function: TaskFunction, task: Task,
@@ -30,5 +59,6 @@ async def call_function(port: Port, function: TaskFunction, task: Task,
         # The task has not failed if a forked child or the event loop ends.
         if origin.is_inherited or port.is_cancellation(error):
             raise
+        _django.drop_broken_connections(port)
         outcome = Outcomes(task).of_error(error)
         return outcome if counts else None

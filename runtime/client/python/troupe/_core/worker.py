@@ -4,9 +4,10 @@ import contextlib
 import itertools
 import os
 import socket
+import sys
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -22,7 +23,7 @@ from .runner import Runner
 from .session import Session, Sessions
 from .task import Task as Task
 from .task_attempt import Attempt, Execute, Services
-from .task_function import TaskFunction, call_function
+from .task_function import Around, TaskFunction, call_function, check_around, surrounded
 from .task_turns import TaskTurns
 from .worker_child import Child
 from .worker_load import Load, check_load
@@ -194,16 +195,33 @@ def _check_processes(processes: object, function: object) -> None:
                          "this platform lacks; start several workers instead")
 
 
+def _check_max_tasks(count: object, processes: bool) -> None:
+    if not isinstance(count, int) or isinstance(count, bool) or count < 1:
+        raise ValueError(f"max_tasks_per_child must be 1 or more, or None, not {count!r}")
+    if not processes:
+        raise ValueError("max_tasks_per_child needs processes=True, because it replaces child "
+                         "processes")
+
+
 @hinted("Worker")
 class Worker:
-    """A function that executes the scheduler's tasks. Calling the worker calls the function."""
+    """A function that executes the scheduler's tasks.
+
+    Calling the worker calls only the function, without `around`.
+    """
 
     def __init__(self, sessions: Sessions, component: Component, function: TaskFunction,
                  slots: int, labels: Sequence[str], jobs: Sequence[str] = (),
                  secrets_dir: str | os.PathLike[str] | None = None, name_prefix: str = "",
                  resources: Mapping[str, int] | None = None, load: Load = 0,
-                 processes: bool = False) -> None:
+                 processes: bool = False, around: Around | None = None,
+                 max_tasks_per_child: int | None = None,
+                 define: Callable[[], Awaitable[None]] | None = None) -> None:
+        """Each `run` calls `define` before it takes a task."""
         check_load(load)
+        check_around(around)
+        if max_tasks_per_child is not None:
+            _check_max_tasks(max_tasks_per_child, processes)
         if processes:
             _check_processes(processes, function)
         if slots < 1:
@@ -214,6 +232,10 @@ class Worker:
         self._sessions = sessions
         self._component = component
         self._function = function
+        self._handler = function if around is None else surrounded(function, around)
+        self._define = define
+        self._max_tasks_per_child = max_tasks_per_child
+        self._on_task: Callable[[Task], None] | None = None
         self._name_prefix = name_prefix
         self._load = load
         self._settings: Json = {
@@ -234,7 +256,12 @@ class Worker:
     def prepare(self) -> None:
         """Forks for the next `run`, if the worker uses processes. They see the program as it is."""
         if self._uses_processes and (self._prepared is None or self._prepared.origin.is_inherited):
-            self._prepared = Processes(self._sessions.port, self._run_child, self.stop)
+            if sys.platform == "darwin":
+                log.warning("processes=True forks without exec, which can crash a child that uses "
+                            "macOS's system libraries, for example to resolve a name; on macOS, "
+                            "start several workers with threads instead")
+            self._prepared = Processes(self._sessions.port, self._run_child, self.stop,
+                                       self._max_tasks_per_child)
 
     def _sharing_slots_with(self, other: "Worker") -> "Worker":
         """Returns this worker. It and `other` together then keep to `other`'s number of slots."""
@@ -252,8 +279,14 @@ class Worker:
         """
         self.prepare()
         processes, self._prepared = self._prepared, None
+
+        async def execute(attempt: Attempt) -> Json | None:
+            if self._on_task is not None:
+                self._on_task(attempt.task)
+            return await (processes.execute if processes else self._call_function)(attempt)
+
         try:
-            await self._serve(processes.execute if processes else self._call_function)
+            await self._serve(execute)
         finally:
             if processes:
                 await processes.close()
@@ -266,10 +299,14 @@ class Worker:
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
             attempts = _Attempts(registration, self._slots, runner, execute, self._abandons_hung)
+            define = self._define
             try:
                 await registration.load.start()
                 while not (is_draining := runner.should_stop()) or not attempts.is_drained():
                     try:
+                        if define is not None:
+                            await define()
+                            define = None
                         await attempts.poll(is_draining)
                         runner.succeeded()
                     # The name is taken only while the server removes the lost session's znodes.
@@ -285,9 +322,9 @@ class Worker:
         self._stopping = True
 
     async def _call_function(self, attempt: Attempt) -> Json | None:
-        return await call_function(self._sessions.port, self._function, attempt.task,
+        return await call_function(self._sessions.port, self._handler, attempt.task,
                                    attempt.note_return)
 
     def _run_child(self, channel: socket.socket) -> None:
-        Child(self._sessions, self._component, self._function, lambda: self._stopping,
+        Child(self._sessions, self._component, self._handler, lambda: self._stopping,
               channel).main()

@@ -15,6 +15,7 @@ class Kind(enum.IntEnum):
     # From the child.
     BEGUN = enum.auto()  # Until this message, the task has had no effect.
     LOG = enum.auto()  # Bytes, which the worker masks.
+    RECORD = enum.auto()  # A record for one of the worker's QueueHandlers.
     PROGRESS = enum.auto()
     SEEN = enum.auto()  # The function has seen its cancellation.
     STOP = enum.auto()  # The function has called the worker's `stop`.

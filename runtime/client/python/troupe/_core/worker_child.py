@@ -7,6 +7,7 @@ import socket
 import threading
 from collections.abc import Callable
 
+from .. import _django
 from .._fork import Origin
 from .._secrets import Mask
 from .._task_log import TaskLog
@@ -19,6 +20,7 @@ from .task import Task
 from .task_function import TaskFunction, call_function
 from .worker_channel import Kind, MessageReader, encode_message
 from .worker_forks import PrivateSocket, flush_output
+from .worker_inheritance import forward_log_records, reset_multiprocessing
 
 SEEN_CHECK_S = 0.1
 
@@ -108,7 +110,14 @@ class Child:
     def main(self) -> None:
         with contextlib.suppress(OSError, ValueError):  # The program has closed its stderr.
             faulthandler.enable(2)
+        _django.forget_inherited_connections()
+        reset_multiprocessing()
+        forward_log_records(self._send_record)
         self.port.run_main(self._serve())
+
+    def _send_record(self, record: object) -> None:
+        if (task := self._task) is not None:
+            task.outbox.send(Kind.RECORD, record)
 
     async def call(self, method: str, /, **parameters: object) -> Json:
         """Serves the task's reads, in a session of this process."""

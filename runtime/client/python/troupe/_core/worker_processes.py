@@ -16,6 +16,7 @@ from .task_attempt import Attempt
 from .task_outcome import Outcomes
 from .worker_channel import Kind, MessageReader, encode_message
 from .worker_forks import ChildMain, ForkServer, PrivateSocket
+from .worker_inheritance import enqueue_log_record
 
 CHECK_S = 0.05  # How often a running attempt looks for its cancellation.
 SEND_RETRY_S = 0.001  # A socket's buffer takes all but the largest tasks at once.
@@ -70,12 +71,14 @@ class _Process:
 class Processes:
     """The children of one `run` of a worker. The slots limit their number."""
 
-    def __init__(self, port: Port, main: ChildMain, stop_worker: Callable[[], None]) -> None:
+    def __init__(self, port: Port, main: ChildMain, stop_worker: Callable[[], None],
+                 max_tasks_per_child: int | None) -> None:
         #: Why no further child can start. The worker has then been told to stop.
         self.failure = ""
         self.origin = Origin()
         self._port = port
         self._stop_worker = stop_worker
+        self._max_tasks_per_child = max_tasks_per_child
         self._server = ForkServer(main)
         self._mutex = threading.Lock()  # For the next three members.
         self._idle: list[_Process] = []
@@ -128,9 +131,13 @@ class Processes:
 
     async def _release(self, process: _Process, has_returned: bool) -> str:
         """Keeps the child for later tasks, or ends it and returns its keeper's message."""
+        is_spent = has_returned and process.begun_tasks == self._max_tasks_per_child
+        if is_spent:
+            process.channel.end_output()  # The child closes its sessions, and exits.
+            await self._port.readable(process.control, EXIT_WAIT_S)
         with self._mutex:
             self._busy.discard(process)
-            if has_returned and not self._is_closed:
+            if has_returned and not is_spent and not self._is_closed:
                 self._idle.append(process)
                 return ""
         return await process.end()
@@ -145,6 +152,8 @@ class Processes:
                     process.begun_tasks += 1
                 elif kind == Kind.LOG:
                     task.log.write(value)
+                elif kind == Kind.RECORD:
+                    enqueue_log_record(*value)
                 elif kind == Kind.PROGRESS:
                     task.progress(value)
                 elif kind == Kind.STOP:

@@ -12,13 +12,12 @@ from .._core.locks import HeldLock
 from .._core.mirror import Mirror, OnChange
 from .._core.port import Work
 from .._core.session import RenewedSession, Session
-from .._core.transport import Transport
+from .._core.task_function import Around
 from .._core.watch import Watch
 from .._core.worker import Task, Worker
 from .._core.worker_load import Load
 from .._fork import Origin
 from .._hints import hinted, hinted_arguments
-from .._lifecycle import Limits
 from .._tls import File
 from .._values import Json, to_bytes
 from ._lock import lock_block
@@ -55,11 +54,10 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
             tls_password: str | None = None, token_file: File | None = None,
             max_outage: float | None = None, wait_for_server: bool = False) -> "Opening[Client]":
     """Opens a session with an ensemble. The arguments are those of `troupe.connect`."""
-    port = AsyncioPort()
-    transport, limits = client.configure(
-        port, servers, auth, token, token_file, (tls_ca, tls_certificate, tls_key, tls_password),
-        timeout, session_timeout, max_outage)
-    return Opening(functools.partial(Client(port, transport, limits)._start, wait_for_server))
+    made = Client(servers, auth=auth, session_timeout=session_timeout, timeout=timeout, token=token,
+                  tls_ca=tls_ca, tls_certificate=tls_certificate, tls_key=tls_key,
+                  tls_password=tls_password, token_file=token_file, max_outage=max_outage)
+    return Opening(functools.partial(made._start, wait_for_server))
 
 
 class Recipe:
@@ -77,22 +75,28 @@ class Recipe:
 
 @hinted("aio.Client", "Client")
 class Client(client.Client):
-    """Made by `connect`. The tasks of one event loop may share a client. In a forked child, the
-    client opens its own connections and sessions, in the child's event loop."""
+    """Takes the arguments of `connect`, but needs no server or event loop before its first request.
 
-    def __init__(self, port: AsyncioPort, transport: Transport, limits: Limits) -> None:
-        super().__init__(transport, limits)
-        self._port = port
+    The tasks of one event loop may share a client. In a forked child, the client opens its own
+    connections and sessions, in the child's event loop.
+    """
+
+    def __init__(self, servers: str | Sequence[str] = "127.0.0.1:2180", *,
+                 auth: tuple[str, str] | None = None, session_timeout: float = 10,
+                 timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
+                 tls_certificate: File | None = None, tls_key: File | None = None,
+                 tls_password: str | None = None, token_file: File | None = None,
+                 max_outage: float | None = None) -> None:
+        self._port = AsyncioPort()
+        super().__init__(*client.configure(
+            self._port, servers, auth, token, token_file,
+            (tls_ca, tls_certificate, tls_key, tls_password), timeout, session_timeout, max_outage))
         self._spare_sessions: list[RenewedSession] = []  # These sessions hold no lock.
         self._closing: asyncio.Task[None] | None = None
         self._origin = Origin()
 
     async def _start(self, waits: bool) -> "Client":
-        try:
-            await self._open(waits)
-        except BaseException:
-            self._transport.connections.close()
-            raise
+        await self._open(waits)
         return self
 
     async def __aenter__(self) -> "Client":
@@ -196,7 +200,8 @@ class Client(client.Client):
     def worker(self, *, labels: Sequence[str] = (), slots: int = 1, jobs: Sequence[str] = (),
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                name_prefix: str = "", resources: Mapping[str, int] | None = None,
-               load: Load = 0, processes: bool = False) -> Callable[[TaskFunction], Worker]:
+               load: Load = 0, processes: bool = False, around: Around | None = None,
+               max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. The function gets a
@@ -210,11 +215,16 @@ class Client(client.Client):
         waits must be `async`.
 
         With `processes`, the function runs in forked children, which see the program as it was when
-        the worker started. They use all cores, and are killed if they outlast their task.
+        the worker started. They use all cores, and are killed if they outlast their task. A child
+        is replaced after `max_tasks_per_child` tasks.
+
+        `around(task)` returns a context manager, plain or `async`, in which the worker calls the
+        function. It ends before the report, and its exception fails the attempt.
         """
         component = self._components.choose(recipe, components.TASKS)
         return lambda function: Worker(self._sessions, component, function, slots, labels, jobs,
-                                       secrets_dir, name_prefix, resources, load, processes)
+                                       secrets_dir, name_prefix, resources, load, processes, around,
+                                       max_tasks_per_child)
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""
