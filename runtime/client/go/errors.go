@@ -3,6 +3,7 @@ package troupe
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Error is an error of the server or of this package. errors.Is compares errors by their Code, so
@@ -66,7 +67,7 @@ func (e *Error) Error() string {
 		text += " at " + e.Path
 	}
 	if e.Detail != "" {
-		text += ": " + e.Detail
+		text += ": " + strings.TrimPrefix(e.Detail, e.Code+": ")
 	}
 	return text
 }

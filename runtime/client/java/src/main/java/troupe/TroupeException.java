@@ -14,7 +14,7 @@ public class TroupeException extends RuntimeException {
   private Map<String, Object> problem = Map.of();
 
   TroupeException(String code, String detail) {
-    super(code + ": " + detail);
+    super(detail != null && detail.startsWith(code + ": ") ? detail : code + ": " + detail);
     this.code = code;
   }
 
