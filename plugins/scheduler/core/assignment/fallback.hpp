@@ -1,8 +1,9 @@
-/// Keeps tasks from handlers that were probably not written for them, while better workers are
-/// free.
+/// Keeps tasks from handlers that were probably not written for them, and from workers that have
+/// failed them, while better workers are free.
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 #include <vector>
 
 #include "core/assignment/assignment.hpp"
@@ -20,10 +21,15 @@ inline bool is_fallback(const open_task& task, const open_worker& worker) noexce
   return is_general_handler(worker);
 }
 
-/// Moves each task from a fallback to the least loaded other worker that has room, unless that
-/// costs more or spreads the task's group less evenly. No task loses its place.
+/// For each task, the workers of its failed attempts, oldest first.
+using failed_workers = std::vector<std::vector<std::string_view>>;
+
+/// Moves each task to the best worker that has room, unless that costs more or spreads the task's
+/// group less evenly. A fallback is worse than any other worker, and then one that has failed the
+/// task more recently. A retry may also trade places with another task. No task loses its place.
 /// @param tasks the most important first
-void leave_fallbacks(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
-                     const cost_matrix& cost, assignment& given);
+void leave_worse_workers(const std::vector<open_task>& tasks,
+                         const std::vector<open_worker>& workers, const cost_matrix& cost,
+                         const failed_workers& failed, assignment& given);
 
 }  // namespace scheduler

@@ -399,7 +399,8 @@ private:
       if (!seen.insert(task.of).second) continue;
       const auto& kind = task.of->what;
       // The other tasks may take this kind's best workers, so it needs one for each of them.
-      auto count = std::max(chosen.size(), alternatives_kept);
+      // One more may have failed them all.
+      auto count = std::max(chosen.size() + 1, alternatives_kept);
       if (ids.size() >= limits_.workers)
         count = static_cast<std::size_t>(std::ranges::count(chosen, task.of, &candidate::of));
       cache_.workers().shortlist(task_of_kind(kind), count, ids);

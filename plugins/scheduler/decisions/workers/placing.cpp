@@ -136,6 +136,20 @@ void take_turns(book& with, const std::vector<candidate>& chosen,
   }
 }
 
+/// Returns the workers of the failures that count against `max_attempts`, oldest first.
+std::vector<std::string_view> workers_that_failed(const task_record* task) {
+  std::vector<std::string_view> workers;
+  if (task == nullptr) return workers;
+  for (const auto& attempt : task->attempts)
+    if (attempt.why == reason::attempt_failed || attempt.why == reason::start_to_close_timeout)
+      workers.emplace_back(attempt.worker);
+  // RetryLater and the attempts before a repair look the same, but are forgiven.
+  const std::size_t counted = task->attempt - task->forgiven;
+  if (workers.size() > counted)
+    workers.erase(workers.begin(), workers.end() - static_cast<std::ptrdiff_t>(counted));
+  return workers;
+}
+
 }  // namespace
 
 std::size_t planning_window(std::size_t batch, const worker_totals& workers) {
@@ -176,7 +190,11 @@ assignment place(book& with, const std::vector<candidate>& chosen,
   const auto cost = [&](std::size_t task, std::size_t worker) {
     return cost_of(*tasks[task].needs, near_whom(with, chosen[task].which->name), workers[worker]);
   };
-  leave_fallbacks(tasks, workers, cost, given);
+  failed_workers failed;
+  failed.reserve(chosen.size());
+  for (const auto& task : chosen)
+    failed.push_back(workers_that_failed(with.task(task.which->name)));
+  leave_worse_workers(tasks, workers, cost, failed, given);
   return given;
 }
 

@@ -37,7 +37,8 @@ std::string near_whom(book& with, const task_name& name);
 
 /// Tasks for which it matters where they are done go where it costs least; then those that are
 /// spread to zones that have few of them; then all others, so that Σ importance × load is small.
-/// But no task is left without room that it would have without those behind it.
+/// But no task is left without room that it would have without those behind it. Among the places
+/// that cost no more, a retry prefers a worker that has not failed it.
 /// @param tasks the `chosen` ones, what matters most first
 /// @param workers in the order of their turns; among equally good ones, the first gets the task
 assignment place(book& with, const std::vector<candidate>& chosen,
