@@ -205,6 +205,26 @@ interface Scheduler {
   # `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
   # without one. Their keys are free at once, and later runs are kept. The memory of a long backlog
   # is freed in the background, while `describe_job` shows `deleting`. It needs feature level 8.
+
+  startRuns @25 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, runs :List(RunInputs),
+                 now :Bool, fromTask :Bool)
+            -> (accepted :UInt32, started :List(Bool), reusedKey :List(Bool), runs :List(Text))
+            $Recipe.sessionless;
+  # Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and parameters
+  # may have 1 MiB together. The call handles the first `accepted` runs, at least one, and each
+  # result list has that many entries. Send the others in a new call. If the first run is refused,
+  # the call fails with its error, and changes nothing. It needs feature level 8.
+}
+
+struct RunInputs {
+  # One run of `start_runs`. The fields are those of `start_run`.
+  key @0 :Text $Recipe.jsonRequired;
+  parameters @1 :Data;
+  priority @2 :Int32 = -1;
+  allowEmpty @3 :Bool;
+  tenant @4 :Text;
+  delayMs @5 :Int64;
+  startAtMs @6 :Int64 $Recipe.timestamp;
 }
 
 struct AwaitedRun {

@@ -81,20 +81,20 @@ backlog_deletion deletion_of(wire::BacklogDeletion::Reader from) {
 
 troupe::blob encode(const backlog_run& run) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    const bool has_start_id = run.start_id != no_start_id;
+    const bool has_start_id = run.inputs.start_id != no_start_id;
     auto root = init_record<wire::BacklogRun>(pointer, has_start_id, 3, 4);
-    if (has_start_id) root.setStartId(run.start_id);
+    if (has_start_id) root.setStartId(run.inputs.start_id);
     root.setSequence(run.sequence);
     root.setTime(run.time);
     root.setState(static_cast<std::uint8_t>(run.state));
-    root.setPriority(static_cast<std::int8_t>(run.priority));
+    root.setPriority(static_cast<std::int8_t>(run.inputs.priority));
     root.setRank(static_cast<std::uint8_t>(run.rank));
     root.setIsDate(run.is_date);
-    root.setAllowEmpty(run.allow_empty);
-    if (!run.parameters.empty()) root.setParameters(data_of(run.parameters));
-    if (!run.tenant.empty()) root.setTenant(text_of(run.tenant));
-    if (!run.key.empty()) root.setKey(text_of(run.key));
-    if (!run.user.empty()) root.setUser(text_of(run.user));
+    root.setAllowEmpty(run.inputs.allow_empty);
+    if (!run.inputs.parameters.empty()) root.setParameters(data_of(run.inputs.parameters));
+    if (!run.inputs.tenant.empty()) root.setTenant(text_of(run.inputs.tenant));
+    if (!run.inputs.key.empty()) root.setKey(text_of(run.inputs.key));
+    if (!run.inputs.user.empty()) root.setUser(text_of(run.inputs.user));
   });
 }
 
@@ -102,18 +102,18 @@ bool decode(std::string_view bytes, backlog_run& to) {
   const auto read = [&](wire::BacklogRun::Reader root) -> std::optional<bool> {
     to.sequence = root.getSequence();
     to.time = root.getTime();
-    to.priority = std::int32_t{root.getPriority()};
+    to.inputs.priority = std::int32_t{root.getPriority()};
     to.rank = root.getRank();
     to.is_date = root.getIsDate();
-    to.allow_empty = root.getAllowEmpty();
-    to.parameters = string_of(root.getParameters());
-    to.tenant = string_of(root.getTenant());
-    to.key = string_of(root.getKey());
-    to.user = string_of(root.getUser());
-    to.start_id = root.getStartId();
+    to.inputs.allow_empty = root.getAllowEmpty();
+    to.inputs.parameters = string_of(root.getParameters());
+    to.inputs.tenant = string_of(root.getTenant());
+    to.inputs.key = string_of(root.getKey());
+    to.inputs.user = string_of(root.getUser());
+    to.inputs.start_id = root.getStartId();
     return read_enum(root.getState(), 3, to.state) && to.rank <= most_priority &&
-           to.priority >= no_priority && to.priority <= most_priority &&
-           to.tenant.size() <= max_tenant_bytes;
+           to.inputs.priority >= no_priority && to.inputs.priority <= most_priority &&
+           to.inputs.tenant.size() <= max_tenant_bytes;
   };
   return decoded<wire::BacklogRun>(bytes, read).value_or(false);
 }

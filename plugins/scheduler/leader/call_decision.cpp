@@ -81,6 +81,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     reply.seen = std::move(with.seen);
     reply.inbox = std::move(in.inbox);
   }
+  if (plan.list) reply.bytes = with_run_names(call.params, reply.bytes);
   if (plan.awaits)
     reply.waits = tree.node(common.paths.bulk(plan.awaits->job, plan.awaits->run)).has_value();
   return reply;

@@ -23,6 +23,18 @@ struct answered_work {
   await_answers awaits = {};
 };
 
+/// Returns the next attempt of a `start_runs` whose decision was refused.
+std::optional<call_plan> plan_with_fewer_runs(const call_plan& plan, const call_outcome& outcome) {
+  // Without a reason, the decision may still take effect.
+  if (!plan.list || outcome.why.empty() || outcome.error == troupe::error_code::operation_timeout)
+    return std::nullopt;
+  const auto max_runs = plan.list->max_runs_after_refusal();
+  if (max_runs == 0) return std::nullopt;
+  auto next = plan;
+  next.list = std::make_shared<list_attempt>(max_runs);
+  return next;
+}
+
 bool is_alert(std::string_view event) {
   return event == "scheduler_overdue" || event == "scheduler_run_failed" ||
          event == "scheduler_instant_dropped" || event == "scheduler_failure_not_announced";
@@ -187,6 +199,8 @@ void leader_term::decide_call(const planned_call& planned) {
     if (planned.offer && !end_offer(planned, outcome)) return;
     const auto number = planned.call.number;
     if (outcome.value == nullptr) {
+      if (auto plan = plan_with_fewer_runs(planned.plan, outcome))
+        return decide_call({planned.call, planned.served, std::move(*plan)});
       if (!loop_.on_call_failed(failure_in(outcome), term_.now()))
         return term_.actor.refuse(number, outcome.error, outcome.why);
       advance();

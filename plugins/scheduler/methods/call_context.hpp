@@ -13,6 +13,7 @@
 #include "decisions/nodes/book.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/sources/start_list.hpp"
 #include "decisions/work.hpp"
 #include "methods/assignment_replies.hpp"
 #include "methods/await_replies.hpp"
@@ -28,9 +29,10 @@ struct call_plan {
   std::string polling_worker;      ///< If set, the call waits for changes of this worker's inbox.
   std::size_t reports = 0;         ///< The reports in the call, for a metric.
   bool starts_run = false;
-  bool adds_work = false;           ///< A full tree or mount refuses the call.
-  bool announces_failures = false;  ///< The actor must first find the trigger component.
-  bool by_program = false;          ///< The call is a program's `define`.
+  std::shared_ptr<list_attempt> list;  ///< Set for `start_runs`.
+  bool adds_work = false;              ///< A full tree or mount refuses the call.
+  bool announces_failures = false;     ///< The actor must first find the trigger component.
+  bool by_program = false;             ///< The call is a program's `define`.
   call_object object;
   std::multiset<std::string> known;  ///< The assignments that the polling worker knows.
   std::shared_ptr<const await_request> await_change;  ///< Set for `await_runs`.

@@ -112,6 +112,10 @@ void plan_call(calls::StartRunParams::Reader /*params*/, call_plan& plan) {
   plan.starts_run = true;
 }
 
+void plan_call(calls::StartRunsParams::Reader params, call_plan& plan) {
+  plan_start_list(params, plan);
+}
+
 void serve_backfill(call_context& in, calls::BackfillParams::Reader params,
                     calls::BackfillResults::Builder) {
   backfill(in.with, job_param(params), params.getFromMs(), params.getUntilMs(), params.getAtATime(),
@@ -462,6 +466,7 @@ const std::vector<served_call>& scheduler_methods() {
   static const std::vector<served_call> all{
       typed_method(&calls::Client::defineJobRequest, right::to_control, serve_define_job),
       typed_method(&calls::Client::startRunRequest, right::to_control, serve_start_run),
+      typed_method(&calls::Client::startRunsRequest, right::to_control, serve_start_runs),
       typed_method(&calls::Client::backfillRequest, right::to_control, serve_backfill),
       typed_method(&calls::Client::controlRequest, right::to_control, serve_control),
       typed_method(&calls::Client::rerunRequest, right::to_control, serve_rerun),

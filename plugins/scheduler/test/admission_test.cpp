@@ -23,7 +23,7 @@ struct turn_bench : triggered {
   }
 
   void request(const std::string& key, bool now = false) {
-    decide([&](book& with) { request_run(with, {"j", key, "", now, "ops"}); });
+    decide([&](book& with) { request_run(with, {"j", {.key = key, .user = "ops"}, now}); });
   }
   void send_failure(const std::string& key) {
     put_node("/tasks/eu/events/j/" + key,

@@ -23,7 +23,7 @@ struct two_jobs : desk {
       auto one = task("a");
       one.limits.schedule_to_close = 60'000;
       decide([&](book& with) { define_job(with, job(name, {one})); });
-      decide([&](book& with) { request_run(with, {name, "1", ""}); });
+      decide([&](book& with) { request_run(with, {name, {"1"}}); });
     }
   }
 

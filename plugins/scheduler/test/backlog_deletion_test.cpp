@@ -24,7 +24,7 @@ struct deletion_desk : backlog_desk {
     decide([&](book& with) { pause_job(with, "j", is_paused); });
   }
   void submit(const std::string& tenant, int count, duration delay = 0) {
-    start_many(tenant, count, {"j", "", "", false, "", no_priority, false, tenant, delay});
+    start_many(tenant, count, {"j", {.tenant = tenant}, false, delay});
   }
   std::uint32_t delete_runs(const std::optional<std::string>& tenant = {}) {
     return decide([&](book& with) { return delete_backlog_runs(with, "j", tenant); });

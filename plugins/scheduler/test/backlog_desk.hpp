@@ -31,10 +31,10 @@ struct backlog_desk : desk {
   }
   run_reply start(const std::string& key, const std::string& tenant = {},
                   std::int32_t priority = no_priority) {
-    return start({"j", key, "", false, "", priority, false, tenant});
+    return start({"j", {.key = key, .priority = priority, .tenant = tenant}});
   }
   void start_later(const std::string& key, duration delay, instant start_at = 0) {
-    start({"j", key, "", false, "", no_priority, false, "", delay, start_at});
+    start({"j", {key}, false, delay, start_at});
   }
   /// Starts the runs PREFIX0, PREFIX1 and so on, 50 in a decision.
   void start_many(const std::string& prefix, int count, run_request request = {}) {
@@ -43,7 +43,7 @@ struct backlog_desk : desk {
       pass(1);
       decide([&](book& with) {
         for (const int end = std::min(count, next + 50); next < end; ++next) {
-          request.key = prefix + std::to_string(next);
+          request.inputs.key = prefix + std::to_string(next);
           request_run(with, request);
         }
       });

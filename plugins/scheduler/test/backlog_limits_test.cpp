@@ -88,8 +88,10 @@ TEST_CASE("no operation grows with the backlog or its tenants", "[backlog]") {
   for (int next = 0; next < 4'000;) {
     f.decide([&](book& with) {
       for (const int end = next + 50; next < end; ++next)
-        request_run(with, {"j", std::to_string(next), "", false, "", next % 2, false,
-                           std::to_string(next % tenants)});
+        request_run(with, {"j",
+                           {.key = std::to_string(next),
+                            .priority = next % 2,
+                            .tenant = std::to_string(next % tenants)}});
     });
   }
   std::set<std::string> listed;
@@ -143,8 +145,7 @@ TEST_CASE("the most reports of one call fit a decision beside a backlog", "[back
 TEST_CASE("large parameters and a common start time stay within a decision's bytes", "[backlog]") {
   backlog_desk f{100, 0};
   for (int key = 0; key < 100; ++key) {
-    f.start({"j", std::to_string(key), std::string(64 << 10, 'p'), false, "", no_priority, false,
-             "", 1'000});
+    f.start({"j", {std::to_string(key), std::string(64 << 10, 'p')}, false, 1'000});
   }
   f.pass(2'000);
   f.ring();
@@ -153,7 +154,7 @@ TEST_CASE("large parameters and a common start time stay within a decision's byt
 
 TEST_CASE("a backlog drains without room, beside an event that cannot start", "[backlog]") {
   backlog_desk f{100, 0};
-  f.start_many("r", 10, {"j", "", "", false, "", no_priority, false, "", 1'000});
+  f.start_many("r", 10, {"j", {}, false, 1'000});
   f.put_node("/tasks/eu/events/j/event", "");
   f.pass(2'000);
   const bool is_quota = GENERATE(true, false);

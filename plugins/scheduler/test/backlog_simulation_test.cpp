@@ -48,11 +48,11 @@ public:
       : calls_(servers.calls), starts_(servers), waits_(servers), name_(name) {
     auto& random = servers.ensemble.world().random();
     for (int i = 0; i < runs; ++i) {
-      auto& request = unsent_.emplace_back(run_request{"j", name + std::to_string(i), ""});
-      request.tenant = name;
-      request.priority = static_cast<std::int32_t>(random.below(3));
+      auto& request = unsent_.emplace_back(run_request{"j", {name + std::to_string(i)}});
+      request.inputs.tenant = name;
+      request.inputs.priority = static_cast<std::int32_t>(random.below(3));
       if (random.chance(1, 4)) request.delay = static_cast<duration>(random.below(6'000));
-      delays["k-" + request.key] = request.delay;
+      delays["k-" + request.inputs.key] = request.delay;
     }
   }
 
@@ -68,7 +68,7 @@ public:
 private:
   void submit() {
     if (starts_.take_success() != 0) {
-      awaited_.insert(unadded_.emplace_back("k-" + unsent_.front().key));
+      awaited_.insert(unadded_.emplace_back("k-" + unsent_.front().inputs.key));
       unsent_.pop_front();
     }
     if (!unsent_.empty()) starts_.send(&scheduler_caller::submit, unsent_.front());

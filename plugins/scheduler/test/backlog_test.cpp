@@ -37,7 +37,7 @@ TEST_CASE("an urgent run or another tenant's run is among the next five", "[back
   backlog_desk f;
   f.common.growth.period = GENERATE(0, one_minute);
   const bool is_urgent = GENERATE(true, false);
-  f.start_many("big", 300, {"j", "", "", false, "", no_priority, false, "acme"});
+  f.start_many("big", 300, {"j", {.tenant = "acme"}});
   f.execute(GENERATE(0U, 1U, 2U));
   const auto executing = GENERATE(true, false) ? f.take() : task_name{};
   f.pass(one_hour);
@@ -60,7 +60,7 @@ TEST_CASE("tenants take turns, and a cancellation costs no turn", "[backlog]") {
 
 TEST_CASE("a tenant that submits one run at a time starves no other", "[backlog]") {
   backlog_desk f{1};
-  f.start_many("a", 4, {"j", "", "", false, "", no_priority, false, "a"});
+  f.start_many("a", 4, {"j", {.tenant = "a"}});
   run_keys order;
   for (const auto* key : {"b0", "b1", "b2"}) {
     f.start(key, key);
@@ -75,7 +75,7 @@ TEST_CASE("runs that are ahead only through waiting get every second turn", "[ba
   f.start("early", "", 5);
   CHECK(f.execute(1) == run_keys{"old0"});
   f.pass(one_hour);
-  f.start_many("urgent", 3, {"j", "", "", false, "", 9});
+  f.start_many("urgent", 3, {"j", {.priority = 9}});
   CHECK(f.execute(9) == run_keys{"early", "old1", "urgent0", "old2", "urgent1", "old3", "urgent2"});
 }
 
@@ -157,8 +157,7 @@ TEST_CASE("a start time needs no backlog, and a clock step moves only a date", "
 
 TEST_CASE("a thousand runs with one start time join the line at once, also in a pause") {
   backlog_desk f{10, 0};
-  f.start_many("r", 1'000,
-               {"j", "", "", false, "", no_priority, false, "", 0, f.tree.now().ms + one_day});
+  f.start_many("r", 1'000, {"j", {}, false, 0, f.tree.now().ms + one_day});
   f.decide([](book& with) { pause_job(with, "j", true); });
   f.pass(one_day);
   f.ring();
@@ -174,7 +173,12 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
   f.start("first");
   const std::string key = "order:17";
   const duration delay = GENERATE(0, one_hour);
-  const auto run = f.start({"j", key, "input", false, "ann", 7, false, "acme", delay}).run;
+  const auto run =
+      f.start({"j",
+               {.key = key, .parameters = "input", .user = "ann", .priority = 7, .tenant = "acme"},
+               false,
+               delay})
+          .run;
   const auto check_identity = [&] {
     const auto facts = f.summary(key);
     CHECK((facts.key == key && facts.tenant == "acme" && facts.priority == 7 &&
@@ -193,7 +197,7 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
     f.decide([](book& with) { compact(with, "j", with.elapsed() + 1, 4'000); });
     CHECK_FALSE(f.has_node("/tasks/eu/runs/j/" + run));
     check_identity();
-    CHECK(f.start({"j", key, "", false, "", no_priority, false, "", one_hour}).reused_key);
+    CHECK(f.start({"j", {key}, false, one_hour}).reused_key);
     CHECK(f.summary(key).in_backlog);
   }
   SECTION("delete") {
@@ -202,7 +206,7 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
     CHECK(f.start(key).begun);
   }
   SECTION("now") {
-    CHECK_FALSE(f.start({"j", key, "other", true}).begun);
+    CHECK_FALSE(f.start({"j", {key, "other"}, true}).begun);
     CHECK_FALSE(check_identity().in_backlog);
     CHECK(f.node_data("/tasks/eu/runs/j/" + run + "/~params") == "input");
     CHECK(f.record({"j", run, "a"}).priority == 7);
@@ -229,7 +233,7 @@ TEST_CASE("invalid options are refused, and all of them below level 7", "[backlo
 
 TEST_CASE("explain gives the length, the tenants, and the slots that max_active idles") {
   backlog_desk f{2};
-  f.start_many("a", 5, {"j", "", "", false, "", no_priority, false, "acme"});
+  f.start_many("a", 5, {"j", {.tenant = "acme"}});
   const auto oldest = f.tree.now().ms;
   f.start("b", "bakery");
   f.start_later("c", one_hour);
@@ -245,7 +249,7 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   backlog_desk f{1};
   f.start("active");
   const auto saved = f.tree.now().ms;
-  f.start_many("lost", 150, {"j", "", "", false, "", no_priority, false, "", one_hour});
+  f.start_many("lost", 150, {"j", {}, false, one_hour});
   f.start_later("late", 0, saved + 2 * one_hour);
   f.start_later("future", 4 * one_hour);
   f.pass(3 * one_hour);

@@ -13,7 +13,7 @@ struct begun : desk {
   explicit begun(std::vector<task_definition> tasks) : begun(job("j", std::move(tasks))) {}
   explicit begun(const job_definition& what) {
     decide([&](book& with) { define_job(with, what); });
-    decide([&](book& with) { request_run(with, {what.name, "1", ""}); });
+    decide([&](book& with) { request_run(with, {what.name, {"1"}}); });
   }
   static task_name name(const std::string& which) { return {"j", "k-1", which}; }
   s state(const std::string& which) { return record(name(which)).state; }

@@ -24,8 +24,9 @@ struct busy_mount : fed_desk {
   void start(const std::string& job, std::int32_t priority = no_priority,
              const std::string& tenant = {}) {
     const auto key = std::to_string(++runs);
-    change(
-        [&](book& with) { request_run(with, {job, key, "", false, "", priority, false, tenant}); });
+    change([&](book& with) {
+      request_run(with, {job, {.key = key, .priority = priority, .tenant = tenant}});
+    });
   }
   void finish(const std::string& worker, const std::string& entry) {
     change([&](book& with) {

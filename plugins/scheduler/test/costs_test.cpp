@@ -43,7 +43,7 @@ std::int64_t assigned_cost(const cost_table& costs, std::size_t slots) {
   for (std::size_t worker = 0; worker < costs.front().size(); ++worker)
     mount.worker(std::to_string(worker), worker + 1, "slots: " + std::to_string(slots));
   mount.change([&](book& with) { define_job(with, scheduler_tests::job("j", tasks)); });
-  mount.change([](book& with) { request_run(with, {"j", "1", ""}); });
+  mount.change([](book& with) { request_run(with, {"j", {"1"}}); });
   mount.run_due_batches();
   CHECK(mount.batches * mount.limits.tasks >= tasks.size());
   std::int64_t total = 0;

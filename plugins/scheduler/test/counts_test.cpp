@@ -35,7 +35,7 @@ struct followed_job : desk {
   void end_run() {
     const auto key = std::to_string(9'999 - ended.size());
     ended.push_back("k-" + key);
-    decide([&](book& with) { request_run(with, {"j", key, ""}); });
+    decide([&](book& with) { request_run(with, {"j", {key}}); });
     decide([&](book& with) { cancel_run(with, "j", ended.back(), reason::cancel_requested); });
   }
 
@@ -120,7 +120,7 @@ TEST_CASE("counts: one turn archives or deletes only a few of many runs", "[coun
   desk mount;
   mount.decide([](book& with) { define_job(with, job("j", {task("a")})); });
   for (int key = 0; key < 500; ++key) {
-    mount.decide([&](book& with) { request_run(with, {"j", std::to_string(key), ""}); });
+    mount.decide([&](book& with) { request_run(with, {"j", {std::to_string(key)}}); });
     mount.decide([&](book& with) {
       cancel_run(with, "j", "k-" + std::to_string(key), reason::cancel_requested);
     });

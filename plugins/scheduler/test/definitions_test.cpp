@@ -91,7 +91,7 @@ TEST_CASE("a definition stays that a run got while the others were looked at", "
   auto some = f.decide([](book& with) { return compact(with, "j", 0, 1'000); });
   REQUIRE(some.more);
   f.redefine(2);
-  f.decide([](book& with) { request_run(with, {"j", "0", ""}); });  // before those that are next
+  f.decide([](book& with) { request_run(with, {"j", {"0"}}); });  // before those that are next
   for (int i = 3; i <= 200; ++i)
     f.redefine(i);
   f.compact_all(std::move(some.next));

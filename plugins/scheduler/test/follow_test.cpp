@@ -28,7 +28,7 @@ struct followed : triggered {
     worker("w", 1, "slots: 100");
   }
   void start(const std::string& name, const std::string& key) {
-    decide([&](book& with) { request_run(with, {name, key, ""}); });
+    decide([&](book& with) { request_run(with, {name, {key}}); });
   }
   void fail_one(const task_name& name) {
     assign();
@@ -186,7 +186,7 @@ TEST_CASE("a job is deleted with everything, in pieces, whatever goes on", "[del
     large.tasks.push_back(task("t" + std::to_string(i)));
   f.define(large);
   for (const char* key : {"1", "2", "3"})
-    f.decide([&](book& with) { request_run(with, {"big", key, "parameters"}); });
+    f.decide([&](book& with) { request_run(with, {"big", {key, "parameters"}}); });
   f.worker("w", 1, "slots: 100");
   CHECK(f.assign().given_out > 0);
   f.put_node("/tasks/eu/runs/big/k-2/t7", "scribbled over");
@@ -284,7 +284,7 @@ TEST_CASE("runs of all jobs are listed by time, page by page, however many jobs 
   for (int i = 0; i < 12'000; ++i)
     f.decide([&](book& with) { define_job(with, job("j" + std::to_string(i), {task("a")})); });
   const auto start = [&](const char* name, const char* key) {
-    f.decide([&](book& with) { request_run(with, {name, key, ""}); });
+    f.decide([&](book& with) { request_run(with, {name, {key}}); });
   };
   start("j0", "old");
   f.worker("w", 1);

@@ -174,7 +174,8 @@ void for_each_record(F f) {
   keyed.key = "order:17";
   f("run-key-1", keyed);
   f("run-6", run_record{.revision = 3, .due = 1, .begun = 2, .start_id = 0x8877'6655'4433'2211});
-  f("backlog-run-2", backlog_run{.time = 1, .sequence = 2, .start_id = 0x8877'6655'4433'2211});
+  f("backlog-run-2",
+    backlog_run{.time = 1, .sequence = 2, .inputs = {.start_id = 0x8877'6655'4433'2211}});
   f("rerun-1", rerun_record{"0000000100000002.k-1", 3, true, "ops"});
   trigger_record delayed;
   delayed.catching_up = true;
@@ -202,7 +203,7 @@ void for_each_record(F f) {
   delayed.deletion = {{{"acme", 1, 2}, {{}, 3, 4}}, "w"};
   f("trigger-deletion-1", delayed);
   f("backlog-run-1",
-    backlog_run{"", backlog_state::held, 1, true, 2, 3, 4, "acme", "input", "ops", "a:1", true});
+    backlog_run{"", backlog_state::held, 1, true, 2, 4, {"a:1", "input", "ops", 3, true, "acme"}});
   f("backlog-chunk-1", index_entries{{"a", ""}, {"b", "k-1"}});
   run_record deferring{3, 1, 2};
   deferring.tenant = "acme";

@@ -29,7 +29,7 @@ struct trap : begun {
     return is_held(found.state) ? found.attempts.back().worker : "";
   }
   std::string start(int run) {
-    decide([&](book& with) { request_run(with, {"j", std::to_string(run), ""}); });
+    decide([&](book& with) { request_run(with, {"j", {std::to_string(run)}}); });
     assign();
     return worker_of(run);
   }

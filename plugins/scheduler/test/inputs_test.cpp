@@ -34,7 +34,7 @@ struct zoned_job : triggered {
     return decide([&](book& with) { return find_outcome(with, "j", name); });
   }
   void start(const std::string& key, const std::string& parameters = {}) {
-    decide([&](book& with) { request_run(with, {"j", key, parameters}); });
+    decide([&](book& with) { request_run(with, {"j", {key, parameters}}); });
   }
 
   time_zone ahead{absl::FixedTimeZone(3600)};

@@ -215,7 +215,7 @@ TEST_CASE("volume: eviction keeps up with a job whose whole surplus is recent", 
     const auto job = "quiet-" + std::to_string(i);
     desk.define(job);
     desk.decide([&](book& with) {
-      mark_success(with, {job, request_run(with, {job, "1", ""}).run, "a"}, {});
+      mark_success(with, {job, request_run(with, {job, {"1"}}).run, "a"}, {});
     });
   }
   const auto recent = desk.finish(most_runs_kept + 2'000);
@@ -223,7 +223,7 @@ TEST_CASE("volume: eviction keeps up with a job whose whole surplus is recent", 
   tree_with_room full{desk.tree};
   SECTION("for its starts") {
     for (int i = 0; i < 1'000; ++i) {
-      desk.decide_in(full, [&](book& with) { request_run(with, {"j", std::to_string(i), ""}); });
+      desk.decide_in(full, [&](book& with) { request_run(with, {"j", {std::to_string(i)}}); });
       REQUIRE(full.room >= 0);
     }
     CHECK(desk.with_results(recent) == recent.size());

@@ -31,9 +31,7 @@ struct following_mount : desk {
   }
 
   void start(const std::string& name, const std::string& key = "x", duration delay = 0) {
-    decide([&](book& with) {
-      request_run(with, {name, key, "", false, "", no_priority, false, "", delay});
-    });
+    decide([&](book& with) { request_run(with, {name, {key}, false, delay}); });
   }
   /// The decision has made `searched` accesses for searches. Returns its number of notices.
   std::size_t end(const std::string& name, const std::string& key = "x", std::size_t searched = 0) {

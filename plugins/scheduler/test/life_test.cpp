@@ -159,7 +159,7 @@ TEST_CASE("who still works on a run that is gone has no right to another one wit
   f.worker("w", 7);
   f.assign();
   const auto begin_again = [&] {
-    f.decide([](book& with) { request_run(with, {"j", "1", ""}); });
+    f.decide([](book& with) { request_run(with, {"j", {"1"}}); });
     f.assign();
   };
   f.decide([](book& with) { delete_run(with, "j", "k-1"); });
@@ -182,7 +182,7 @@ TEST_CASE("who still works for a job that is gone has no right to one with its n
     while (f.decide([](book& with) { return delete_some(with, "j", 1); }))
       continue;
     f.decide([](book& with) { define_job(with, job("j", {task("a")})); });
-    f.decide([](book& with) { request_run(with, {"j", "1", ""}); });
+    f.decide([](book& with) { request_run(with, {"j", {"1"}}); });
     f.assign();
     CHECK(f.complete("a", {"w", 1, fence}) == hearing::stale);
     CHECK(f.beat("a", {"w", 1, fence + 1}) == hearing::accepted);
@@ -471,8 +471,8 @@ TEST_CASE("a decision that is refused changes nothing", "[life]") {
   begun f{{task("a")}};
   const auto size = f.node_count();
   CHECK_THROWS_AS(f.decide([](book& with) {
-    request_run(with, {"j", "2", ""});
-    request_run(with, {"j", "", ""});
+    request_run(with, {"j", {"2"}});
+    request_run(with, {"j", {}});
   }),
                   troupe::decision_refused);
   CHECK(f.node_count() == size);

@@ -27,7 +27,7 @@ struct logging_desk : scheduler_tests::desk {
     start();
   }
   void start() {
-    decide([](book& with) { request_run(with, {"j", "1", ""}); });
+    decide([](book& with) { request_run(with, {"j", {"1"}}); });
     assign();
   }
   static task_name name(const std::string& task) { return {"j", "k-1", task}; }

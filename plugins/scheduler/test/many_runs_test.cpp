@@ -16,7 +16,7 @@ struct crowded_job : triggered {
   explicit crowded_job(overlap_policy policy) : triggered({policy, max_active_limit, 1}) {}
   void start(int key, std::int32_t priority = no_priority) {
     decide([&](book& with) {
-      request_run(with, {"j", std::to_string(key), "", false, "", priority});
+      request_run(with, {"j", {.key = std::to_string(key), .priority = priority}});
     });
   }
   /// Starts the runs from k-3000 down to k-1.
@@ -24,7 +24,7 @@ struct crowded_job : triggered {
     for (int key = max_active_limit; key > 0;) {
       decide([&](book& with) {
         for (int i = 0; i < 250; ++i)
-          request_run(with, {"j", std::to_string(key--), ""});
+          request_run(with, {"j", {std::to_string(key--)}});
       });
     }
   }

@@ -136,7 +136,7 @@ private:
     if (choice == 4 && !active.empty()) cancel_all(with, name, std::string{active.front()});
     if (choice == 5 || choice == 6) register_any_worker(with);
     if (choice >= 7 && choice < 10 && active.size() < 4)
-      request_run(with, {name, std::to_string(++runs_), ""});
+      request_run(with, {name, {std::to_string(++runs_)}});
     if (choice >= 10) complete_first_task(with, any_name("w", 7));
   }
 
@@ -235,7 +235,7 @@ struct idle_crowd : fed_desk {
 
   void start(const job_definition& definition) {
     change([&](book& with) { define_job(with, definition); });
-    change([&](book& with) { request_run(with, {definition.name, "1", ""}); });
+    change([&](book& with) { request_run(with, {definition.name, {"1"}}); });
   }
   void finish_task() {
     change([](book& with) { complete_first_task(with, "w"); });

@@ -20,7 +20,7 @@ public:
 
   void run(int commands) {
     both_.server.worker("w", 1);
-    both_.request({"etl", "1", ""});
+    both_.request({"etl", {"1"}});
     explore(commands);
   }
 

@@ -16,9 +16,9 @@ struct parent_desk : backlog_desk {
     start("parent");
     parent = take();
   }
-  void start_now(const std::string& key) { start({"j", key, "", true}); }
+  void start_now(const std::string& key) { start({"j", {key}, true}); }
   void start_from_task(const std::string& key) {
-    start({.job = "j", .key = key, .parameters = "", .from_task = true});
+    start({.job = "j", .inputs = {key}, .from_task = true});
   }
   bool await(const std::string& key, const std::string& by = "j.k-parent.a") {
     return decide(

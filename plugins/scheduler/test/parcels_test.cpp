@@ -31,7 +31,7 @@ struct centres : desk {
       what.tasks.back().limits.heartbeat = 30'000;
     }
     decide([&](book& with) { define_job(with, what); });
-    decide([&](book& with) { request_run(with, {"parcels", "today", ""}); });
+    decide([&](book& with) { request_run(with, {"parcels", {"today"}}); });
     for (std::uint64_t i = 1; i <= 4; ++i)
       worker("centre" + std::to_string(i), i, "slots: 10");
   }

@@ -99,7 +99,7 @@ TEST_CASE("who has waited longer gets the last slot, also without ageing", "[lif
   f.common.growth.period = 0;
   f.pass(1);
   f.decide([&](book& with) { define_job(with, job("i", {later})); });
-  f.decide([](book& with) { request_run(with, {"i", "1", ""}); });
+  f.decide([](book& with) { request_run(with, {"i", {"1"}}); });
   f.worker("w", 1, "slots: 1");
   CHECK(f.assign().given_out == 1);
   CHECK(f.state("a") == task_state::assigned);

@@ -146,7 +146,7 @@ TEST_CASE("operators can change a postponed run", "[postponed]") {
     expected = {"r0", "r1"};
   }
   SECTION("start its key with `now`") {
-    CHECK_FALSE(f.start({"j", "r1", "", true}).begun);
+    CHECK_FALSE(f.start({"j", {"r1"}, true}).begun);
     expected = {"r0", "r1"};
   }
   f.decide([](book& with) { pause_job(with, "j", false); });

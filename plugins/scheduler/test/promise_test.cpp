@@ -85,7 +85,7 @@ TEST_CASE("a promise that is kept leaves nothing behind", "[promise]") {
   }
   CHECK(f.node_names("/tasks/eu/timers").empty());
   CHECK_FALSE(f.run("j", "k-1").overdue);
-  f.decide([](book& with) { request_run(with, {"j", "2", ""}); });
+  f.decide([](book& with) { request_run(with, {"j", {"2"}}); });
   f.decide([](book& with) { delete_run(with, "j", "k-2"); });
   CHECK(f.node_names("/tasks/eu/timers").empty());
 }

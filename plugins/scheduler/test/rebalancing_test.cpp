@@ -218,13 +218,13 @@ TEST_CASE("who matters most gets a place, however many kinds of others wait", "[
     kinds[i].shards = 70;
   }
   begun f{kinds};
-  f.decide([](book& with) { request_run(with, {"j", "2", ""}); });
+  f.decide([](book& with) { request_run(with, {"j", {"2"}}); });
   f.worker("w", 1, "slots: 1");
   f.assign();
   auto urgent = job("urgent", {task("a")});
   urgent.tasks[0].priority = 9;
   f.decide([&](book& with) { define_job(with, urgent); });
-  f.decide([](book& with) { request_run(with, {"urgent", "1", ""}); });
+  f.decide([](book& with) { request_run(with, {"urgent", {"1"}}); });
   CHECK(f.assign().stuck == 15);
   std::size_t placed = 0;
   for (int i = 0; i < 50 && placed == 0; ++i)
@@ -258,7 +258,7 @@ TEST_CASE("kinds that nobody can help do not keep one from its turn that somebod
   auto urgent = job("urgent", {task("a")});
   urgent.tasks[0].priority = 5;
   f.decide([&](book& with) { define_job(with, urgent); });
-  f.decide([](book& with) { request_run(with, {"urgent", "1", ""}); });
+  f.decide([](book& with) { request_run(with, {"urgent", {"1"}}); });
   CHECK(assign_all() == 0);
   std::size_t placed = 0;
   for (int i = 0; i < 1'000 && placed == 0; ++i)
@@ -314,7 +314,7 @@ std::size_t lose_place(begun& f, const std::string& key, bool says_running) {
   f.assign();
   const auto now = f.record(f.name("low"));
   if (says_running) f.beat("low", {"w", now.attempt, now.fence});
-  f.decide([&](book& with) { request_run(with, {"urgent", key, ""}); });
+  f.decide([&](book& with) { request_run(with, {"urgent", {key}}); });
   CHECK(f.assign().stuck == 1);
   const auto lost = displace(f);
   f.decide([&](book& with) { complete(with, {"urgent", "k-" + key, "a"}, {"w", 1, 1}, "", {}); });

@@ -64,7 +64,7 @@ struct repair_bench : scheduler_tests::begun {
     decide([&](book& with) { define_job(with, what); });
   }
   bool start(const std::string& key) {
-    return decide([&](book& with) { return request_run(with, {"j", key, ""}).begun; });
+    return decide([&](book& with) { return request_run(with, {"j", {key}}).begun; });
   }
   /// Compacts the job as the leader does, with `keep_runs: 1h`.
   void compact_after(duration time, const std::string& which = "j") {
@@ -313,7 +313,7 @@ TEST_CASE("a late repair starts a follower once, or reports why not", "[repair]"
   follower.follow_rule = rule;
   f.define(job("b", {task("other")}));
   f.define(follower);
-  f.decide([](book& with) { request_run(with, {"b", "1", ""}); });
+  f.decide([](book& with) { request_run(with, {"b", {"1"}}); });
   f.execute({"a"});
   const bool has_run = rule == dependency_rule::all_done;
   REQUIRE(f.has_node("/tasks/eu/runs/c/k-1") == has_run);

@@ -106,7 +106,7 @@ TEST_CASE("a restore holds the postponed runs that came due in its lost interval
   CHECK(f.execute(9) == run_keys{"a4"});
   CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "k-a1"); }) == 1);
   CHECK(f.summary("a1").state == run_state::cancelled);
-  f.start({"j", "a2", "", true});
+  f.start({"j", {"a2"}, true});
   CHECK(f.execute(9) == run_keys{"a2"});
   if (GENERATE(false, true)) {
     f.release_all();

@@ -33,7 +33,7 @@ struct restored_mount : scheduler_tests::desk {
   }
   void assign_run() {
     worker("w", 1, "slots: 100");
-    decide([](book& with) { request_run(with, {"pay", "1", "", false}); });
+    decide([](book& with) { request_run(with, {"pay", {"1"}}); });
     assign(100);
   }
   trigger_record fire_job() {
@@ -192,7 +192,7 @@ TEST_CASE("restored workers get tasks only once they are confirmed") {
   contents.last_zxid = troupe::zxid::of(7, 1).value;
   mount.tree.restore(contents);
   mount.restore();
-  mount.decide([](book& with) { request_run(with, {"pay", "1", "", false}); });
+  mount.decide([](book& with) { request_run(with, {"pay", {"1"}}); });
   const auto assign = [](book& with) { return assign_batch(with, {.workers = 300}).given_out; };
   CHECK(mount.decide(assign) == 0);
   std::string after;  // The only worker of the job is the last one of the second page.

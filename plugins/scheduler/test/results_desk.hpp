@@ -67,7 +67,7 @@ struct results_desk : scheduler_tests::desk {
   }
   run_reply start(const std::string& key) {
     pass(1);
-    return decide([&](book& with) { return request_run(with, {"j", key, ""}); });
+    return decide([&](book& with) { return request_run(with, {"j", {key}}); });
   }
   static void end(book& with, const std::string& run, bool fails) {
     const task_name name{"j", run, "a"};
@@ -87,7 +87,7 @@ struct results_desk : scheduler_tests::desk {
       const auto prefix = std::to_string(++batches * 7'919 % 10'007) + "-";
       decide([&](book& with) {
         for (int i = 0; i < 10 && runs.size() < count; ++i) {
-          runs.push_back(request_run(with, {"j", prefix + std::to_string(i), ""}).run);
+          runs.push_back(request_run(with, {"j", {prefix + std::to_string(i)}}).run);
           end(with, runs.back(), fails);
         }
       });

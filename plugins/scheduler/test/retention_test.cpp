@@ -45,7 +45,7 @@ struct retention_desk : scheduler_tests::desk {
     decide([&](book& with) { define_job(with, definition); });
   }
   run_reply start(const std::string& key, const std::string& job = "j") {
-    return decide([&](book& with) { return request_run(with, {job, key, ""}); });
+    return decide([&](book& with) { return request_run(with, {job, {key}}); });
   }
   /// Executes the tasks that are due. Returns their number.
   std::size_t execute(bool fails = false, const std::string& output = "output") {
@@ -355,9 +355,8 @@ TEST_CASE("retention: a run that holds its key from the history knows its start"
   const bool is_unique = GENERATE(false, true);
   desk.define("j", [&](auto& job) { job.unique_keys = is_unique; });
   const auto start = [&](const char* key, std::uint64_t id) {
-    return desk.decide([&](book& with) {
-      return request_run(with, {.job = "j", .key = key, .parameters = "", .start_id = id});
-    });
+    return desk.decide(
+        [&](book& with) { return request_run(with, {"j", {.key = key, .start_id = id}}); });
   };
   constexpr std::uint64_t large_id = 18'000'000'000'000'000'007U;
   start("1", large_id);

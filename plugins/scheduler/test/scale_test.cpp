@@ -25,7 +25,7 @@ struct scaled_desk : desk {
     }
     decide([&](book& with) { define_job(with, what); });
     for (std::size_t i = 0; i < runs; ++i) {
-      decide([&](book& with) { request_run(with, {"j", std::to_string(i), ""}); });
+      decide([&](book& with) { request_run(with, {"j", {std::to_string(i)}}); });
       pass(10);
     }
     for (std::uint64_t i = 1; i <= 16; ++i)
@@ -82,7 +82,7 @@ TEST_CASE("many kinds of tasks wait: batches look at some after the others", "[s
     for (int i = 0; i < 130; ++i)
       what.tasks.push_back(task("t" + std::to_string(i)));
     f.decide([&](book& with) { define_job(with, what); });
-    f.decide([&](book& with) { request_run(with, {what.name, "1", ""}); });
+    f.decide([&](book& with) { request_run(with, {what.name, {"1"}}); });
   }
   for (std::uint64_t i = 1; i <= 64; ++i)
     f.worker("w" + std::to_string(i), i, "slots: 100");
@@ -107,7 +107,7 @@ TEST_CASE("large payloads are given out as far as a decision may write", "[scale
   }
   f.decide([&](book& with) { define_job(with, what); });
   for (int i = 0; i < 10; ++i)
-    f.decide([&](book& with) { request_run(with, {"j", std::to_string(i), ""}); });
+    f.decide([&](book& with) { request_run(with, {"j", {std::to_string(i)}}); });
   f.worker("w", 1, "slots: 100");
   const auto given = f.assign().given_out;
   CHECK(given >= 16);

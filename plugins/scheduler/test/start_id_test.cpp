@@ -11,7 +11,7 @@ namespace scheduler_tests {
 namespace {
 
 run_request start_with_id(const std::string& key, std::uint64_t start_id, duration delay = 0) {
-  return {.job = "j", .key = key, .parameters = "", .delay = delay, .start_id = start_id};
+  return {.job = "j", .inputs = {.key = key, .start_id = start_id}, .delay = delay};
 }
 
 TEST_CASE("start ids: a run knows its start wherever it is, from level 8 on", "[start_id]") {
@@ -24,10 +24,10 @@ TEST_CASE("start ids: a run knows its start wherever it is, from level 8 on", "[
     REQUIRE(desk.start(start).begun);
   const auto check_starts = [&] {
     for (const auto& start : starts) {
-      CAPTURE(start.key);
+      CAPTURE(start.inputs.key);
       CHECK(desk.start(start).begun == (level == troupe::feature_level::v0_8));
-      CHECK_FALSE(desk.start(start_with_id(start.key, start.start_id + 1)).begun);
-      CHECK_FALSE(desk.start(start_with_id(start.key, no_start_id)).begun);
+      CHECK_FALSE(desk.start(start_with_id(start.inputs.key, start.inputs.start_id + 1)).begun);
+      CHECK_FALSE(desk.start(start_with_id(start.inputs.key, no_start_id)).begun);
       const auto recalled = desk.decide([&](book& with) { return recall_start(with, start); });
       CHECK((recalled && recalled->begun) == (level == troupe::feature_level::v0_8));
     }

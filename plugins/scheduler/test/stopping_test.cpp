@@ -26,7 +26,7 @@ struct stop_bench : begun {
     request_second();
   }
   void request_second() {
-    decide([](book& with) { request_run(with, {"j", "2", ""}); });
+    decide([](book& with) { request_run(with, {"j", {"2"}}); });
   }
   /// Returns the number of attempts of a run's task after `time` and any backoff.
   std::uint32_t attempts_after(duration time, const std::string& run) {

@@ -22,7 +22,7 @@ struct depot : fed_desk {
   void submit(const std::string& name, int count, std::int32_t priority) {
     for (; count > 0; --count) {
       change([&](book& with) {
-        request_run(with, {name, std::to_string(++last_number), "", false, "", priority});
+        request_run(with, {name, {.key = std::to_string(++last_number), .priority = priority}});
       });
     }
   }

@@ -60,7 +60,7 @@ TEST_CASE("a task ends although its successor is of one kind too many", "[large]
     f.put_node("/tasks/eu/ready/other." + std::to_string(i), "");
   CHECK(f.complete("a", {"w", 1, 1}) == hearing::accepted);
   CHECK(f.state("b") == task_state::ready);
-  CHECK(f.decide([](book& with) { return request_run(with, {"j", "2", ""}).begun; }));
+  CHECK(f.decide([](book& with) { return request_run(with, {"j", {"2"}}).begun; }));
   f.pass(5'000);
   f.tick();
   CHECK(f.node_names("/tasks/eu/ready").size() == most_classes);
@@ -174,7 +174,7 @@ TEST_CASE("several large runs are replaced, one after the other", "[large]") {
   }
   f.define(what);
   for (std::size_t i = 0; i < runs; ++i) {
-    f.decide([&](book& with) { request_run(with, {"j", std::to_string(i), "", true}); });
+    f.decide([&](book& with) { request_run(with, {"j", {std::to_string(i)}, true}); });
     f.assign();
   }
   const auto last = "k-" + std::to_string(runs - 1);

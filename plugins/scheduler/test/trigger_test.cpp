@@ -196,7 +196,7 @@ TEST_CASE("a backfill keeps no run from beginning, and makes room for none", "[t
     f.tick();
     CHECK(f.runs().contains(run_of(1'000'001 * minute)));
     CHECK(f.run("j", run_of(500 * minute)).state == run_state::active);
-    f.decide([](book& with) { request_run(with, {"j", "by-hand", ""}); });
+    f.decide([](book& with) { request_run(with, {"j", {"by-hand"}}); });
     CHECK(f.trigger().active.size() == 4);
   }
 }
@@ -266,7 +266,7 @@ TEST_CASE("a backfill repeats nothing, and begins nothing that is not due", "[tr
 TEST_CASE("asking for a run with the same key is one run", "[trigger]") {
   triggered f;
   const auto ask = [&] {
-    return f.decide([](book& with) { return request_run(with, {"j", "slot-7", "all of it"}); });
+    return f.decide([](book& with) { return request_run(with, {"j", {"slot-7", "all of it"}}); });
   };
   CHECK(ask().begun);
   CHECK_FALSE(ask().begun);
@@ -367,7 +367,7 @@ TEST_CASE("as many runs as there may be become history, and are forgotten", "[tr
   f.tick();
   CHECK(f.runs().size() == most_runs_of_job);  // it begins nothing now
   CHECK_THROWS_AS(f.decide([](book& with) {
-    request_run(with, {"j", "1", ""});
+    request_run(with, {"j", {"1"}});
   }),
                   troupe::decision_refused);
   CHECK(compact_all(f, 0) > 1);

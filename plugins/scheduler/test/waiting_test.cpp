@@ -31,7 +31,7 @@ TEST_CASE("the task that waits longest is found in all priorities, until it is g
   urgent.priority = 5;
   begun f{{task("a"), urgent}};
   f.pass(7'000);
-  f.decide([](book& with) { request_run(with, {"j", "2", ""}); });
+  f.decide([](book& with) { request_run(with, {"j", {"2"}}); });
   f.pass(1'000);
   int looks = 0;
   CHECK(longest_in(f, looks) == 8'000);
@@ -53,7 +53,7 @@ TEST_CASE("many kinds of tasks are looked at some after the others", "[waiting]"
       what.tasks.back().weight = i;
     }
     f.decide([&](book& with) { define_job(with, what); });
-    f.decide([&](book& with) { request_run(with, {name, "1", ""}); });
+    f.decide([&](book& with) { request_run(with, {name, {"1"}}); });
     f.pass(1'000);
   }
   f.tree.stats.max_accesses = 0;

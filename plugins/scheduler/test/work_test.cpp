@@ -22,7 +22,7 @@ struct crowd : desk {
     decide([&](book& with) { define_job(with, what); });
     const auto all = workers * tasks_each;
     for (std::size_t run = 0; run < all / 1'000; ++run)
-      decide([&](book& with) { request_run(with, {"j", std::to_string(run), ""}); });
+      decide([&](book& with) { request_run(with, {"j", {std::to_string(run)}}); });
     for (std::uint64_t i = 1; i <= workers; ++i)
       worker("w" + std::to_string(i), i, "slots: " + std::to_string(tasks_each));
     for (std::size_t given = 0; given < all;) {
@@ -67,7 +67,7 @@ TEST_CASE("large results that come together are heard as far as a decision may w
   auto what = job("j", {task("t")});
   what.tasks[0].shards = 64;
   f.decide([&](book& with) { define_job(with, what); });
-  f.decide([](book& with) { request_run(with, {"j", "1", ""}); });
+  f.decide([](book& with) { request_run(with, {"j", {"1"}}); });
   f.worker("w", 1, "slots: 100");
   REQUIRE(f.assign().given_out == 64);
   work left;

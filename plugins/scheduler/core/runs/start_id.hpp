@@ -27,4 +27,11 @@ constexpr std::uint64_t start_id_in_session(std::uint64_t session, std::uint64_t
   return session * golden_ratio + request;
 }
 
+/// Returns the start id for one position of a call's list, so that a key that occurs twice is new
+/// only once.
+constexpr std::uint64_t start_id_in_list(std::uint64_t call, std::uint64_t position) noexcept {
+  constexpr std::uint64_t odd_factor = 0xc2b2'ae3d'27d4'eb4f;
+  return call == no_start_id ? no_start_id : call + position * odd_factor;
+}
+
 }  // namespace scheduler

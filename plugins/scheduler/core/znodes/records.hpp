@@ -62,6 +62,24 @@ struct job_incidents {
 
 inline constexpr std::size_t max_tenant_bytes = 64;
 
+/// The values that a start gives its run. They pass unchanged from the call through admission and
+/// the backlog, until the run is created.
+struct run_inputs {
+  /// Equal keys are one run, as long as the key is remembered.
+  std::string key = {};
+  std::string parameters = {};
+  std::string user = {};                 ///< Empty without a login.
+  std::int32_t priority = no_priority;   ///< Replaces the priorities of all tasks.
+  bool allow_empty = false;              ///< The job's parameters do not replace empty ones.
+  std::string tenant = {};               ///< Tenants take turns in the backlog.
+  std::uint64_t start_id = no_start_id;  ///< The same in all attempts of one start.
+
+  [[nodiscard]] bool takes_job_parameters() const noexcept {
+    return parameters.empty() && !allow_empty;
+  }
+  bool operator==(const run_inputs&) const = default;
+};
+
 /// The numbers are stored.
 enum class backlog_state : std::uint8_t {
   scheduled,  ///< Its start time has not come.
@@ -75,13 +93,9 @@ struct backlog_run {
   backlog_state state = backlog_state::in_line;
   instant time = 0;      ///< Its start time. In line, the elapsed time since which it has waited.
   bool is_date = false;  ///< `time` is calendar time.
-  std::uint64_t sequence = 0;           ///< The order of submission.
-  std::int32_t priority = no_priority;  ///< Replaces the priorities of its tasks.
-  std::int32_t rank = least_priority;   ///< The priority at which it waits.
-  std::string tenant = {}, parameters = {}, user = {};
-  std::string key = {};      ///< Empty unless the run's name is a hash.
-  bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
-  std::uint64_t start_id = no_start_id;
+  std::uint64_t sequence = 0;          ///< The order of submission.
+  std::int32_t rank = least_priority;  ///< The priority at which it waits.
+  run_inputs inputs = {};              ///< The key is empty unless the run's name is a hash.
   bool operator==(const backlog_run&) const = default;
 };
 

@@ -76,10 +76,10 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
   run_facts summary{run.run, run_state::active, date_of(with, run)};
   summary.job = job;
   summary.revision = with.job(job)->revision;
-  summary.started_by = run.user;
-  summary.key = key_of_run(run.run, run.key);
-  summary.tenant = run.tenant;
-  summary.priority = run.priority;
+  summary.started_by = run.inputs.user;
+  summary.key = key_of_run(run.run, run.inputs.key);
+  summary.tenant = run.inputs.tenant;
+  summary.priority = run.inputs.priority;
   summary.in_backlog = true;
   if (run.state == backlog_state::scheduled) {
     summary.waiting = "its start time is " + local_time_text({}, summary.due);

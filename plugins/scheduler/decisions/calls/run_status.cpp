@@ -140,7 +140,7 @@ run_status status_of_run(book& with, const std::string& job, const run_outcome& 
     break;
   }
   if (summary.in_backlog && is_readable(with.paths().runs(job)))
-    status.parameters = find_in_backlog(with, job, summary.run).value().parameters;
+    status.parameters = find_in_backlog(with, job, summary.run).value().inputs.parameters;
   // A run without parameters of its own has a copy of those in the definition.
   const auto path = with.paths().run(job, summary.run) + "/~params";
   if (const auto node = with.tree().node(path);

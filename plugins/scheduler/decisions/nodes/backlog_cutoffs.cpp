@@ -23,7 +23,7 @@ bool is_cut_off(const backlog_deletion& deletion, const std::string& tenant,
 
 bool is_cut_off(book& with, const std::string& job, const backlog_run& run) {
   const auto* trigger = with.trigger(job);
-  return trigger != nullptr && is_cut_off(trigger->deletion, run.tenant, run.sequence);
+  return trigger != nullptr && is_cut_off(trigger->deletion, run.inputs.tenant, run.sequence);
 }
 
 bool is_cut_off(book& with, const std::string& job, const run_record& run) {

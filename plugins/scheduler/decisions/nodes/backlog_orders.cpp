@@ -59,7 +59,7 @@ void backlog_orders::insert(const backlog_run& run) {
   ++count_of(run.state);
   if (run.state != backlog_state::in_line)
     return use_start_key(run, [&](const auto& key) { index_.set(key, run.run); });
-  const backlog_keys::in_line key{{{run.rank}, run.tenant}, {run.time, run.sequence}};
+  const backlog_keys::in_line key{{{run.rank}, run.inputs.tenant}, {run.time, run.sequence}};
   const auto head = first_age(key.owner);
   index_.set(key, run.run);
   if (!head && !is_due(key.owner)) enter_ring(key.owner);
@@ -70,7 +70,7 @@ void backlog_orders::erase(const backlog_run& run) {
   if (count_of(run.state)-- == 0) refuse_unreadable(index_.path());
   if (run.state != backlog_state::in_line)
     return use_start_key(run, [&](const auto& key) { index_.erase(key); });
-  const backlog_keys::in_line key{{{run.rank}, run.tenant}, {run.time, run.sequence}};
+  const backlog_keys::in_line key{{{run.rank}, run.inputs.tenant}, {run.time, run.sequence}};
   index_.erase(key);
   const auto head = first_age(key.owner);
   if (!head || key.since < *head) replace_head(key.since, head);

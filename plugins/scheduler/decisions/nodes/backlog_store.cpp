@@ -110,7 +110,7 @@ void refuse_if_in_backlog(book& with, const std::string& job, const std::string&
 
 std::size_t size_in_backlog(const backlog_run& run) {
   constexpr std::size_t overhead = 320;  // The znode, its path, the record and the index entry.
-  return overhead + run.parameters.size() + run.key.size() + 2 * run.run.size();
+  return overhead + run.inputs.parameters.size() + run.inputs.key.size() + 2 * run.run.size();
 }
 
 void add_to_backlog(book& with, const std::string& job, backlog_run run) {
@@ -121,17 +121,17 @@ void add_to_backlog(book& with, const std::string& job, backlog_run run) {
   run.sequence = ++record.sequence;
   record.bytes += size_in_backlog(run);
   create_closed_node(with.tree(), with.paths().backlog_run(job, run.run), encode(run));
-  with.budget.add_bytes(run.parameters.size());
+  with.budget.add_bytes(run.inputs.parameters.size());
   backlog_orders orders{with, job};
   orders.insert(run);
-  orders.resize_tenant(run.tenant, 1);
+  orders.resize_tenant(run.inputs.tenant, 1);
 }
 
 void remove_from_backlog(book& with, const std::string& job, const backlog_run& run) {
   backlog_orders orders{with, job};
   orders.erase(run);
-  orders.resize_tenant(run.tenant, -1);
-  count_against_cutoff(with, job, run.tenant, run.sequence);
+  orders.resize_tenant(run.inputs.tenant, -1);
+  count_against_cutoff(with, job, run.inputs.tenant, run.sequence);
   auto& bytes = trigger_of(with, job).backlog.bytes;
   bytes -= std::min<std::uint64_t>(bytes, size_in_backlog(run));
   const auto path = with.paths().backlog_run(job, run.run);
@@ -150,7 +150,7 @@ void move_in_backlog(book& with, const std::string& job, backlog_run run, backlo
   orders.insert(run);
   const auto path = with.paths().backlog_run(job, run.run);
   must(with.tree().set_data(path, encode(run), troupe::any_version), "write", path);
-  with.budget.add_bytes(run.parameters.size());
+  with.budget.add_bytes(run.inputs.parameters.size());
 }
 
 postponement add_postponed(book& with, const std::string& job, const postponed_run& run) {
@@ -288,7 +288,7 @@ backlog_page list_backlog(book& with, const std::string& job, const std::string&
   }
   for (const auto& [key, run] : entries) {
     auto& listed = page.runs.emplace_back(indexed_run(with, job, run));
-    std::string{}.swap(listed.parameters);  // A page could otherwise hold many megabytes.
+    std::string{}.swap(listed.inputs.parameters);  // A page could otherwise hold many megabytes.
   }
   return page;
 }

@@ -14,6 +14,7 @@ enum class work_kind : std::uint8_t {
   search,            ///< An access that looks for a run.
   eviction,          ///< An access.
   announcement,      ///< An access, or 256 bytes of a failure's event.
+  listed_start,      ///< A run of a list that joins a backlog, or work that takes as long.
   backlog_start,     ///< A run that leaves a backlog.
   backlog_move,      ///< A run that changes its state in a backlog.
   backlog_deletion,  ///< A deleted run that is removed from a backlog.

@@ -117,7 +117,7 @@ void create_tasks(book& with, const std::string& job, const run_offer& offer,
     const auto& defined = definition.tasks[i];
     auto& task = with.add_task({job, run, defined.name}, {});
     task.definition = i;
-    task.priority = offer.priority == no_priority ? defined.priority : offer.priority;
+    task.priority = offer.inputs.priority == no_priority ? defined.priority : offer.inputs.priority;
     task.fence = trigger_of(with, job).fence;
     task.upstream.total = static_cast<std::uint32_t>(defined.upstream.size());
     if (defined.shards > 0) make_shards(with, {job, run, defined.name}, task);
@@ -138,6 +138,25 @@ void request_compaction_if_crowded(book& with, const std::string& job) {
     with.common().retention->crowded_jobs.insert(job);
 }
 
+/// A name of the form `k-KEY` has the key already.
+std::string stored_key_of(const run_offer& offer) {
+  return offer.run.starts_with("k-") ? std::string{} : offer.inputs.key;
+}
+
+void store_inputs(book& with, const std::string& job, const run_offer& offer, run_record& run) {
+  const auto& inputs = offer.inputs;
+  run.key = stored_key_of(offer);
+  run.started_by = inputs.user;
+  run.tenant = inputs.tenant;
+  run.start_id = inputs.start_id;
+  if (with.tree().has_level(troupe::feature_level::v0_7)) run.priority = inputs.priority;
+  const auto& parameters =
+      inputs.takes_job_parameters() ? newest_definition(with, job).parameters : inputs.parameters;
+  if (parameters.empty()) return;
+  with.create_later(with.paths().run(job, offer.run) + "/~params", parameters);
+  with.budget.add_bytes(parameters.size());
+}
+
 void create_run(book& with, const std::string& job, const run_offer& offer, bool waits) {
   request_compaction_if_crowded(with, job);
   vacate_key(with, job, offer.run);
@@ -149,28 +168,18 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   run.waiting = waits;
   run.overlaps = run.cause == run_cause::backfill && offer.request.now;
   run.handles_failure = offer.request.source == run_source::failure;
-  run.started_by = offer.user;
-  run.start_id = offer.start_id;
-  if (!offer.run.starts_with("k-")) run.key = offer.key;
   with.budget.spend(work_kind::run_task, tasks_at_first(definition));
-  run.tenant = offer.tenant;
-  if (with.tree().has_level(troupe::feature_level::v0_7)) run.priority = offer.priority;
   if (offer.request.source != run_source::backlog_run)
     with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
   add_active_run(with, job, offer.run);
-  const auto parameters =
-      offer.parameters.empty() && !offer.allow_empty ? definition.parameters : offer.parameters;
-  if (!parameters.empty()) {
-    with.create_later(with.paths().run(job, offer.run) + "/~params", std::string{parameters});
-    with.budget.add_bytes(parameters.size());
-  }
+  store_inputs(with, job, offer, run);
   arm_promise(with, job, offer.run, run);
   create_tasks(with, job, offer, definition);
 }
 
 /// The priority at which a run waits in the backlog.
 std::int32_t rank_of(const job_definition& definition, const run_offer& offer) {
-  if (offer.priority != no_priority) return offer.priority;
+  if (offer.inputs.priority != no_priority) return offer.inputs.priority;
   return std::ranges::max_element(definition.tasks, {}, &task_definition::priority)->priority;
 }
 
@@ -196,14 +205,9 @@ void join_backlog(book& with, const std::string& job, const run_offer& offer) {
   run.state = offer.request.is_scheduled ? backlog_state::scheduled : backlog_state::in_line;
   run.is_date = offer.request.is_scheduled && offer.delay == 0;
   run.time = run.is_date ? offer.start_at : with.elapsed() + offer.delay;
-  run.priority = offer.priority;
   run.rank = rank_of(newest_definition(with, job), offer);
-  run.tenant = offer.tenant;
-  run.parameters = offer.parameters;
-  run.user = offer.user;
-  run.start_id = offer.start_id;
-  if (!offer.run.starts_with("k-")) run.key = offer.key;
-  run.allow_empty = offer.allow_empty;
+  run.inputs = offer.inputs;
+  run.inputs.key = stored_key_of(offer);
   require_room_in_backlog(with, job, size_in_backlog(run));
   vacate_key(with, job, offer.run);
   add_to_backlog(with, job, std::move(run));
@@ -306,7 +310,7 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer) 
   const auto applied = apply_admission(with, job, line, request);
   create_run(with, job, offer, applied == admission::wait);
   if (request.source == run_source::manual && !request.now && line.rules.backlog > 0)
-    note_turn(with, job, rank_of(newest_definition(with, job), offer), offer.tenant);
+    note_turn(with, job, rank_of(newest_definition(with, job), offer), offer.inputs.tenant);
   return applied;
 }
 

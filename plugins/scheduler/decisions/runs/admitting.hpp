@@ -3,7 +3,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "core/runs/admission.hpp"
 #include "decisions/nodes/book.hpp"
@@ -14,15 +13,9 @@ struct run_offer {
   admission_request request;
   std::string run;
   instant due = 0;
-  std::string_view parameters = {};
-  std::string user = {};
-  std::int32_t priority = no_priority;
-  bool allow_empty = false;  ///< The job's parameters do not replace empty ones.
-  std::string key = {};      ///< It is stored only if `run` is its hash.
-  std::string tenant = {};
+  run_inputs inputs = {};
   duration delay = 0;    ///< With `request.is_scheduled`, one of these two is set.
   instant start_at = 0;  ///< Calendar time.
-  std::uint64_t start_id = no_start_id;
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is

@@ -64,7 +64,7 @@ void delete_postponed_run(book& with, const std::string& job, const postponed_ru
 void remove_stored_if_cut_off(book& with, const std::string& job, const run_in_line& stored) {
   const auto& deletion = trigger_of(with, job).deletion;
   if (const auto* run = std::get_if<backlog_run>(&stored)) {
-    if (!is_cut_off(deletion, run->tenant, run->sequence)) return;
+    if (!is_cut_off(deletion, run->inputs.tenant, run->sequence)) return;
     remove_from_backlog(with, job, *run);
   } else {
     const auto& entry = std::get<postponed_run>(stored);
@@ -132,7 +132,7 @@ void remove_if_cut_off(book& with, const std::string& job, const std::string& ru
 bool discard_if_cut_off(book& with, const std::string& job, const backlog_deletion& deletion,
                         const run_in_line& taken) {
   if (const auto* run = std::get_if<backlog_run>(&taken))
-    return is_cut_off(deletion, run->tenant, run->sequence);
+    return is_cut_off(deletion, run->inputs.tenant, run->sequence);
   const auto& entry = std::get<postponed_run>(taken);
   if (!is_cut_off(deletion, entry.tenant, entry.place.sequence)) return false;
   delete_postponed_run(with, job, entry);

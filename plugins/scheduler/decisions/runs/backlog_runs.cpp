@@ -59,12 +59,8 @@ instant due_at_start(const book& with, const backlog_run& run) {
 /// The run has been removed from the backlog.
 void create_from_backlog(book& with, const std::string& job, const backlog_run& run, instant due,
                          const admission_request& request) {
-  run_offer offer{request, run.run, due, run.parameters, run.user, run.priority, run.allow_empty};
-  offer.key = run.key;
-  offer.tenant = run.tenant;
-  offer.start_id = run.start_id;
   with.budget.spend(work_kind::backlog_start);
-  const auto verdict = offer_run(with, job, offer);
+  const auto verdict = offer_run(with, job, {request, run.run, due, run.inputs});
   TROUPE_CHECK(verdict == admission::start, "a run that has left the backlog starts");
 }
 
@@ -74,7 +70,7 @@ void create_out_of_turn(book& with, const std::string& job, const backlog_run& r
            "job \"" + job + "\" is being deleted, together with the runs in its backlog");
   }
   remove_from_backlog(with, job, run);
-  evict_for_run(with, job, bytes_for_run(with, job) + run.parameters.size());
+  evict_for_run(with, job, bytes_for_run(with, job) + run.inputs.parameters.size());
   create_from_backlog(with, job, run, due, {run_source::backlog_run, true});
 }
 
@@ -178,7 +174,7 @@ bool leave_line_early(book& with, const std::string& job, const run_in_line& run
   }
   const auto& waiting = std::get<backlog_run>(run);
   if (waiting.state != backlog_state::in_line || has_too_many_runs(with, job)) return false;
-  evict_for_run(with, job, bytes_for_run(with, job) + waiting.parameters.size());
+  evict_for_run(with, job, bytes_for_run(with, job) + waiting.inputs.parameters.size());
   if (!has_room_to_leave(with, job) && !may_create_in_reserve(trigger_of(with, job))) return false;
   create_out_of_turn(with, job, waiting, due_at_start(with, waiting));
   return true;

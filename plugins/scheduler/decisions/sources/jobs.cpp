@@ -48,10 +48,10 @@ void check_key(book& with, const std::string& key) {
 }
 
 void check_backlog_options(book& with, const run_request& request) {
-  if (!request.tenant.empty())
+  if (!request.inputs.tenant.empty())
     with.tree().require_level(troupe::feature_level::v0_7, "a run with a tenant");
-  if (request.tenant.size() > max_tenant_bytes || !troupe::is_utf8(request.tenant) ||
-      request.tenant.find('\0') != std::string::npos) {
+  if (request.inputs.tenant.size() > max_tenant_bytes || !troupe::is_utf8(request.inputs.tenant) ||
+      request.inputs.tenant.find('\0') != std::string::npos) {
     refuse(error_code::bad_arguments, "the tenant is invalid; use UTF-8 text of at most " +
                                           std::to_string(max_tenant_bytes) + " bytes");
   }
@@ -111,7 +111,7 @@ key_status look_up_key(book& with, const std::string& job, const std::string& ru
   if (const auto* record = current_run(with, job, run)) return {key_place::runs, record->start_id};
   if (trigger_of(with, job).backlog.size() > 0 && !with.job(job)->deleted) {
     if (const auto waiting = find_in_backlog(with, job, run))
-      return {key_place::backlog, waiting->start_id};
+      return {key_place::backlog, waiting->inputs.start_id};
   }
   const auto archived = find_archived(with, job, run);
   if (archived && holds_key(with, job, *archived))
@@ -120,14 +120,15 @@ key_status look_up_key(book& with, const std::string& job, const std::string& ru
 }
 
 bool uses_default_parameters(book& with, const run_request& request) {
-  return request.parameters.empty() && !request.allow_empty &&
+  return request.inputs.takes_job_parameters() &&
          !newest_definition(with, request.job).parameters.empty();
 }
 
 run_reply reply_for_held_key(book& with, const run_request& request, const std::string& run,
                              const key_status& key) {
   TROUPE_CHECK(key.place != key_place::free, "a run holds the key");
-  if (key.start_id == no_start_id || key.start_id != request.start_id) return {run, false};
+  if (key.start_id == no_start_id) return {.run = run, .is_certain = false};
+  if (key.start_id != request.inputs.start_id) return {run, false};
   const bool reused_key = key.place != key_place::history && find_archived(with, request.job, run);
   return {run, true, reused_key, uses_default_parameters(with, request)};
 }
@@ -218,15 +219,16 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
 
 run_reply request_run(book& with, const run_request& request) {
   const auto& definition = newest_definition(with, request.job);
-  const auto run = run_of_key(request.key);
-  check_key(with, request.key);
+  const auto run = run_of_key(request.inputs.key);
+  check_key(with, request.inputs.key);
   check_backlog_options(with, request);
-  if (request.priority != no_priority) check_priority(request.priority);
-  if (request.allow_empty)
+  if (request.inputs.priority != no_priority) check_priority(request.inputs.priority);
+  if (request.inputs.allow_empty)
     with.tree().require_level(troupe::feature_level::v0_7, "a run with `allow_empty`");
-  if (request.parameters.size() > most_parameters) {
+  const auto parameter_bytes = request.inputs.parameters.size();
+  if (parameter_bytes > most_parameters) {
     refuse(error_code::bad_arguments,
-           "the parameters have " + std::to_string(request.parameters.size()) + " bytes; at most " +
+           "the parameters have " + std::to_string(parameter_bytes) + " bytes; at most " +
                std::to_string(most_parameters) +
                    " are allowed, so pass a reference to the data instead");
   }
@@ -245,7 +247,7 @@ run_reply request_run(book& with, const run_request& request) {
     refuse(error_code::no_node, "job \"" + request.job +
         "\" is being deleted; define it again when it is gone");
   }
-  evict_for_run(with, request.job, bytes_for_run(with, request.job) + request.parameters.size());
+  evict_for_run(with, request.job, bytes_for_run(with, request.job) + parameter_bytes);
   require_quota(with, request.job);
   admit_due_runs(with, request.job);
   auto wanted = backlog_request(with, request.job, run_source::manual, 0);
@@ -257,13 +259,8 @@ run_reply request_run(book& with, const run_request& request) {
                                     " runs, which is the limit; try again in a minute, when ended "
                                     "runs have moved to the history");
   }
-  run_offer offer{wanted, run, with.now(), request.parameters, request.user, request.priority};
-  offer.allow_empty = request.allow_empty;
-  offer.key = request.key;
-  offer.tenant = request.tenant;
-  offer.delay = request.delay;
-  offer.start_at = request.start_at;
-  if (with.tree().has_level(troupe::feature_level::v0_8)) offer.start_id = request.start_id;
+  run_offer offer{wanted, run, with.now(), request.inputs, request.delay, request.start_at};
+  if (!with.tree().has_level(troupe::feature_level::v0_8)) offer.inputs.start_id = no_start_id;
   if (offer_run(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
   if (trigger_of(with, request.job).backlog.total() > 0)
     with.events.backlog_jobs.insert(request.job);
@@ -273,9 +270,9 @@ run_reply request_run(book& with, const run_request& request) {
 
 std::optional<run_reply> recall_start(book& with, const run_request& request) {
   if (with.job(request.job) == nullptr) return std::nullopt;
-  const auto run = run_of_key(request.key);
+  const auto run = run_of_key(request.inputs.key);
   const auto key = look_up_key(with, request.job, run);
-  if (key.start_id == no_start_id) return std::nullopt;
+  if (key.place == key_place::free) return std::nullopt;
   return reply_for_held_key(with, request, run, key);
 }
 

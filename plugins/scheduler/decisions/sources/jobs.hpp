@@ -28,21 +28,13 @@ void check_definition(book& with, const job_definition& job,
 std::uint32_t define_job(book& with, const job_definition& job,
                          const troupe::identities& caller = {});
 
-/// What somebody starts by hand.
+/// A call's request for one run.
 struct run_request {
   std::string job;
-  /// Equal keys are one run, as long as that is remembered: who asks again gets the same one.
-  std::string key;
-  std::string parameters;  ///< kept beside the tasks
+  run_inputs inputs;
   bool now = false;        ///< The run does not wait its turn, even if it exists already.
-  std::string user = {};
-  std::int32_t priority = no_priority;  ///< Replaces the priorities of all tasks.
-  bool allow_empty = false;             ///< The job's parameters do not replace empty ones.
-  std::string tenant = {};              ///< Tenants take turns in the backlog.
-  duration delay = 0;                   ///< The run starts no earlier than this elapsed time,
-  instant start_at = 0;                 ///< or than this date. At most one of them is set.
-  /// The same in all attempts of one start.
-  std::uint64_t start_id = no_start_id;
+  duration delay = 0;      ///< The run starts no earlier than this elapsed time,
+  instant start_at = 0;    ///< or than this date. At most one of them is set.
   bool from_task = false;  ///< A task of the job starts the run. Unless runs overlap, it is `now`.
 };
 
@@ -52,10 +44,10 @@ struct run_reply {
   bool begun = false;
   bool reused_key = false;    ///< An earlier run had the key.
   bool used_default = false;  ///< The new run has the job's parameters, which are not empty.
+  bool is_certain = true;     ///< False if the key's run has no start id to compare with.
 };
 run_reply request_run(book& with, const run_request& request);
-/// Returns the reply to a start that has taken effect, if a run with a start id holds its key.
-/// Changes nothing.
+/// Returns the reply to a start that has taken effect, if a run holds its key. Changes nothing.
 std::optional<run_reply> recall_start(book& with, const run_request& request);
 
 /// Marks a job as deleted: it begins nothing any more, and what is left of it goes with

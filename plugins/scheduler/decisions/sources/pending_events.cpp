@@ -114,8 +114,8 @@ event_outcome offer_event(book& with, const std::string& job, const std::string&
   remove_if_cut_off(with, job, run);
   if (is_name_taken(with, job, run)) return event_outcome::has_run;
   const auto created = with.tree().elapsed_at(stored.stat.czxid, {stored.stat.ctime_ms});
-  run_offer offer{event_request(event), run, created.ms + with.clock_offset(), event.parameters};
-  offer.key = event.key;
+  const run_offer offer{event_request(event), run, created.ms + with.clock_offset(),
+                        run_inputs{std::string{event.key}, std::string{event.parameters}}};
   const auto verdict = offer_run(with, job, offer);
   if (verdict == admission::hold) return event_outcome::waits;
   return verdict == admission::drop ? event_outcome::dropped : event_outcome::has_run;

@@ -178,7 +178,7 @@ void offer_backfill(book& with, const std::string& job, const job_definition& de
         trigger.backfill_from = *due + 1;
         continue;
       }
-      const run_offer offer{request, run_of(*due), *due, {}, trigger.backfill.user};
+      const run_offer offer{request, run_of(*due), *due, {.user = trigger.backfill.user}};
       if (offer_run(with, job, offer) == admission::hold) return;
       std::erase(trigger.queued, *due);  // else it would begin again when this run is history
     }
@@ -206,7 +206,8 @@ void offer_followed_runs(book& with, const std::string& job, const job_definitio
       if (before == nullptr) before = current_run(with, followed, run);
     const auto due = before != nullptr ? before->due : due_of(run).value_or(with.now());
     run_offer offer{{run_source::follows}, run, due};
-    offer.key = before != nullptr ? before->key : archived_key(with, definition.follows, run);
+    offer.inputs.key =
+        before != nullptr ? before->key : archived_key(with, definition.follows, run);
     if (offer_run(with, job, offer) == admission::hold) return;
   }
 }

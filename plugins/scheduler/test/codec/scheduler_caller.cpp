@@ -32,16 +32,16 @@ std::uint64_t scheduler_caller::define(std::uint32_t server, const scheduler::jo
 
 std::uint64_t scheduler_caller::start(std::uint32_t server, const std::string& job,
                                       const std::string& key) {
-  return submit(server, {job, key, ""});
+  return submit(server, {job, {key}});
 }
 
 std::uint64_t scheduler_caller::submit(std::uint32_t server,
                                        const scheduler::run_request& request) {
   return send(server, 1, scheduler::encoded<api::StartRunParams>([&](auto root) {
                 root.setJob(request.job);
-                root.setKey(request.key);
-                root.setPriority(request.priority);
-                root.setTenant(request.tenant);
+                root.setKey(request.inputs.key);
+                root.setPriority(request.inputs.priority);
+                root.setTenant(request.inputs.tenant);
                 root.setDelayMs(request.delay);
               }));
 }

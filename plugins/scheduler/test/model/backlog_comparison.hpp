@@ -13,17 +13,18 @@
 namespace scheduler_model {
 
 inline std::string request_text(const run_request& request) {
-  return request.job + ".k-" + request.key + (request.now ? " --now" : "") +
-         " tenant=" + request.tenant + " priority=" + std::to_string(request.priority) +
+  return request.job + ".k-" + request.inputs.key + (request.now ? " --now" : "") +
+         " tenant=" + request.inputs.tenant +
+         " priority=" + std::to_string(request.inputs.priority) +
          " in=" + std::to_string(request.delay) + " at=" + std::to_string(request.start_at);
 }
 
 inline waiting_run waiting_run_of(const run_request& request, const job_definition& job,
                                   instant now) {
-  const bool has_priority = request.priority != no_priority;
-  return {.name = "k-" + request.key,
-          .tenant = request.tenant,
-          .priority = has_priority ? request.priority : usual_priority(job),
+  const bool has_priority = request.inputs.priority != no_priority;
+  return {.name = "k-" + request.inputs.key,
+          .tenant = request.inputs.tenant,
+          .priority = has_priority ? request.inputs.priority : usual_priority(job),
           .since = std::max(now + request.delay, request.start_at),
           .has_own_priority = has_priority};
 }
@@ -135,7 +136,7 @@ inline void compare_backlog(book& with, const std::string& job, const job_model&
                               backlog_state::held};
   for (const auto& run : backlog.runs) {
     const auto found = find_in_backlog(with, job, run.name);
-    MODEL_EXPECT(found && found->tenant == run.tenant &&
+    MODEL_EXPECT(found && found->inputs.tenant == run.tenant &&
                      found->state == states.at(static_cast<std::size_t>(run.state)),
                  "a run of the backlog differs: " + job + "." + run.name);
   }

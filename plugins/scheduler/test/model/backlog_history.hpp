@@ -80,13 +80,13 @@ private:
 
   /// Random keys keep the order of names apart from the order of submission.
   std::string submit(std::string tenant, std::uint64_t priority, std::uint64_t delay) {
-    run_request request{"j", std::to_string(random_.below(1'000'000'000'000)), ""};
-    request.tenant = std::move(tenant);
-    request.priority = static_cast<std::int32_t>(priority);
+    run_request request{"j", {std::to_string(random_.below(1'000'000'000'000))}};
+    request.inputs.tenant = std::move(tenant);
+    request.inputs.priority = static_cast<std::int32_t>(priority);
     const auto start_time = server_.now() + static_cast<duration>(delay);
     if (delay % 2 == 0) request.delay = static_cast<duration>(delay);
     if (delay % 2 == 1) request.start_at = start_time;
-    const auto run = run_of_key(request.key);
+    const auto run = run_of_key(request.inputs.key);
     start_times_[run] = waiting_[run] = start_time;
     server_.commit([&](book& with) {
       request_run(with, request);

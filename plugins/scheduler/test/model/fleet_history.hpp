@@ -76,7 +76,7 @@ private:
 
   void request(std::int32_t priority) {
     server_.commit([&](book& with) {
-      request_run(with, {"j", std::to_string(++last_key_), "", false, "", priority});
+      request_run(with, {"j", {.key = std::to_string(++last_key_), .priority = priority}});
       effects.assigned_by_starts += server_.assign_after_start(with);
     });
   }

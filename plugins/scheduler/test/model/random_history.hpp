@@ -158,7 +158,7 @@ private:
     if (choice < 16) return both_.cancel({job.name, run.name});
     if (choice == 16) return both_.remove_run({job.name, run.name});
     if (choice == 17) return both_.repair({job.name, run.name});
-    both_.request({job.name, run.name.substr(2), "", random_.chance(1, 2)});
+    both_.request({job.name, {run.name.substr(2)}, random_.chance(1, 2)});
   }
 
   /// Whole seconds make runs come due together.
@@ -174,9 +174,9 @@ private:
 
   void submit_burst(const std::string& job) {
     for (auto count = 1 + random_.below(4); count > 0; --count, both_.check()) {
-      run_request request{job, new_key(), ""};
-      request.tenant = std::string(random_.below(3), 't');
-      request.priority = static_cast<std::int32_t>(random_.below(4)) - 1;
+      run_request request{job, {new_key()}};
+      request.inputs.tenant = std::string(random_.below(3), 't');
+      request.inputs.priority = static_cast<std::int32_t>(random_.below(4)) - 1;
       // Whole seconds make equal start times likely.
       const auto time = static_cast<duration>(1'000 * random_.below(random_.chance(1, 8) ? 40 : 6));
       const auto choice = random_.below(8);
@@ -250,7 +250,7 @@ private:
     }
     if (random_.chance(1, 3)) return both_.send_event(job.name, new_key(), origin::event);
     const auto key = random_.chance(1, 5) ? std::to_string(last_key_) : new_key();
-    both_.request({job.name, key, "", now});
+    both_.request({job.name, {key}, now});
   }
 
   void report() {

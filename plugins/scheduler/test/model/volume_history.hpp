@@ -31,7 +31,7 @@ public:
       const bool is_root = run == "k-root";
       const bool has_links = !run.starts_with("k-small") && crawled.insert(run).second;
       for (auto links = !has_links ? 0 : is_root ? many() : below(3) / 2; links > 0; --links) {
-        run_request request{.job = "j", .key = new_key(), .parameters = "", .tenant = "large"};
+        run_request request{"j", {.key = new_key(), .tenant = "large"}};
         (sends_now ? request.now : request.from_task) = true;
         const auto page = start(request);
         if (is_root && waits && random_.chance(2, 3)) awaited.insert(page);
@@ -42,7 +42,7 @@ public:
         server_.commit([&](book& with) { serve_nested_wait(with, {{"j", page}, {"j.k-root.t"}}); });
       return awaited.empty() ? succeed(run) : handler_outcome{handler_outcome::waits};
     });
-    start({"j", "root", ""});
+    start({"j", {"root"}});
     for (int i = 0; i < 5 && !sends_now && !waits; ++i)
       check_latecomer();
     finish();
@@ -60,7 +60,7 @@ public:
     const auto failures = many();
     for (std::uint32_t i = 0; i < failures; ++i) {
       const auto key = new_key();
-      start({"j", key, run_of_key(key)});
+      start({"j", {key, run_of_key(key)}});
     }
     step_until([&] { return count_runs(run_state::failed) == failures; }, "a run does not fail");
     for (int hours = 0; hours < 2; ++hours) {
@@ -86,7 +86,7 @@ public:
       return handler_outcome{handler_outcome::postpones, due - server_.now()};
     });
     for (std::uint32_t i = 0; i < count; ++i)
-      start({.job = "j", .key = new_key(), .parameters = "", .tenant = "large"});
+      start({"j", {.key = new_key(), .tenant = "large"}});
     for (int i = 0; postponed.size() < count; ++i) {
       MODEL_EXPECT(i < 1'000, "postponed runs stop their tenant's other runs");
       check_latecomer();
@@ -126,7 +126,7 @@ private:
     } catch (const troupe::decision_refused& refusal) {
       throw std::logic_error(std::string{"a start is refused: "} + refusal.what());
     }
-    return *unfinished_.insert(run_of_key(request.key)).first;
+    return *unfinished_.insert(run_of_key(request.inputs.key)).first;
   }
 
   handler_outcome succeed(const std::string& run) {
@@ -144,8 +144,7 @@ private:
     for (auto steps = below(8); steps > 0; --steps)
       step();
     const auto before = effects_.started;
-    const auto run =
-        start({.job = "j", .key = "small" + new_key(), .parameters = "", .tenant = "small"});
+    const auto run = start({"j", {.key = "small" + new_key(), .tenant = "small"}});
     step_until([&] { return effects_.last_started.contains(run); }, run + " does not start");
     // The worker may have had one assignment already.
     MODEL_EXPECT(effects_.started - before <= 6, run + " is not among the next five to start");

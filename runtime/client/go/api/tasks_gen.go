@@ -217,6 +217,14 @@ func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartR
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
 
+// StartRuns: Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and
+// parameters may have 1 MiB together. The call handles the first `accepted` runs, at least one, and
+// each result list has that many entries. Send the others in a new call. If the first run is
+// refused, the call fails with its error, and changes nothing. It needs feature level 8.
+func (c Tasks) StartRuns(ctx context.Context, p TasksStartRunsParams) (TasksStartRunsResult, error) {
+	return Send[TasksStartRunsResult](ctx, c.Caller, c.route("start_runs", false), p)
+}
+
 type TasksAppendLogsParams struct {
 	Chunks []TasksLogChunk `json:"chunks,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
@@ -1038,6 +1046,34 @@ type TasksStartRunResult struct {
 	Started     bool   `json:"started"`
 	UsedDefault bool   `json:"used_default"`
 	Waiting     string `json:"waiting"`
+}
+
+type TasksStartRunsParams struct {
+	FromTask *bool            `json:"from_task,omitempty"`
+	Job      string           `json:"job"`
+	Now      *bool            `json:"now,omitempty"`
+	Runs     []TasksRunInputs `json:"runs,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+// TasksRunInputs: One run of `start_runs`. The fields are those of `start_run`.
+type TasksRunInputs struct {
+	AllowEmpty *bool  `json:"allow_empty,omitempty"`
+	DelayMs    *int64 `json:"delay_ms,omitempty"`
+	Key        string `json:"key"`
+	Parameters []byte `json:"parameters,omitempty"`
+	// Default: -1.
+	Priority  *int64 `json:"priority,omitempty"`
+	StartAtMs *int64 `json:"start_at_ms,omitempty"`
+	Tenant    string `json:"tenant,omitempty"`
+}
+
+type TasksStartRunsResult struct {
+	Accepted  int64    `json:"accepted"`
+	ReusedKey []bool   `json:"reused_key"`
+	Runs      []string `json:"runs"`
+	Started   []bool   `json:"started"`
 }
 
 type TasksRunFactsState string

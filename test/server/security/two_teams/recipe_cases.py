@@ -151,6 +151,7 @@ def tasks():
                                 "add": [{"job": NAME, "run": Result("start_run", "run")}]},
                  lists=True),  # A forbidden run looks like a missing one.
             run("rerun", task="t"), Call("check_job", {"job": definition}),
+            job("start_runs", runs=[{"key": "listed", "parameters": SECRET}]),
             job("rerun_failed"), job("delete_backlog", all_tenants=True),
             job("control", action="pause_job"),
             job("backfill", from_ms=1_600_000_000_000, until_ms=1_610_000_000_000, max_active=1),

@@ -343,6 +343,21 @@ class Tasks(_api.Calls[_api.CallerT]):
             "key": key, "now": now, "parameters": parameters, "priority": priority,
             "start_at_ms": start_at_ms, "tenant": tenant, "wait_ms": wait_ms})
 
+    @_api.method
+    def start_runs(self, *, from_task: bool | None = None, job: str, now: bool | None = None,
+                   runs: Sequence[RunInputs] | None = None,
+                   wait_ms: int | None = None) -> _api.Request[StartRunsResult]:
+        """Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and
+        parameters may have 1 MiB together. The call handles the first `accepted` runs, at least
+        one, and each result list has that many entries. Send the others in a new call. If the first
+        run is refused, the call fails with its error, and changes nothing. It needs feature level
+        8.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "start_runs", StartRunsResult, {
+            "from_task": from_task, "job": job, "now": now, "runs": runs, "wait_ms": wait_ms})
+
 
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
 JobFollowRule = Literal["all_success", "all_done", "one_success", "none_failed"]
@@ -1061,3 +1076,26 @@ class StartRunResult:
     started: bool
     used_default: bool = False
     waiting: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunInputs:
+    """One run of `start_runs`. The fields are those of `start_run`.
+
+    priority: Default: -1.
+    """
+    allow_empty: bool | None = None
+    delay_ms: int | None = None
+    key: str
+    parameters: bytes | None = None
+    priority: int | None = None
+    start_at_ms: int | None = None
+    tenant: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class StartRunsResult:
+    accepted: int
+    reused_key: list[bool]
+    runs: list[str]
+    started: list[bool]

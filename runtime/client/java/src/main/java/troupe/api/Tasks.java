@@ -254,6 +254,16 @@ public final class Tasks {
     return route("start_run", false).send(caller, params, StartRunResult.class);
   }
 
+  /**
+   * Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and parameters
+   * may have 1 MiB together. The call handles the first `accepted` runs, at least one, and each
+   * result list has that many entries. Send the others in a new call. If the first run is refused,
+   * the call fails with its error, and changes nothing. It needs feature level 8.
+   */
+  public StartRunsResult startRuns(StartRunsParams params) {
+    return route("start_runs", false).send(caller, params, StartRunsResult.class);
+  }
+
   public static final class AppendLogsParams {
     private List<LogChunk> chunks;
     private Long waitMs;
@@ -1417,6 +1427,51 @@ public final class Tasks {
       this(reusedKey, run, started, false, waiting);
     }
   }
+
+  public static final class StartRunsParams {
+    private Boolean fromTask;
+    private String job;
+    private Boolean now;
+    private List<RunInputs> runs;
+    private Long waitMs;
+    public StartRunsParams fromTask(boolean value) { fromTask = value; return this; }
+    /** Required. */
+    public StartRunsParams job(String value) { job = value; return this; }
+    public StartRunsParams now(boolean value) { now = value; return this; }
+    public StartRunsParams runs(List<RunInputs> value) { runs = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public StartRunsParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  /** One run of `start_runs`. The fields are those of `start_run`. */
+  public static final class RunInputs {
+    private Boolean allowEmpty;
+    private Long delayMs;
+    private String key;
+    private byte[] parameters;
+    private Long priority;
+    private Long startAtMs;
+    private String tenant;
+    public RunInputs allowEmpty(boolean value) { allowEmpty = value; return this; }
+    public Boolean allowEmpty() { return allowEmpty; }
+    public RunInputs delayMs(long value) { delayMs = value; return this; }
+    public Long delayMs() { return delayMs; }
+    /** Required. */
+    public RunInputs key(String value) { key = value; return this; }
+    public String key() { return key; }
+    public RunInputs parameters(byte[] value) { parameters = value; return this; }
+    public byte[] parameters() { return parameters; }
+    /** Default: -1. */
+    public RunInputs priority(long value) { priority = value; return this; }
+    public Long priority() { return priority; }
+    public RunInputs startAtMs(long value) { startAtMs = value; return this; }
+    public Long startAtMs() { return startAtMs; }
+    public RunInputs tenant(String value) { tenant = value; return this; }
+    public String tenant() { return tenant; }
+  }
+
+  public record StartRunsResult(long accepted, List<Boolean> reusedKey, List<String> runs,
+      List<Boolean> started) {}
 
   public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
