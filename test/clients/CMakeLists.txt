@@ -90,6 +90,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_awaited_runs python/test_python_awaited_runs.py 60)
   troupe_process_test(clients:python_client python/test_python_client.py 120)
   troupe_process_test(clients:python_deadlines python/test_python_deadlines.py 60)
+  troupe_process_test(clients:python_django python/test_python_django.py 180 TIER integration)
   troupe_process_test(clients:python_failover python/test_python_failover.py 180 BUSY)
   troupe_process_test(clients:python_fork python/test_python_fork.py 120 TIER long
                       SPLIT default test_children_read_their_own_znodes_in_their_own_sessions

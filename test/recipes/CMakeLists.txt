@@ -123,7 +123,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:lifecycle test_lifecycle.py 240 SERIAL TIER long)
   troupe_process_test(recipes:depot test_depot.py 600
                       SPLIT long Depot.test_full_size Depot.test_all_parcels_wait_at_once)
-  troupe_process_test(recipes:orders test_orders.py 180 TIER integration)
+  troupe_process_test(recipes:orders test_orders.py 900 TIER integration SPLIT long FullSize)
   troupe_process_test(recipes:parcels test_parcels.py 120 TIER long
                       ENVIRONMENT "PARCELS_PROGRAM=$<TARGET_FILE:parcels>")
   troupe_process_test(recipes:recipe_acls test_recipe_acls.py 120)

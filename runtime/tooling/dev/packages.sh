@@ -54,6 +54,7 @@ integration_packages=(
   "${test_packages[@]}" "${client_packages[@]}" python3-pytest libfaketime
   chromium chromium-driver python3-selenium bind9-dnsutils haproxy nginx prometheus unbound
   krb5-{user,kdc,admin-server} libsasl2-modules-gssapi-mit python3-kerberos tinyproxy-bin gunicorn
+  postgresql postgresql-common python3-{django,psycopg2}
 )
 lint_packages=(
   "${cpp_test_packages[@]}" "${java_packages[@]}" git golang-go shellcheck
@@ -72,7 +73,7 @@ fuzz_packages=(clang-19 libclang-rt-19-dev)
 declare -A package_services=(
   [haproxy]=haproxy [nginx]=nginx [prometheus]=prometheus [unbound]=unbound [krb5-kdc]=krb5-kdc
   [krb5-admin-server]=krb5-admin-server [etcd-server]=etcd [redis-server]=redis-server
-  [nats-server]=nats-server [cron]=cron
+  [nats-server]=nats-server [cron]=cron [postgresql-common]=postgresql
 )
 
 as_root() {

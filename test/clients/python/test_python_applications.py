@@ -126,6 +126,10 @@ class Lazy(JobCase):
         self.assertRaises(troupe.NoNode, self.client.job(self.name).start)
         self.assertEqual((job.start().is_new, self.timeout()), (True, 100))
 
+    def test_start_many_defines_a_missing_job(self) -> None:
+        runs = self.job(100).start_many(range(3), key=str)
+        self.assertEqual(([run.is_new for run in runs], self.timeout()), ([True] * 3, 100))
+
     def test_the_last_define_decides(self) -> None:
         job = self.job(100).define(timeout=200)
         self.serve(job.worker()(lambda task: None))
