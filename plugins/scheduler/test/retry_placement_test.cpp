@@ -28,7 +28,7 @@ struct retrying_mount : fed_desk {
     wake();
   }
   void start(const std::string& key) {
-    change([&](book& with) { request_run(with, {"j", key, ""}); });
+    change([&](book& with) { request_run(with, {"j", {key}}); });
   }
   std::string worker_of(const std::string& key) {
     run_due_batches();
