@@ -104,6 +104,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_oldest python/test_python_oldest.py 900 BUSY TIER long)
   troupe_process_test(clients:python_processes python/test_python_processes.py 180)
   troupe_process_test(clients:python_scripts python/test_python_scripts.py 120)
+  troupe_process_test(clients:python_start_many python/test_python_start_many.py 120)
   troupe_process_test(clients:python_waits python/test_python_waits.py 120)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
@@ -111,7 +112,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
-                            HandlerErrors
+                            HandlerErrors BulkStarts BulkStartsAtLevel7
                             LockCycles NestedLocks CallsInHandlers LostEphemerals ThinLinks
                             test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)

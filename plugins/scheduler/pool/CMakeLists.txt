@@ -16,7 +16,7 @@ endif()
 
 # Troupe::job_client: troupe/client/jobs.hpp, which submits the work. It links no server code.
 add_library(troupe_job_client SHARED jobs/await_set.cpp jobs/jobs.cpp jobs/renewed_session.cpp
-                                     jobs/run_handle.cpp jobs/run_monitor.cpp)
+                                     jobs/run_handle.cpp jobs/run_monitor.cpp jobs/start_many.cpp)
 target_link_libraries(troupe_job_client PUBLIC Troupe::client plugin_scheduler_structs)
 target_include_directories(
   troupe_job_client PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"

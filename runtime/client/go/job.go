@@ -82,7 +82,7 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 	if err := options.check(); err != nil {
 		return nil, err
 	}
-	run := j.Run(orDefault(options.Key, randomID()))
+	run := j.Run(options.keyOrRandom())
 	request, need := options.request(run, parameters)
 	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
 	reply, err := tasks.StartRun(ctx, request)
@@ -107,6 +107,9 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 		j.client.options.Logf("troupe: the parameters are empty, so %v has the job's default parameters; "+
 			"set AllowEmpty for an empty value, or pass nil for the default", run)
 	}
+	if !run.isNew && reply.Waiting == "" {
+		run.warnIfCancelled(ctx, tasks)
+	}
 	return run, nil
 }
 
@@ -120,12 +123,17 @@ func (j *Job) markIfFull(err error) error {
 	return err
 }
 
-func (o RunOptions) check() error {
+func (o RunOptions) keyOrRandom() string {
+	if o.Key == "" {
+		return randomID()
+	}
+	return o.Key
+}
+
+func (o RunOptions) check() *Error {
 	switch {
 	case o.Priority != nil && (*o.Priority < 0 || *o.Priority > 9):
 		return newError(ErrBadRequest, "the priority %d is invalid; pass 0 (lowest) to 9 (highest)", *o.Priority)
-	case o.Delay < 0:
-		return newError(ErrBadRequest, "the delay %v is negative; for a time that may have passed, set At", o.Delay)
 	case o.Delay != 0 && !o.At.IsZero():
 		return newError(ErrBadRequest, "a run has a delay or a start time; set only one of Delay and At")
 	case !utf8.ValidString(o.Key): // JSON would give different keys the same text.
@@ -146,7 +154,7 @@ func (o RunOptions) request(run *Run, parameters []byte) (request api.TasksStart
 	if o.Tenant != "" {
 		request.Tenant, need = o.Tenant, "a tenant"+needsLevel7
 	}
-	if o.Delay != 0 {
+	if o.Delay > 0 { // A negative delay is the rest of a time that has passed.
 		request.DelayMs, need = api.Ptr(millisecondsUp(o.Delay)), "a delay"+needsLevel7
 	}
 	if o.At.Unix() > 0 { // An earlier time has passed.

@@ -26,6 +26,11 @@ type JobOptions struct {
 	MaxActive    int           // The runs that can be active at once; by default 3,000.
 	Backlog      *int          // The runs that can wait beyond MaxActive; by default 100,000.
 
+	MaxBackoff time.Duration          // Each retry doubles the bound up to this; by default a minute.
+	Pool       string                 // The task counts against the limit that `troupe tasks pool` sets.
+	UniqueKeys bool                   // A key starts no second run for 30 days.
+	OnFailure  api.TasksFailureAction // Where a failed run is announced. Set at most one field.
+
 	// Customize sets any other key of the job, or of its task in Tasks[0].
 	Customize func(*api.TasksJob)
 
@@ -36,7 +41,7 @@ type JobOptions struct {
 // feature level 7. It returns ErrBadVersion if a file or an operator has defined the job differently.
 func (j *Job) Define(ctx context.Context, options JobOptions) error {
 	if options.Timeout < 0 || options.TotalTimeout < 0 || options.Backoff < 0 || options.MaxAttempts < 0 ||
-		options.MaxActive < 0 || options.Backlog != nil && *options.Backlog < 0 {
+		options.MaxBackoff < 0 || options.MaxActive < 0 || options.Backlog != nil && *options.Backlog < 0 {
 		return newError(ErrBadRequest, "the options of job %s must not be negative", j.Name)
 	}
 	job := options.definition(j.Name)
@@ -44,7 +49,7 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 		limit := *orDefault(task.MaxBackoffMs, api.Ptr(defaultMaxBackoffMs))
 		if task.BackoffMs != nil && *task.BackoffMs > limit {
 			j.client.warnOnce(fmt.Sprintf("job %s has a backoff of %d ms, but its retries wait at most %d ms; "+
-				"raise the task's MaxBackoffMs in Customize", j.Name, *task.BackoffMs, limit))
+				"raise MaxBackoff", j.Name, *task.BackoffMs, limit))
 		}
 		total := *orDefault(task.TotalTimeoutMs, new(int64))
 		if task.TimeoutMs != nil && total > 0 && *task.TimeoutMs > total {
@@ -62,16 +67,25 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 
 func (o JobOptions) definition(name string) *api.TasksJob {
 	task := api.TasksTask{Name: definedTask, TimeoutMs: api.Ptr(millisecondsUp(o.Timeout)),
-		TotalTimeoutMs: api.Ptr(millisecondsUp(o.TotalTimeout))}
+		TotalTimeoutMs: api.Ptr(millisecondsUp(o.TotalTimeout)), Pool: o.Pool}
 	if o.MaxAttempts != 0 {
 		task.MaxAttempts = api.Ptr(int64(o.MaxAttempts))
 	}
 	if o.Backoff != 0 {
 		task.BackoffMs = api.Ptr(millisecondsUp(o.Backoff))
 	}
+	if o.MaxBackoff != 0 {
+		task.MaxBackoffMs = api.Ptr(millisecondsUp(o.MaxBackoff))
+	}
 	job := &api.TasksJob{Name: name, Tasks: []api.TasksTask{task},
 		MaxActive: api.Ptr(int64(orDefault(o.MaxActive, definedMaxActive))),
 		Backlog:   api.Ptr(int64(*orDefault(o.Backlog, api.Ptr(definedBacklog))))}
+	if o.UniqueKeys {
+		job.UniqueKeys = api.Ptr(true)
+	}
+	if o.OnFailure != (api.TasksFailureAction{}) {
+		job.OnFailure = &o.OnFailure
+	}
 	if o.Customize != nil {
 		o.Customize(job)
 	}

@@ -25,7 +25,7 @@ func ownTask(ctx context.Context) (job, assignment string) {
 	return job, job + "." + run + "." + task
 }
 
-var runMethods = regexp.MustCompile(`^/v1/recipes/[^/]+/(start_run|rerun|control)$`)
+var runMethods = regexp.MustCompile(`^/v1/recipes/[^/]+/(start_runs?|rerun|control)$`)
 
 // ownJobVariants returns the calls to try first if a task starts or repairs a run of its own job,
 // because that run would otherwise wait for the task. Servers before 0.8.0 refuse "from_task".
@@ -46,6 +46,9 @@ func ownJobVariants(ctx context.Context, call api.Call) []api.Call {
 	}
 	if orDefault(fields.Delay, "0") != "0" || orDefault(fields.StartAt, "0") != "0" {
 		return nil // A start time excludes "now".
+	}
+	if strings.HasSuffix(call.Target, "/start_runs") {
+		return []api.Call{withFlag(call, "from_task")}
 	}
 	if strings.HasSuffix(call.Target, "/start_run") {
 		return []api.Call{withFlag(call, "from_task"), withFlag(call, "now")}

@@ -160,6 +160,22 @@ func (r *Run) Cancel(ctx context.Context) error {
 	return err
 }
 
+// Delete deletes the run with its results, and stops its tasks. Its key can then start a run.
+func (r *Run) Delete(ctx context.Context) error {
+	_, err := r.job.tasks().Control(ctx, api.TasksControlParams{
+		Action: api.TasksControlParamsActionDeleteRun, Job: r.job.Name, Run: r.Name()})
+	return err
+}
+
+// warnIfCancelled follows a successful start, so a failure of its read is no error.
+func (r *Run) warnIfCancelled(ctx context.Context, tasks api.Tasks) {
+	found, err := tasks.DescribeRun(ctx, api.TasksDescribeRunParams{Job: r.job.Name, Run: r.Name()})
+	if err == nil && found.Summary != nil && found.Summary.State == RunCancelled {
+		r.job.client.options.Logf("troupe: %v was cancelled, and its key starts no other run; call the "+
+			"run's Delete first, or use another key", r)
+	}
+}
+
 // describe returns a result that has a Summary, or an error.
 func (r *Run) describe(ctx context.Context) (api.TasksDescribeRunResult, error) {
 	found, err := r.job.tasks().DescribeRun(ctx, api.TasksDescribeRunParams{Job: r.job.Name, Run: r.Name()})

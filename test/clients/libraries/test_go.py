@@ -175,6 +175,15 @@ class Manual(ExampleCase):
                 self.assertEqual(self.output_of("order"),
                                  f"delivered parcel 7 for acme; new: {is_new}\nerror: <nil>\n")
 
+    def check_bulk(self):
+        with self.running("deliver"):
+            wait_until(lambda: self.client.exists("/troupe/tasks/jobs/deliver"), "the job")
+            self.assertEqual(self.output_of("bulk"), "100 runs have started\nerror: <nil>\n")
+            for parcel in range(100):
+                self.assertEqual(
+                    self.client.job("deliver").run(f"parcel:{parcel}").result(timeout=DEADLINE_S),
+                    f"delivered parcel {parcel} for acme".encode())
+
     def check_follow(self):
         with self.running("follow", error="context canceled") as output:
             wait_until(lambda: "orders: 17" in output(), "the read")

@@ -195,6 +195,14 @@ class Examples(JavaCase):
         self.start_courier()
         self.assertEqual(self.line(self.start("Order")), "delivered parcel 7 for acme; new: true")
 
+    def test_bulk(self):
+        self.start_courier()
+        self.assertEqual(self.line(self.start("Bulk")), "100 runs have started")
+        for parcel in range(100):
+            self.assertEqual(
+                self.client.job("deliver").run(f"parcel:{parcel}").result(timeout=DEADLINE_S),
+                f"delivered parcel {parcel} for acme".encode())
+
     def test_observer(self):
         program = self.start("Observer")
         self.assertEqual([self.line(program), self.line(program)], ["red became blue", "1"])

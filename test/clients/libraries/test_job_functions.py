@@ -10,7 +10,7 @@ from support.case import main
 HOUR_MS = 3_600_000
 
 
-def define(job: Job, **options: int) -> None:
+def define(job: Job, **options: Any) -> None:
     job.driver.send("define", job=job.name, **options).result()
 
 
@@ -38,6 +38,21 @@ class JobFunctions(HandleCase):
                 self.assertEqual(job.admin("describe_job")["summary"]["revision"], revision)
             job.define(ECHO)
             self.assertEqual(job.driver.send("define", job=job.name).error(), "bad_version")
+        self.play(scenario)
+
+    def test_all_libraries_set_the_same_further_keys(self) -> None:
+        def scenario(job: Job) -> None:
+            shared = Job(self, job.driver, "further")
+            define(shared, max_backoff_ms=HOUR_MS, pool="db", unique_keys=True,
+                   failure_queue="failures")
+            described = shared.admin("describe_job")
+            definition, [task] = described["definition"], described["definition"]["tasks"]
+            self.assertEqual(
+                (described["summary"]["revision"], task["max_backoff_ms"], task["pool"],
+                 definition["unique_keys"], definition["on_failure"]["queue"]),
+                (1, HOUR_MS, "db", True, "failures"))
+
+        self.reconnect(token=self.access.admin)
         self.play(scenario)
 
     def test_a_function_serves_its_job(self) -> None:

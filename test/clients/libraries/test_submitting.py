@@ -80,12 +80,30 @@ class SubmittedWork(HandleCase):
             booked, delayed = job.start(start_at_ms=at), job.start(delay_ms=2 * HOUR_MS)
             waits = [job.send("result", key) for key in (booked, delayed)]
             self.assertEqual(job.result(job.start("soon", delay_ms=20)), "soon")
+            self.assertEqual(job.result(job.start("overdue", delay_ms=-100)), "overdue")
             self.assertEqual(job.result(job.start("past", start_at_ms=at - 2 * HOUR_MS)), "past")
             self.assertEqual(job.summary(booked)["due_ms"], at)
             self.assertEqual(round((job.summary(delayed)["due_ms"] - at) / HOUR_MS), 1)
             job.send("cancel", booked).result()
             job.admin("control", action="delete_run", run=f"k-{delayed}")
             self.assertEqual([wait.error() for wait in waits], ["run_cancelled", "no_node"])
+        self.play(scenario)
+
+    def test_a_cancelled_run_keeps_its_key_until_it_is_deleted(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO)
+            job.result(job.start(key="done"))
+            job.start("old", "moved", delay_ms=HOUR_MS)
+            for key in ("done", "moved"):
+                job.start("again", key)
+            self.assertFalse(any(job.has_warned(key, "was cancelled") for key in ("done", "moved")))
+            job.send("cancel", "moved").result()
+            self.assertFalse(job.send("is_new", "moved", data="new", delay_ms=1).result())
+            wait_until(lambda: job.has_warned("moved", "was cancelled"), "the warning")
+            for key in ("done", "moved"):
+                job.send("delete", key).result()
+                job.fails("delete", key, "no_node")
+                self.assertEqual(job.result(job.start("new", key, delay_ms=1)), "new")
         self.play(scenario)
 
     def test_slow_waits_cost_a_quick_run_nothing(self) -> None:

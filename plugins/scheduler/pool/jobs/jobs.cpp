@@ -1,15 +1,12 @@
 #include <troupe/client/jobs.hpp>
 
-#include <thread>
-
-#include "core/runs/start_id.hpp"
-#include "pool/jobs/client_state.hpp"
+#include "pool/jobs/start_calls.hpp"
 
 namespace troupe::tasks {
 namespace {
 
 using client::fault;
-using detail::error_of, detail::title_of, detail::wait_clock;
+using detail::error_of, detail::title_of;
 
 constexpr const char* level_7_advice =
     " needs release 0.7.0 on all members and feature level 7; upgrade them";
@@ -25,46 +22,50 @@ std::string missing_support(const start_run& request) {
   return request.priority ? "a priority needs release 0.6.0 on all members; upgrade them" : "";
 }
 
-std::optional<call_error> invalid_option(const start_options& options) {
-  if (const auto priority = options.priority.value_or(0); priority < 0 || priority > 9) {
-    return error_of(fault::bad_arguments, "the priority " + std::to_string(priority) +
-                                              " is invalid; pass 0 (lowest) to 9 (highest)");
+call_error explained(const detail::start_outcome<start_run>& outcome, const start_run& request,
+                     const run_handle& run) {
+  auto error = outcome.reply.error();
+  if (!outcome.is_sent) error.message = title_of(run) + " was not started: " + error.message;
+  if (outcome.is_in_doubt) {
+    error.message = title_of(run) + " may have started; start it again with the key " + run.key() +
+                    " (" + error.message + ")";
+    return error;
   }
-  if (options.delay.count() < 0)
-    return error_of(fault::bad_arguments, "the delay is negative; pass zero to start at once");
-  if (options.delay.count() > 0 && options.start_at)
-    return error_of(fault::bad_arguments, "a run has one start time; pass `delay` or `start_at`");
-  return std::nullopt;
+  const auto missing = missing_support(request);
+  if (missing.empty() || !error.is(fault::unimplemented)) return error;
+  return error_of(fault::unimplemented, title_of(run) + " was not started, because " + missing +
+                                            ", or omit it (" + error.message + ")");
 }
 
-/// Repeats a request whose outcome is unknown: until the deadline, or else once. The key makes that
-/// safe, also in a new session, and the request ids tell the server that it is the same start.
-call_result<start_run_result> send_start(detail::job_client_state& state, const start_run& request,
-                                         const run_handle& run, detail::call_deadline deadline) {
-  auto& session = state.session;
-  auto attempt = [&, start = state.next_start++, count = std::uint64_t{0}]() mutable {
-    return session.call(request, deadline, scheduler::portable_request_id(start, count++));
-  };
-  if (auto unsent = session.connect(deadline)) {
-    unsent->message = title_of(run) + " was not started: " + unsent->message;
-    return *std::move(unsent);
-  }
-  auto reply = attempt();
-  if (reply || !detail::is_in_doubt(reply.error()) || !session.is_outage(reply.error()))
-    return reply;
-  if (!deadline) reply = attempt();
-  while (deadline && !reply && session.is_outage(reply.error()) &&
-         wait_clock::now() + detail::outage_pause < *deadline) {
-    std::this_thread::sleep_for(detail::outage_pause);
-    reply = attempt();
-  }
-  if (reply) return reply;
-  return error_of(fault::connection_lost, title_of(run) +
-                                              " may have started; start it again with the key " +
-                                              run.key() + " (" + to_string(reply.error()) + ")");
+/// The start has succeeded, so a failure of this read is no error.
+void warn_if_cancelled(detail::renewed_session& session, const run_handle& run,
+                       detail::call_deadline deadline) {
+  const auto found = session.call(describe_run{.job = run.job(), .run = run.name()}, deadline);
+  if (!found || !found->summary || found->summary->state != state::cancelled) return;
+  detail::warn(title_of(run) + " was cancelled, and its key starts no other run; call the run's "
+                               "remove() first, or use another key");
 }
 
 }  // namespace
+
+detail::single_start detail::start_one(job_client_state& state, const run_handle& run,
+                                       const start_options& options) {
+  auto request = request_of<start_run>(options, run.key());
+  request.job = run.job();
+  request.now = options.now;
+  const auto deadline = deadline_after(options.timeout.value_or(wait_forever));
+  const auto outcome = send_start(state, request, deadline);
+  const auto& reply = outcome.reply;
+  if (!reply) return {explained(outcome, request, run), outcome.is_in_doubt};
+  if (reply->used_default && !options.allow_empty && state.should_warn_of_default(run.job())) {
+    warn("the parameters are empty, so " + title_of(run) +
+         " has the job's default parameters; set allow_empty to true to pass an empty "
+         "value, or to false to choose the default");
+  }
+  const bool is_new = options.key.empty() || reply->started;
+  if (!is_new && reply->waiting.empty()) warn_if_cancelled(state.session, run, deadline);
+  return {is_new};
+}
 
 bool is_job_full(const call_error& error) noexcept {
   const auto name = error.message.find("job \"");
@@ -76,9 +77,19 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
   task only{.name = "main"};
   only.timeout = options.timeout;
   only.max_attempts = options.max_attempts;
+  only.backoff = options.backoff;
+  only.max_backoff = options.max_backoff;
+  only.pool = options.pool;
+  if (options.backoff > options.max_backoff) {
+    detail::warn("job " + name_ + " has a backoff of " + std::to_string(options.backoff.count()) +
+                 " ms, but its retries wait at most " +
+                 std::to_string(options.max_backoff.count()) + " ms; raise max_backoff");
+  }
   tasks::job definition{.name = name_, .tasks = {only}};
   definition.max_active = options.max_active;
   definition.backlog = options.backlog;
+  definition.unique_keys = options.unique_keys;
+  definition.on_failure = options.on_failure;
   const auto defined = client_->session.call(define_job{.job = definition, .by_program = true});
   if (defined) return *this;
   if (!defined.error().is(fault::unimplemented)) return defined.error();
@@ -88,33 +99,12 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
 }
 
 call_result<run_handle> job_handle::start(const start_options& options) const {
-  if (auto invalid = invalid_option(options)) return *std::move(invalid);
+  if (auto reason = detail::invalid_option(options))
+    return error_of(fault::bad_arguments, *std::move(reason));
   auto started = run(options.key.empty() ? detail::random_name() : options.key);
-  const start_run request{.job = name_,
-                          .key = started.key(),
-                          .parameters = options.parameters,
-                          .now = options.now,
-                          .priority = options.priority,
-                          .allow_empty =
-                              options.parameters.empty() && options.allow_empty.value_or(false),
-                          .tenant = options.tenant,
-                          .delay = options.delay,
-                          .start_at = options.start_at};
-  const auto deadline = detail::deadline_after(options.timeout.value_or(wait_forever));
-  const auto reply = send_start(*client_, request, started, deadline);
-  if (!reply) {
-    const auto missing = missing_support(request);
-    if (missing.empty() || !reply.error().is(fault::unimplemented)) return reply.error();
-    return error_of(fault::unimplemented, title_of(started) + " was not started, because " +
-                                              missing + ", or omit it (" + reply.error().message +
-                                              ")");
-  }
-  if (reply->used_default && !options.allow_empty && client_->should_warn_of_default(name_)) {
-    detail::warn("the parameters are empty, so " + title_of(started) +
-                 " has the job's default parameters; set allow_empty to true to pass an empty "
-                 "value, or to false to choose the default");
-  }
-  started.is_new_ = options.key.empty() || reply->started;
+  const auto outcome = detail::start_one(*client_, started, options);
+  if (!outcome.is_new) return outcome.is_new.error();
+  started.is_new_ = *outcome.is_new;
   return started;
 }
 

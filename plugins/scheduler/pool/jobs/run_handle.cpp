@@ -374,4 +374,11 @@ std::optional<call_error> run_handle::cancel() const {
   return found.error().is(fault::no_node) ? missing_run(*this, found.error()) : found.error();
 }
 
+std::optional<call_error> run_handle::remove() const {
+  const auto done =
+      client_->session.call(control{.action = action::delete_run, .job = job_, .run = name()});
+  if (done) return std::nullopt;
+  return done.error().is(fault::no_node) ? missing_run(*this, done.error()) : done.error();
+}
+
 }  // namespace troupe::tasks

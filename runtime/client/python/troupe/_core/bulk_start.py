@@ -2,6 +2,7 @@
 
 import binascii
 import datetime
+import functools
 import json
 import os
 from collections.abc import Callable, Iterable, Mapping
@@ -44,6 +45,11 @@ def _checked_text(value: Key, what: str, min_bytes: int, max_bytes: int) -> str:
 
 def _checked_tenant(tenant: Key | None) -> str:
     return "" if tenant is None else _checked_text(tenant, "tenant", 0, MAX_TENANT_BYTES)
+
+
+@functools.lru_cache
+def _tenant_json(tenant: str) -> str:
+    return f',"tenant":{_quoted(tenant)}' if tenant else ""
 
 
 def _checked_parameters(item: object) -> bytes | None:
@@ -122,7 +128,7 @@ class BulkStart(Generic[Handle]):
                 await port.wait(port.event(), 0)  # An event loop runs its other tasks.
 
     def _add(self, key: str, parameters: bytes | None, tenant: str) -> None:
-        fields = f',"tenant":{_quoted(tenant)}' if tenant else ""
+        fields = _tenant_json(tenant)
         if parameters:
             data = binascii.b2a_base64(parameters, newline=False).decode()
             fields += f',"parameters_base64":"{data}"'

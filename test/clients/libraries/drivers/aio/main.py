@@ -28,6 +28,14 @@ def outcome(data, fail, marks):
     return data
 
 
+def start_options(delay_ms=None, start_at_ms=None, **options):
+    if delay_ms is not None:
+        options["delay"] = delay_ms / 1000
+    if start_at_ms is not None:
+        options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
+    return options
+
+
 class Command:
     """Each op is a method, whose parameters are the command's fields."""
 
@@ -54,7 +62,9 @@ class Command:
             self.emit("done", result=await getattr(self, op)(**fields))
         except troupe.Error as error:
             self.emit("error", code=error.code, message=str(error),
-                      full=isinstance(error, troupe.JobFull))
+                      full=isinstance(error, troupe.JobFull),
+                      started=[run.key for run in error.started],
+                      in_doubt=[run.key for run in error.in_doubt])
         except asyncio.CancelledError:
             self.emit("done")
 
@@ -84,14 +94,24 @@ class Command:
     async def is_new(self, **fields):
         return (await self._start(**fields)).is_new
 
-    def _start(self, job, data, key, use_default=False, delay_ms=None, start_at_ms=None, **options):
-        if delay_ms is not None:
-            options["delay"] = delay_ms / 1000
-        if start_at_ms is not None:
-            options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
-        return self.client.job(job).start(None if use_default else data, key=key or None, **options)
+    def _start(self, job, data, key, use_default=False, **options):
+        return self.client.job(job).start(None if use_default else data, key=key or None,
+                                          **start_options(**options))
 
-    async def define(self, job, timeout_ms=None, **options):
+    async def start_many(self, job, runs, **options):
+        keys, tenants = (run["key"] for run in runs), (run.get("tenant") for run in runs)
+        if any(run["key"] for run in runs):
+            options["key"] = lambda _: next(keys)
+        started = await self.client.job(job).start_many(
+            (run["data"] for run in runs), tenant=lambda _: next(tenants),
+            **start_options(**options))
+        return [[run.key, run.is_new] for run in started]
+
+    async def define(self, job, timeout_ms=None, max_backoff_ms=None, failure_queue="", **options):
+        if max_backoff_ms is not None:
+            options["max_backoff"] = max_backoff_ms / 1000
+        if failure_queue:
+            options["on_failure"] = {"queue": failure_queue}
         if timeout_ms is not None:
             options["timeout"] = timeout_ms / 1000
         await self.client.job(job).define(**options)
@@ -124,6 +144,9 @@ class Command:
 
     async def cancel(self, job, key):
         await self.client.job(job).run(key).cancel()
+
+    async def delete(self, job, key):
+        await self.client.job(job).run(key).delete()
 
     async def check(self, target):
         return "lost" if commands[target].held.lost else "held"
@@ -291,6 +314,8 @@ class Command:
             result = outcome(*await outcomes.get())
             if result.startswith("nested "):
                 await self._call_in_handler(result.split()[1])
+            if result.startswith("many "):
+                await self.client.job(result.split()[1]).start_many(["a", "b"], key=str)
             return result
         except asyncio.CancelledError:
             self.emit("ignoring" if is_deaf else "cancelled")
@@ -318,7 +343,7 @@ class Command:
 
 
 async def main():
-    stdin = asyncio.StreamReader()
+    stdin = asyncio.StreamReader(limit=16 << 20)
     await asyncio.get_running_loop().connect_read_pipe(
         lambda: asyncio.StreamReaderProtocol(stdin), sys.stdin)
     async for line in stdin:

@@ -35,7 +35,16 @@ struct command_error {
   std::string code;
   std::string message;
   bool is_full = false;
+  std::vector<std::string> started = {}, in_doubt = {};
 };
+
+std::vector<std::string> keys_of(const std::vector<troupe::tasks::run_handle>& runs) {
+  std::vector<std::string> keys;
+  keys.reserve(runs.size());
+  for (const auto& run : runs)
+    keys.push_back(run.key());
+  return keys;
+}
 
 template <class T>
 T value_of(troupe::call_result<T> result) {
@@ -88,7 +97,11 @@ public:
     try {
       emit("done", {{"result", fields_.contains("job") ? use_job(server) : json(execute(server))}});
     } catch (const command_error& error) {
-      emit("error", {{"code", error.code}, {"message", error.message}, {"full", error.is_full}});
+      emit("error", {{"code", error.code},
+                     {"message", error.message},
+                     {"full", error.is_full},
+                     {"started", error.started},
+                     {"in_doubt", error.in_doubt}});
     }
   }
 
@@ -146,15 +159,23 @@ private:
     options.max_attempts = fields_.value("max_attempts", options.max_attempts);
     options.max_active = fields_.value("max_active", options.max_active);
     options.backlog = fields_.value("backlog", options.backlog);
+    options.max_backoff =
+        milliseconds{fields_.value("max_backoff_ms", options.max_backoff.count())};
+    options.pool = optional_text("pool");
+    options.unique_keys = fields_.value("unique_keys", false);
+    if (fields_.contains("failure_queue"))
+      options.on_failure = troupe::tasks::failure_action{.queue = text("failure_queue")};
     return options;
   }
 
-  troupe::tasks::start_options start_options() const {
+  troupe::tasks::start_options start_options(const json& run) const {
     const auto time = [this](const char* name) {
       return milliseconds{fields_.at(name).get<std::int64_t>()};
     };
-    troupe::tasks::start_options options{
-        .parameters = text("data"), .key = text("key"), .tenant = optional_text("tenant")};
+    troupe::tasks::start_options options{.parameters = run.at("data").get<std::string>(),
+                                         .key = run.at("key").get<std::string>(),
+                                         .now = fields_.value("now", false),
+                                         .tenant = run.value("tenant", "")};
     if (fields_.contains("priority")) options.priority = fields_.at("priority").get<int>();
     if (fields_.value("allow_empty", false)) options.allow_empty = true;
     if (fields_.value("use_default", false)) options.allow_empty = false;
@@ -164,6 +185,22 @@ private:
     return options;
   }
 
+  json start_many(const troupe::tasks::job_handle& job) const {
+    std::vector<troupe::tasks::start_options> inputs;
+    for (const auto& run : fields_.at("runs"))
+      inputs.push_back(start_options(run));
+    const auto runs = job.start_many(inputs);
+    if (!runs) {
+      const auto& error = runs.error();
+      throw command_error{error.code, error.message, troupe::tasks::is_job_full(error),
+                          keys_of(error.started), keys_of(error.in_doubt)};
+    }
+    auto pairs = json::array();
+    for (const auto& run : *runs)
+      pairs.push_back(json::array({run.key(), run.is_new()}));
+    return pairs;
+  }
+
   json use_job(connection& server) const {
     const auto op = text("op");
     const auto job = server.jobs.job(text("job"));
@@ -171,8 +208,9 @@ private:
       value_of(job.define(define_options()));
       return nullptr;
     }
-    if (op == "start") return value_of(job.start(start_options())).key();
-    if (op == "is_new") return value_of(job.start(start_options())).is_new();
+    if (op == "start") return value_of(job.start(start_options(fields_))).key();
+    if (op == "is_new") return value_of(job.start(start_options(fields_))).is_new();
+    if (op == "start_many") return start_many(job);
     const auto run = job.run(text("key"));
     if (op == "name") return run.name();
     if (op == "status") {
@@ -191,7 +229,8 @@ private:
         answers.push_back(troupe::tasks::run_handle::is_cut(result));
       return answers;
     }
-    if (const auto error = run.cancel()) throw command_error{error->code, error->message};
+    if (const auto error = op == "delete" ? run.remove() : run.cancel())
+      throw command_error{error->code, error->message};
     return nullptr;
   }
 

@@ -9,7 +9,10 @@ import (
 	"time"
 
 	"troupe.example/troupe"
+	"troupe.example/troupe/api"
 )
+
+type runFields struct{ Key, Data, Tenant string }
 
 // jobFields are the optional fields of the commands for jobs and workers.
 type jobFields struct {
@@ -18,6 +21,12 @@ type jobFields struct {
 	Tenant     string
 	DelayMs    time.Duration `json:"delay_ms"`
 	StartAtMs  int64         `json:"start_at_ms"`
+	Runs       []runFields
+
+	MaxBackoffMs time.Duration `json:"max_backoff_ms"`
+	Pool         string
+	UniqueKeys   bool   `json:"unique_keys"`
+	FailureQueue string `json:"failure_queue"`
 
 	MaxAttempts int `json:"max_attempts"`
 	MaxActive   int `json:"max_active"`
@@ -30,7 +39,9 @@ type jobFields struct {
 func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 	if c.Op == "define" {
 		return nil, job.Define(ctx, troupe.JobOptions{Timeout: c.TimeoutMs * time.Millisecond,
-			MaxAttempts: c.MaxAttempts, MaxActive: c.MaxActive, Backlog: c.Backlog})
+			MaxAttempts: c.MaxAttempts, MaxActive: c.MaxActive, Backlog: c.Backlog,
+			MaxBackoff: c.MaxBackoffMs * time.Millisecond, Pool: c.Pool, UniqueKeys: c.UniqueKeys,
+			OnFailure: api.TasksFailureAction{Queue: c.FailureQueue}})
 	}
 	if c.TimeoutMs > 0 {
 		var cancel context.CancelFunc
@@ -43,18 +54,17 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		if !c.UseDefault {
 			parameters = []byte(c.Data)
 		}
-		options := troupe.RunOptions{Key: c.Key, Priority: c.Priority, AllowEmpty: c.AllowEmpty,
-			Tenant: c.Tenant, Delay: c.DelayMs * time.Millisecond}
-		if c.StartAtMs != 0 {
-			options.At = time.UnixMilli(c.StartAtMs)
-		}
-		run, err := job.StartWith(ctx, parameters, options)
+		run, err := job.StartWith(ctx, parameters, c.runOptions(c.Key, c.Tenant))
 		if err != nil {
 			return nil, err
 		} else if c.Op == "is_new" {
 			return run.IsNew(), nil
 		}
 		return run.Key(), nil
+	case "start_many":
+		return c.startMany(ctx, job, c.Runs)
+	case "delete":
+		return nil, job.Run(c.Key).Delete(ctx)
 	case "status":
 		status, err := job.Run(c.Key).Status(ctx)
 		return fields{"state": status.State, "waiting": status.Waiting, "progress": string(status.Progress)}, err
@@ -86,6 +96,36 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		return texts, err
 	}
 	return nil, job.Run(c.Key).Cancel(ctx)
+}
+
+func (c *command) runOptions(key, tenant string) troupe.RunOptions {
+	options := troupe.RunOptions{Key: key, Priority: c.Priority, AllowEmpty: c.AllowEmpty,
+		Tenant: tenant, Delay: c.DelayMs * time.Millisecond}
+	if c.StartAtMs != 0 {
+		options.At = time.UnixMilli(c.StartAtMs)
+	}
+	return options
+}
+
+func (c *command) startMany(ctx context.Context, job *troupe.Job, runs []runFields) ([][]any, error) {
+	var inputs []troupe.RunInput
+	for _, run := range runs {
+		inputs = append(inputs, troupe.RunInput{Parameters: []byte(run.Data), Options: c.runOptions(run.Key, run.Tenant)})
+	}
+	started, err := job.StartMany(ctx, inputs)
+	pairs := [][]any{}
+	for _, run := range started {
+		pairs = append(pairs, []any{run.Key(), run.IsNew()})
+	}
+	return pairs, err
+}
+
+func keysOf(runs []*troupe.Run) []string {
+	keys := []string{}
+	for _, run := range runs {
+		keys = append(keys, run.Key())
+	}
+	return keys
 }
 
 func (c *command) work(ctx context.Context, client *troupe.Client) error {

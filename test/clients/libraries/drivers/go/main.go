@@ -118,7 +118,8 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return "", nil
 		}
 		return string(value), err
-	case "define", "start", "is_new", "name", "status", "wait", "result", "results", "is_cut", "json", "cancel":
+	case "define", "start", "is_new", "start_many", "name", "status", "wait", "result", "results", "is_cut",
+		"json", "cancel", "delete":
 		return c.useJob(ctx, client.Job(c.Job))
 	case "check":
 		if c.target.lock.Load().Context().Err() != nil {
@@ -387,6 +388,10 @@ func (c *command) handle(ctx context.Context, event string, line fields) ([]byte
 		if name := strings.TrimPrefix(finish.Data, "nested "); name != finish.Data {
 			return []byte(finish.Data), callInHandler(ctx, connected.Load(), name)
 		}
+		if name := strings.TrimPrefix(finish.Data, "many "); name != finish.Data {
+			_, err := c.startMany(ctx, connected.Load().Job(name), []runFields{{"a", "a", ""}, {"b", "b", ""}})
+			return nil, err
+		}
 		if finish.Repeat != nil {
 			return []byte(strings.Repeat(finish.Data, *finish.Repeat)), nil
 		}
@@ -411,8 +416,11 @@ func main() {
 			result, err := c.run(ctx)
 			if problem := (&troupe.Error{}); err != nil && err != ctx.Err() {
 				errors.As(err, &problem)
+				progress := &troupe.StartManyError{}
+				errors.As(err, &progress)
 				c.emit("error", fields{"code": problem.Code, "message": err.Error(),
-					"full": errors.Is(err, troupe.ErrJobFull)})
+					"full":    errors.Is(err, troupe.ErrJobFull),
+					"started": keysOf(progress.Started), "in_doubt": keysOf(progress.InDoubt)})
 			} else {
 				c.emit("done", fields{"result": result})
 			}

@@ -14,7 +14,6 @@ import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -25,8 +24,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import troupe.Balancer;
 import troupe.Client;
-import troupe.JobHandle;
-import troupe.JobOptions;
 import troupe.Lock;
 import troupe.Loop;
 import troupe.Mirror;
@@ -83,7 +80,9 @@ public final class Driver {
       emit("done", "result", execute());
     } catch (TroupeException error) {
       emit("error", "code", error.code(), "message", error.getMessage(),
-          "full", error instanceof TroupeException.JobFull);
+          "full", error instanceof TroupeException.JobFull,
+          "started", Submitting.keysOf(error.started()),
+          "in_doubt", Submitting.keysOf(error.inDoubt()));
     } catch (InterruptedException | RuntimeException error) {
       error.printStackTrace();
       emit("error", "code", "untyped", "message", error.toString());
@@ -123,10 +122,13 @@ public final class Driver {
         return Long.toString(sum.value());
       }
       case "start" -> {
-        return start().key();
+        return new Submitting(client, command).start().key();
       }
       case "is_new" -> {
-        return start().isNew();
+        return new Submitting(client, command).start().isNew();
+      }
+      case "start_many" -> {
+        return new Submitting(client, command).startMany();
       }
       case "status" -> {
         var status = client.job(text("job")).run(text("key")).status();
@@ -150,11 +152,12 @@ public final class Driver {
         return target().balancer.instances().stream().map(each -> each.id() + " " + each.endpoint()
             + " " + each.state().name().toLowerCase(Locale.ROOT)).toList();
       }
-      case "define" -> define();
+      case "define" -> new Submitting(client, command).define();
       case "progress" -> target().task.progress(text("data"));
       case "subscribe" -> subscribe();
       case "balance" -> balance();
       case "cancel" -> client.job(text("job")).run(text("key")).cancel();
+      case "delete" -> client.job(text("job")).run(text("key")).delete();
       case "connect" -> connect();
       case "publish" -> new Topics(client).publish(new Topics.PublishParams().topic(text("topic"))
           .messages(List.of(new Topics.NewMessage().data(data()))));
@@ -179,28 +182,6 @@ public final class Driver {
       default -> throw new IllegalArgumentException("unknown op in " + command);
     }
     return null;
-  }
-
-  private void define() {
-    var options = new JobOptions();
-    if (command.has("timeout_ms")) options.timeout(duration("timeout_ms"));
-    if (command.has("max_attempts")) options.maxAttempts((int) number("max_attempts"));
-    if (command.has("max_active")) options.maxActive((int) number("max_active"));
-    if (command.has("backlog")) options.backlog((int) number("backlog"));
-    client.job(text("job")).define(options);
-  }
-
-  private RunHandle start() {
-    var options = new JobHandle.StartOptions();
-    if (!text("key").isEmpty()) options.key(text("key"));
-    if (command.has("priority")) options.priority((int) number("priority"));
-    if (command.has("tenant")) options.tenant(text("tenant"));
-    if (command.has("delay_ms")) options.delay(duration("delay_ms"));
-    if (command.has("start_at_ms")) options.at(Instant.ofEpochMilli(number("start_at_ms")));
-    options.allowEmpty(command.path("allow_empty").asBoolean());
-    var job = client.job(text("job"));
-    if (command.path("use_default").asBoolean()) return job.start(options);
-    return job.start(text("data"), options);
   }
 
   private Object awaitRun() throws InterruptedException {
@@ -417,6 +398,7 @@ public final class Driver {
       }
       if (finish.flag("fail")) throw new IOException(finish.text("data"));
       Nesting.callInHandler(client, finish.text("data"));
+      Submitting.startInHandler(client, finish.text("data"));
       return finish.text("data").repeat(finish.command.path("repeat").asInt(1)).getBytes(UTF_8);
     } catch (InterruptedException cancellation) {
       emit("cancelled");

@@ -27,6 +27,14 @@ def outcome(data, fail, marks):
     return data
 
 
+def start_options(delay_ms=None, start_at_ms=None, **options):
+    if delay_ms is not None:
+        options["delay"] = delay_ms / 1000
+    if start_at_ms is not None:
+        options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
+    return options
+
+
 class Command:
     """Each op is a method, whose parameters are the command's fields."""
 
@@ -53,7 +61,9 @@ class Command:
             self.emit("done", result=getattr(self, op)(**fields))
         except troupe.Error as error:
             self.emit("error", code=error.code, message=str(error),
-                      full=isinstance(error, troupe.JobFull))
+                      full=isinstance(error, troupe.JobFull),
+                      started=[run.key for run in error.started],
+                      in_doubt=[run.key for run in error.in_doubt])
 
     def connect(self, servers, session_timeout_ms, timeout_ms, token, ca, **options):
         Command.client = troupe.connect(servers, session_timeout=session_timeout_ms / 1000,
@@ -81,14 +91,24 @@ class Command:
     def is_new(self, **fields):
         return self._start(**fields).is_new
 
-    def _start(self, job, data, key, use_default=False, delay_ms=None, start_at_ms=None, **options):
-        if delay_ms is not None:
-            options["delay"] = delay_ms / 1000
-        if start_at_ms is not None:
-            options["at"] = EPOCH + datetime.timedelta(milliseconds=start_at_ms)
-        return self.client.job(job).start(None if use_default else data, key=key or None, **options)
+    def _start(self, job, data, key, use_default=False, **options):
+        return self.client.job(job).start(None if use_default else data, key=key or None,
+                                          **start_options(**options))
 
-    def define(self, job, timeout_ms=None, **options):
+    def start_many(self, job, runs, **options):
+        keys, tenants = (run["key"] for run in runs), (run.get("tenant") for run in runs)
+        if any(run["key"] for run in runs):
+            options["key"] = lambda _: next(keys)
+        started = self.client.job(job).start_many(
+            (run["data"] for run in runs), tenant=lambda _: next(tenants),
+            **start_options(**options))
+        return [[run.key, run.is_new] for run in started]
+
+    def define(self, job, timeout_ms=None, max_backoff_ms=None, failure_queue="", **options):
+        if max_backoff_ms is not None:
+            options["max_backoff"] = max_backoff_ms / 1000
+        if failure_queue:
+            options["on_failure"] = {"queue": failure_queue}
         if timeout_ms is not None:
             options["timeout"] = timeout_ms / 1000
         self.client.job(job).define(**options)
@@ -121,6 +141,9 @@ class Command:
 
     def cancel(self, job, key):
         self.client.job(job).run(key).cancel()
+
+    def delete(self, job, key):
+        self.client.job(job).run(key).delete()
 
     def check(self, target):
         return "lost" if commands[target].held.lost else "held"
@@ -288,6 +311,8 @@ class Command:
                 continue
             if result.startswith("nested "):
                 self._call_in_handler(result.split()[1])
+            if result.startswith("many "):
+                self.client.job(result.split()[1]).start_many(["a", "b"], key=str)
             return result
         return self.emit("cancelled")
 

@@ -42,6 +42,12 @@ struct define_options {
   std::uint32_t max_attempts = 3;
   std::uint32_t max_active = 3'000;
   std::uint32_t backlog = 100'000;  ///< How many runs may wait beyond `max_active`.
+  /// Bounds the pause before the first retry. Each retry doubles the bound, up to `max_backoff`.
+  milliseconds backoff{1'000};
+  milliseconds max_backoff{60'000};
+  std::string pool = {};     ///< The task counts against the limit that `troupe tasks pool` sets.
+  bool unique_keys = false;  ///< A key starts no second run for 30 days.
+  std::optional<failure_action> on_failure = {};  ///< Where a failed run is announced.
 };
 
 struct start_options {
@@ -108,6 +114,8 @@ public:
   [[nodiscard]] static bool is_cut(std::string_view result) noexcept;
   /// Cancels the run, unless it has ended. `wait` returns once its tasks have stopped.
   [[nodiscard]] std::optional<call_error> cancel() const;
+  /// Deletes the run with its results, and stops its tasks. Its key can then start a run.
+  [[nodiscard]] std::optional<call_error> remove() const;
 
 private:
   friend class job_handle;
@@ -120,6 +128,12 @@ private:
   bool is_new_ = false;
 };
 
+/// The error of `job_handle::start_many`.
+struct start_many_error : call_error {
+  std::vector<run_handle> started = {};   ///< The runs of the first inputs, which have started.
+  std::vector<run_handle> in_doubt = {};  ///< The runs of the next inputs, which may have started.
+};
+
 class job_handle {
 public:
   /// Defines the job with the one task `main`, and returns this handle. It is safe to repeat, and
@@ -129,6 +143,10 @@ public:
   /// request was not sent; start it again with the same key.
   [[nodiscard]] call_result<run_handle> start(const start_options& options = {
                                                   .allow_empty = false}) const;
+  /// Starts a run for each input as `start` does, but in few calls. It keeps their order. An
+  /// invalid input starts no run. Each call has the `timeout` of its first input.
+  [[nodiscard]] troupe::result<std::vector<run_handle>, start_many_error>
+  start_many(const std::vector<start_options>& inputs) const;
   /// Returns the handle of the run that was started with `key`. Sends no request.
   [[nodiscard]] run_handle run(std::string key) const { return {client_, name_, std::move(key)}; }
 

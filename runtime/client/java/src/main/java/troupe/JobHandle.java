@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
@@ -13,6 +14,8 @@ import troupe.api.Tasks;
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
 public final class JobHandle {
   static final String NEEDS_LEVEL_7 = " needs release 0.7.0 on all members and feature level 7";
+  static final String TWO_START_TIMES =
+      "a run has a delay or a start time; call only one of `delay` and `at`";
 
   final Id id;
   final Tasks tasks;
@@ -24,10 +27,10 @@ public final class JobHandle {
 
   /** The optional settings of a run. */
   public static final class StartOptions {
-    private String key;
+    String key;
+    boolean allowEmpty;
+    String tenant = "";
     private Integer priority;
-    private boolean allowEmpty;
-    private String tenant = "";
     private long delayMs;
     private Instant at;
 
@@ -66,11 +69,7 @@ public final class JobHandle {
 
     /** The run starts no earlier than after this time. It needs feature level 7. */
     public StartOptions delay(Duration value) {
-      if (value.isNegative()) {
-        throw badRequest("the delay " + value + " is negative; for a time that may have passed, "
-            + "call `at`");
-      }
-      delayMs = Deadline.millisUp(value);
+      delayMs = value.isNegative() ? 0 : Deadline.millisUp(value); // That time has passed.
       return this;
     }
 
@@ -80,11 +79,45 @@ public final class JobHandle {
       return this;
     }
 
+    StartOptions copy() {
+      var copy = new StartOptions();
+      copy.key = key;
+      copy.allowEmpty = allowEmpty;
+      copy.tenant = tenant;
+      copy.priority = priority;
+      copy.delayMs = delayMs;
+      copy.at = at;
+      return copy;
+    }
+
+    String keyOrRandom() {
+      return key != null ? key : UUID.randomUUID().toString();
+    }
+
+    boolean hasTwoStartTimes() {
+      return delayMs != 0 && at != null;
+    }
+
+    /** Returns zero if there is no start time, or if it is so early that it has passed. */
+    private long startAtMs() {
+      if (at == null || !at.isAfter(Instant.EPOCH)) return 0;
+      return Deadline.millisUp(Duration.between(Instant.EPOCH, at));
+    }
+
+    /** Returns the options for a bulk call. */
+    Tasks.RunInputs toInputs(boolean isEmpty) {
+      var inputs = new Tasks.RunInputs();
+      if (priority != null) inputs.priority(priority);
+      if (allowEmpty && isEmpty) inputs.allowEmpty(true);
+      if (!tenant.isEmpty()) inputs.tenant(tenant);
+      if (delayMs != 0) inputs.delayMs(delayMs);
+      if (startAtMs() != 0) inputs.startAtMs(startAtMs());
+      return inputs;
+    }
+
     /** Fills a request, and returns its highest demand on the servers, or null. */
     private String applyTo(Tasks.StartRunParams request, boolean isEmpty) {
-      if (delayMs != 0 && at != null) {
-        throw badRequest("a run has a delay or a start time; call only one of `delay` and `at`");
-      }
+      if (hasTwoStartTimes()) throw badRequest(TWO_START_TIMES);
       String need = null;
       if (priority != null) {
         request.priority(priority);
@@ -102,8 +135,8 @@ public final class JobHandle {
         request.delayMs(delayMs);
         need = "a delay" + NEEDS_LEVEL_7;
       }
-      if (at != null && at.isAfter(Instant.EPOCH)) { // An earlier time has passed.
-        request.startAtMs(Deadline.millisUp(Duration.between(Instant.EPOCH, at)));
+      if (startAtMs() != 0) {
+        request.startAtMs(startAtMs());
         need = "a start time" + NEEDS_LEVEL_7;
       }
       return need;
@@ -174,12 +207,12 @@ public final class JobHandle {
    * the {@code key} of the exception's {@link TroupeException#problem}.
    */
   public RunHandle start(byte[] parameters, StartOptions options) {
-    RunHandle run = run(options.key != null ? options.key : UUID.randomUUID().toString());
+    RunHandle run = run(options.keyOrRandom());
     var request = new Tasks.StartRunParams().job(id.name()).key(run.key()).parameters(parameters);
     String need = options.applyTo(request, parameters != null && parameters.length == 0);
     Tasks.StartRunResult reply;
     try {
-      reply = new Tasks(monitor.transport::invoke, id.component()).startRun(request);
+      reply = sessionless().startRun(request);
     } catch (TroupeException error) {
       if (!error.isResultGone()) throw explained(error, run, need);
       reply = new Tasks.StartRunResult(run.name(), false); // The run has started.
@@ -189,7 +222,22 @@ public final class JobHandle {
       Transport.LOG.log(WARNING, "the parameters are empty, so " + run + " has the job's default "
           + "parameters; set allowEmpty for an empty value, or omit them for the default");
     }
+    if (!run.isNew && (reply.waiting() == null || reply.waiting().isEmpty())) run.warnIfCancelled();
     return run;
+  }
+
+  /**
+   * Starts a run for each input as {@code start} does, but in few calls. It keeps their order. An
+   * invalid input starts no run. A later exception has the runs that have {@link
+   * TroupeException#started}, and those {@link TroupeException#inDoubt}.
+   */
+  public List<RunHandle> startMany(Iterable<RunInput> inputs) {
+    return new BulkStart(this).start(inputs);
+  }
+
+  /** Its calls have their whole timeout, also if the session is lost. */
+  Tasks sessionless() {
+    return new Tasks(monitor.transport::invoke, id.component());
   }
 
   private static TroupeException explained(TroupeException error, RunHandle run, String need) {

@@ -17,6 +17,10 @@ public final class JobOptions {
   private int backlog = 100_000;
   private Integer maxAttempts;
   private Duration backoff;
+  private Duration maxBackoff;
+  private String pool;
+  private boolean uniqueKeys;
+  private Tasks.FailureAction onFailure;
   private Duration timeout = Duration.ZERO;
   private Duration totalTimeout = Duration.ZERO;
   private BiConsumer<Tasks.Job, Tasks.Task> customizer = (job, task) -> {};
@@ -48,6 +52,30 @@ public final class JobOptions {
     return this;
   }
 
+  /** Each retry doubles the bound of the pause up to this; by default a minute. */
+  public JobOptions maxBackoff(Duration value) {
+    maxBackoff = checked("maxBackoff", value);
+    return this;
+  }
+
+  /** Makes the task count against the limit that {@code troupe tasks pool} sets. */
+  public JobOptions pool(String name) {
+    pool = name;
+    return this;
+  }
+
+  /** Keeps a key from starting a second run for 30 days. */
+  public JobOptions uniqueKeys(boolean value) {
+    uniqueKeys = value;
+    return this;
+  }
+
+  /** Says where a failed run is announced, as in {@code new FailureAction().queue("failures")}. */
+  public JobOptions onFailure(Tasks.FailureAction action) {
+    onFailure = action;
+    return this;
+  }
+
   /** Sets how many runs can be active at once; by default 3,000. */
   public JobOptions maxActive(int value) {
     maxActive = value;
@@ -76,7 +104,11 @@ public final class JobOptions {
         .totalTimeoutMs(Deadline.millisUp(totalTimeout));
     if (maxAttempts != null) task.maxAttempts(maxAttempts);
     if (backoff != null) task.backoffMs(Deadline.millisUp(backoff));
+    if (maxBackoff != null) task.maxBackoffMs(Deadline.millisUp(maxBackoff));
+    if (pool != null) task.pool(pool);
     var job = new Tasks.Job().name(name).tasks(List.of(task)).maxActive(maxActive).backlog(backlog);
+    if (uniqueKeys) job.uniqueKeys(true);
+    if (onFailure != null) job.onFailure(onFailure);
     customizer.accept(job, task);
     warnOfCappedDurations(name, task);
     return job;
@@ -92,7 +124,6 @@ public final class JobOptions {
     long limit = fields.maxBackoffMs() == null ? DEFAULT_MAX_BACKOFF_MS : fields.maxBackoffMs();
     if (fields.backoffMs() <= limit) return;
     Transport.LOG.log(WARNING, "job " + name + " has a backoff of " + fields.backoffMs()
-        + " ms, but its retries wait at most " + limit + " ms; raise the task's maxBackoffMs in "
-        + "customize");
+        + " ms, but its retries wait at most " + limit + " ms; raise maxBackoff");
   }
 }

@@ -15,7 +15,7 @@ final class OwnJob {
   static final ThreadLocal<Names> TASK = ThreadLocal.withInitial(OwnJob::fromEnvironment);
 
   private static final Pattern METHODS =
-      Pattern.compile("/v1/recipes/[^/]+/(start_run|rerun|control)");
+      Pattern.compile("/v1/recipes/[^/]+/(start_runs?|rerun|control)");
   private static final Set<String> REPAIRS = Set.of("rerun", "skip_task", "mark_success");
 
   /** Both are null outside a task. */
@@ -60,6 +60,7 @@ final class OwnJob {
         || !REPAIRS.contains(fields.path("action").asText("rerun"))) {
       return List.of();
     }
+    if (call.target().endsWith("/start_runs")) return List.of("from_task");
     return call.target().endsWith("/start_run") ? List.of("from_task", "now") : List.of("now");
   }
 

@@ -1,5 +1,7 @@
 package troupe;
 
+import static java.lang.System.Logger.Level.DEBUG;
+import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.MessageDigest;
@@ -143,6 +145,25 @@ public final class RunHandle {
           .job(job.id.name()).run(name()));
     } catch (TroupeException.NoNode missingOrArchived) {
       describe();
+    }
+  }
+
+  /** Deletes the run with its results, and stops its tasks. Its key can then start a run. */
+  public void delete() {
+    job.tasks.control(new Tasks.ControlParams().action(Tasks.ControlParamsAction.DELETE_RUN)
+        .job(job.id.name()).run(name()));
+  }
+
+  /** The start has succeeded, so a failure of this read is no error. */
+  void warnIfCancelled() {
+    try {
+      var summary = job.sessionless()
+          .describeRun(new Tasks.DescribeRunParams().job(job.id.name()).run(name())).summary();
+      if (summary == null || summary.state() != RunFactsState.CANCELLED) return;
+      Transport.LOG.log(WARNING, this + " was cancelled, and its key starts no other run; call the "
+          + "run's delete() first, or use another key");
+    } catch (TroupeException error) {
+      Transport.LOG.log(DEBUG, "the state of " + this + " is unknown", error);
     }
   }
 

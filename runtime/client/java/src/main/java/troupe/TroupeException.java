@@ -3,6 +3,7 @@ package troupe;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 
 /** The base of all errors. {@link #code} is the HTTP API's error code, or a recipe's own. */
@@ -12,6 +13,9 @@ public class TroupeException extends RuntimeException {
 
   private final String code;
   private Map<String, Object> problem = Map.of();
+  private String progress = "";
+  private transient List<RunHandle> started;
+  private transient List<RunHandle> inDoubt;
 
   TroupeException(String code, String detail) {
     super(detail != null && detail.startsWith(code + ": ") ? detail : code + ": " + detail);
@@ -31,6 +35,28 @@ public class TroupeException extends RuntimeException {
   /** Returns the HTTP status, or 0 if the error is the client's own. */
   public int status() {
     return problem.get("status") instanceof Number status ? status.intValue() : 0;
+  }
+
+  /** From {@link JobHandle#startMany}: the runs of the first inputs, which have started. */
+  public List<RunHandle> started() {
+    return started == null ? List.of() : started;
+  }
+
+  /** From {@link JobHandle#startMany}: the runs of the next inputs, which may have started. */
+  public List<RunHandle> inDoubt() {
+    return inDoubt == null ? List.of() : inDoubt;
+  }
+
+  @Override
+  public String getMessage() {
+    return super.getMessage() + progress;
+  }
+
+  TroupeException withProgress(List<RunHandle> started, List<RunHandle> inDoubt, String text) {
+    this.started = started;
+    this.inDoubt = inDoubt;
+    progress = " (" + text + ")";
+    return this;
   }
 
   /** Returns the exception for an {@code application/problem+json} document. */

@@ -1,0 +1,136 @@
+#!/usr/bin/python3
+"""What `start_many` does only in Python. test/clients/libraries has the cases of all libraries."""
+
+import asyncio
+import datetime
+import signal
+import threading
+import uuid
+from collections.abc import Iterator
+from typing import Any
+
+from support.case import Worker, main
+from support.python_package import PythonCase, aio, troupe
+from support.servers import wait_until
+
+
+class StartMany(PythonCase):
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.job = self.client.job(self._testMethodName[:60]).define()
+
+    def describe(self, run: Any) -> Any:
+        return self.client.recipe("tasks").describe_run(job=run.job, run=run.name)
+
+    def test_items_keys_and_tenants_are_those_of_start(self) -> None:
+        def parcels() -> Iterator[dict[str, Any]]:
+            parcel: dict[str, Any] = {}
+            for parcel["id"], parcel["to"] in enumerate(("zoë", 'a"\\\n', None)):
+                yield parcel  # The generator changes one dict.
+
+        keys = [42, uuid.UUID(int=7), 'order "📦"\\\n']
+        runs = self.job.start_many(parcels(), key=lambda parcel: keys[parcel["id"]],
+                                   tenant=lambda parcel: parcel["to"])
+        other = self.client.job("one-by-one").define()
+        for run, key, parcel in zip(runs, keys, parcels(), strict=True):
+            single = other.start(parcel, key=key, tenant=parcel["to"])
+            self.assertEqual((type(run), run.key, run.name, run.is_new),
+                             (troupe.Run, single.key, single.name, True))
+            found, expected = self.describe(run), self.describe(single)
+            self.assertEqual((found["parameters"], found["summary"]["tenant"]),
+                             (expected["parameters"], expected["summary"]["tenant"]))
+
+    def test_options_apply_to_every_run(self) -> None:
+        at = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
+        at += datetime.timedelta(days=1)
+        runs = self.job.start_many([b"\xff", None], tenant=7, at=at)
+        self.assertEqual([(each["due_ms"], each["tenant"]) for each in
+                          (self.describe(run)["summary"] for run in runs)],
+                         [(at.timestamp() * 1000, "7")] * 2)
+        self.assertEqual(self.job.start_many([]), [])
+
+    def test_mistakes_start_no_run(self) -> None:
+        for items in ({"id": 1}, "parcel", b"parcel"):
+            self.assertRaisesRegex(TypeError, "one item for each run", self.job.start_many, items)
+        for key in ("order:17", ["a", "b"]):
+            self.assertRaisesRegex(TypeError, "its own key", self.job.start_many, [1, 2], key=key)
+        self.assertRaises(KeyError, self.job.start_many, [{"id": 1}, {}], key=lambda x: x["id"])
+        self.assertRaisesRegex(TypeError, "item 1 is invalid: a key must be .* not NoneType",
+                               self.job.start_many, [{"id": 1}, {}], key=lambda x: x.get("id"))
+        self.assertRaisesRegex(TypeError, "item 2 is invalid: .* not JSON serializable",
+                               self.job.start_many, [1, 2, {3}])
+        self.assertRaisesRegex(ValueError, "item 1 is invalid", self.job.start_many, ["", "\ud800"])
+        self.assertRaisesRegex(troupe.Error, "priority", self.job.start_many, [1], priority=10)
+        self.assertEqual(self.client.recipe("tasks").list_runs(job=self.job.name)["runs"], [])
+
+    def test_a_lazy_job_is_defined_if_it_is_missing(self) -> None:
+        runs = self.client.job("lazy").define(lazy=True).start_many(range(3), key=str)
+        self.assertEqual([self.describe(run)["parameters"] for run in runs], ["0", "1", "2"])
+
+    def check_interruption(self, error: Any, log: list[str]) -> None:
+        self.assertEqual((error.started, error.in_doubt[0].key), ([], "0"))
+        self.assertIn("start_many was interrupted; 0 of 3 runs", log[0])
+        self.assertFalse(self.job.start_many(range(3), key=str)[0].is_new)
+
+    def has_first_run(self) -> bool:
+        return bool(self.client.recipe("tasks").list_runs(job=self.job.name)["runs"])
+
+    def test_a_keyboard_interrupt_names_the_runs_in_doubt(self) -> None:
+        def interrupt() -> None:
+            wait_until(self.has_first_run, "the first run")
+            signal.pthread_kill(thread, signal.SIGINT)
+
+        self.addCleanup(signal.signal, signal.SIGINT,
+                        signal.signal(signal.SIGINT, signal.default_int_handler))
+        proxy, thread = self.proxy(), threading.get_ident()
+        job = self.connect(proxy.url, timeout=60).job(self.job.name).define()
+        proxy.answering.clear()
+        with self.assertLogs("troupe") as log, self.assertRaises(KeyboardInterrupt) as caught:
+            interrupter = Worker(interrupt)
+            job.start_many(range(3), key=str)
+        proxy.answering.set()
+        interrupter.finish()
+        self.check_interruption(caught.exception, log.output)
+
+    def test_a_cancellation_names_the_runs_in_doubt(self) -> None:
+        async def start(job: Any) -> None:
+            try:
+                await job.start_many(range(3), key=str)
+            except asyncio.CancelledError as error:
+                errors.append(error)
+                raise
+
+        async def cancel() -> None:
+            async with aio.connect(proxy.url, timeout=60) as client:
+                job = await client.job(self.job.name).define()
+                proxy.answering.clear()
+                task = asyncio.create_task(start(job))
+                await asyncio.to_thread(wait_until, self.has_first_run, "the first run")
+                task.cancel()
+                await asyncio.wait([task])
+                proxy.answering.set()
+                self.assertTrue(task.cancelled())
+
+        errors: list[BaseException] = []
+        proxy = self.proxy()
+        with self.assertLogs("troupe") as log:
+            asyncio.run(cancel())
+        self.check_interruption(errors[0], log.output)
+
+    def test_the_event_loop_runs_while_many_items_are_encoded(self) -> None:
+        def items() -> Iterator[int]:
+            asyncio.get_running_loop().call_soon(has_run.set)
+            yield from range(2000)
+            raise LookupError(has_run.is_set())
+
+        async def start() -> None:
+            async with aio.connect(self.url) as client:
+                await client.job(self.job.name).start_many(items())
+
+        has_run = threading.Event()
+        self.assertRaisesRegex(LookupError, "True", asyncio.run, start())
+
+
+if __name__ == "__main__":
+    main()
