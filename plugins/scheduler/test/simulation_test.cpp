@@ -113,7 +113,7 @@ TEST_CASE("calls that make no sense are refused, and nothing else suffers", "[si
     const auto answer = w.ask([&](const auto& at) { return w.calls.garbage(at, method); });
     CHECK(answer.error == error_code::bad_arguments);
   }
-  CHECK(w.ask([&](const auto& at) { return w.calls.garbage(at, 25); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.garbage(at, 26); }).error ==
         error_code::unimplemented);
   job_definition job;
   job.name = "j";
