@@ -47,6 +47,13 @@ TEST_CASE("job file: what is shown is what was written", "[cli]") {
   REQUIRE(show_job(read_job_file("again", shown.dump()).jobs.at(0).job) == shown);
 }
 
+TEST_CASE("job file: a count may have a fraction of zero", "[cli]") {
+  const auto made = read_job_file("job", "{ name: j, max_active: 50.0, tasks: [ { name: a } ] }");
+  REQUIRE(made.errors.empty());
+  CHECK(show_job(made.jobs.at(0).job)["mostActive"] == 50);
+  CHECK_THAT(errors_of("{ name: j, max_active: 50.5 }"), Catch::Contains("not a whole number"));
+}
+
 TEST_CASE("job file: what does not fit is said with its place", "[cli]") {
   using Catch::Contains;
   REQUIRE_THAT(errors_of("name: [ a ]\n"), Contains("expected a single value, found a list"));

@@ -72,7 +72,7 @@ parsed<sdk::address> parse_address(std::string_view text) {
     return no_address(text);
   }
   const auto number = parse_integer(port);
-  if (!number.value || *number.value < 0 || *number.value > 65535) {
+  if (!number.value || *number.value < 0 || *number.value > 65535 || port.find('.') < port.size()) {
     return complaint{quoted(port) + " is not a port",
                      "write a number from 0 to 65535, without leading zeros"};
   }

@@ -69,6 +69,10 @@ parsed<bool> parse_boolean(std::string_view text) {
 
 parsed<std::int64_t> parse_integer(std::string_view text) {
   auto digits = text;
+  // Programs that write YAML or JSON often have only floating-point numbers.
+  if (const auto last = text.find_last_not_of('0'); text.ends_with('0') && last < text.size()) {
+    if (text[last] == '.') digits = text.substr(0, last);
+  }
   const bool negative = digits.starts_with('-');
   if (negative) digits.remove_prefix(1);
   if (digits.empty() || !std::all_of(digits.begin(), digits.end(), is_digit)) {

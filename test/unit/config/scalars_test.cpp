@@ -49,8 +49,12 @@ TEST_CASE("integers are decimal only", "[config]") {
   CHECK(parse_integer("-12").value == -12);
   CHECK(parse_integer("9223372036854775807").value == std::numeric_limits<std::int64_t>::max());
   CHECK(parse_integer("-9223372036854775808").value == std::numeric_limits<std::int64_t>::min());
+  CHECK(parse_integer("50.0").value == 50);
+  CHECK(parse_integer("-100.000").value == -100);
+  for (const auto* fraction : {"3.", ".0", "-.0", "3.50", "3.01", "3.0.0", "03.0"})
+    CHECK_FALSE(parse_integer(fraction).value);
   for (const auto* wrong : {"", "-", "+1", "010", "-010", "00", "0x10", "0o7", "1e3", "1_000",
-                            "1,000", "3.0", " 3", "3 ", "9223372036854775808", "ten"}) {
+                            "1,000", "3.5", " 3", "3 ", "9223372036854775808", "ten"}) {
     INFO(wrong);
     CHECK_FALSE(parse_integer(wrong).value);
   }

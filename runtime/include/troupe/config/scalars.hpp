@@ -32,7 +32,7 @@ struct parsed {
 /// `true` or `false`, also capitalized or in upper case.
 parsed<bool> parse_boolean(std::string_view text);
 
-/// Decimal digits with an optional minus sign, no leading zeros.
+/// Decimal digits with an optional minus sign, no leading zeros. `50.0` is 50.
 parsed<std::int64_t> parse_integer(std::string_view text);
 
 /// `read_size` of troupe/base/quantities.hpp; the unit is required.

@@ -12,6 +12,6 @@ components:
   a7: { type: tree.znode, max_nodes: 2000000000 }
   a8: { type: tree.znode, max_nodes: 99999999999999999999 }
   a9: { type: tree.znode, max_nodes: ten }
-  a10: { type: tree.znode, max_nodes: 3.0 }
+  a10: { type: tree.znode, max_nodes: 3.5 }
   a11: { type: tree.znode, max_nodes: +3 }
   a12: { type: tree.znode, max_nodes: true }
