@@ -94,6 +94,7 @@ class Logins(TeamCase):
             shown, errors = self.identities("--name=billing-1", *options, **variables,
                                             TROUPE_SECURITY_DIR=self.server.keys)
             self.assertNotRegex(shown, "CN=admin|billing")
+            self.assertIn("does not inherit its worker's token; pass one with --token-file", shown)
             self.assertRegex(errors, 'warning: tasks can read the key ".*keys/admin-key.pem"')
 
     def test_a_worker_with_a_certificate_hides_the_others(self):

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <iostream>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include <troupe/base/login_policy.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/session.hpp>
 
@@ -94,7 +96,10 @@ std::string rejection_text(const client::settings& connection, const std::string
                              : std::ranges::any_of(connection.credentials, is_token)
                                  ? ". Check the token in TROUPE_AUTH_TOKEN, --token-file or --auth"
                                  : "";
-  return "cannot open a session: " + harmless(reason) + (is_about_token ? remedy : "");
+  const auto text = "cannot open a session: " + harmless(reason);
+  if (reason.find(authentication_required) != std::string::npos && std::getenv("TROUPE_WORKER"))
+    return text + ". A task does not inherit its worker's token; pass one with --token-file";
+  return text + (is_about_token ? remedy : "");
 }
 
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
