@@ -263,8 +263,12 @@ int retarget_rollout(recipe_client& client, const arguments& given) {
 }
 
 int promote_rollout(recipe_client& client, const arguments& given) {
-  return print_revision(client,
-                        client.call("promote", {{"key", given.key}, {"revision", given.revision}}));
+  const auto left = unconfirmed_leavers(client, given.key);  // The promotion forgets them.
+  const auto results = client.call("promote", {{"key", given.key}, {"revision", given.revision}});
+  if (!left.empty())
+    client.at.err << "troupe: warning: these subscribers got the value, and left without "
+                  << "confirming it: " << cli::harmless(left) << '\n';
+  return print_revision(client, results);
 }
 
 int abort_rollout(recipe_client& client, const arguments& given) {

@@ -1,5 +1,6 @@
 #include "rollout_target.hpp"
 
+#include <algorithm>
 #include <ostream>
 
 namespace configuration {
@@ -46,6 +47,20 @@ int retarget_key(cli::recipe_client& client, const std::string& key, std::int64_
   if (options.has_percent != options.has_label)
     keep_current(client, options.has_percent ? "label" : "percent", params);
   return client.print(client.call("retarget", params), "");
+}
+
+std::string unconfirmed_leavers(cli::recipe_client& client, const std::string& key) try {
+  constexpr std::size_t max_named = 5;
+  const auto left =
+      client.call("status", {{"key", key}}).value("left_unconfirmed", cli::json_value::array());
+  std::string names;
+  for (std::size_t i = 0; i < std::min(left.size(), max_named); ++i)
+    names += (i == 0 ? "" : ", ") + left[i].get<std::string>();
+  if (left.size() > max_named) names += " and " + std::to_string(left.size() - max_named) + " more";
+  return names;
+} catch (const cli::recipe_refusal& refusal) {
+  if (refusal.error != troupe::error_code::no_auth) throw;
+  return {};  // A promotion needs no permission to read.
 }
 
 }  // namespace configuration

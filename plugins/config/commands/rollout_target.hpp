@@ -1,4 +1,4 @@
-/// The options `--percent` and `--label` of a rollout.
+/// The subscribers that a rollout targets, with the options `--percent` and `--label`.
 #pragma once
 
 #include <cstdint>
@@ -20,5 +20,8 @@ void add_target_options(troupe::cli::command_spec& command, target_options& opti
 /// than zero must be the staged one.
 int retarget_key(troupe::cli::recipe_client& client, const std::string& key, std::int64_t revision,
                  const target_options& options);
+
+/// Names the first subscribers that got the staged value, and left without confirming it.
+std::string unconfirmed_leavers(troupe::cli::recipe_client& client, const std::string& key);
 
 }  // namespace configuration
