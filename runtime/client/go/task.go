@@ -213,7 +213,7 @@ func (t *Task) releaseSlot() {
 func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksReport, bool) {
 	if err := t.readInputs(); err != nil {
 		t.releaseSlot()
-		t.worker.client.options.Logf("troupe: task %s failed: %v", t.Name, err)
+		t.worker.client.options.Logf("troupe: task %s failed: %v", t.logName(), err)
 		return t.failure(&TaskError{Class: "missing_secret", Err: err}), false
 	}
 	running, stop := context.WithCancel(t.worker.ctx)

@@ -55,9 +55,17 @@ func (t *Task) applyLimits(report *api.TasksReport) error {
 	return t.tooLarge(fmt.Sprintf("the result has %d bytes; at most %d", len(report.Output), maxResultBytes))
 }
 
+// logName adds the run's key if the run's name is the hash of that key.
+func (t *Task) logName() string {
+	if t.Key == "" || t.Run == "k-"+t.Key {
+		return t.Name
+	}
+	return fmt.Sprintf("%s (key %q)", t.Name, t.Key)
+}
+
 func (t *Task) tooLarge(excess string) error {
 	err := errors.New(excess + " are allowed, so store the data elsewhere and return its location")
-	t.worker.client.options.Logf("troupe: task %s failed: %v", t.Name, err)
+	t.worker.client.options.Logf("troupe: task %s failed: %v", t.logName(), err)
 	return &TaskError{Class: "result-too-large", Permanent: true, Err: err}
 }
 

@@ -81,6 +81,23 @@ class JobFunctions(HandleCase):
             worker.stop()
         self.play(scenario)
 
+    def test_the_log_of_a_failure_has_the_key(self) -> None:
+        def scenario(job: Job) -> None:
+            if job.language == "cpp":  # A pool does not log a task's failure.
+                return
+            define(job, max_attempts=1)
+            job.send("is_new", "order:17", data="").result()
+            worker = job.work()
+            worker.next("task")
+            if job.language == "go":  # It logs only the failures that the handler has not seen.
+                worker.finish("x" * 70_000)
+            else:
+                worker.finish("no luck", fail=True)
+            self.assertEqual(job.send("wait", "order:17").result(), "failed")
+            self.assertRegex(job.driver.log_tail(), r"task \S+ \(key .order:17.\) failed")
+            worker.stop()
+        self.play(scenario)
+
     def test_a_run_says_why_it_waits(self) -> None:
         def scenario(job: Job) -> None:
             define(job)

@@ -28,6 +28,8 @@ class Outcomes:
     def __init__(self, task: Task) -> None:
         self._task = task
         self._name = task._assignment["name"]
+        if task.key and not task.run.startswith("k-"):  # The run's name is a hash.
+            self._name += f" (key {task.key!r})"
         self._log = task.log
         self._mask = task.log._mask
 

@@ -231,7 +231,7 @@ final class Attempt implements Runnable {
       task.secrets = Secrets.read(worker.secretsDir, assignment.secrets());
       return true;
     } catch (IOException error) {
-      Transport.LOG.log(WARNING, "task " + assignment.name() + " failed: " + error.getMessage());
+      Transport.LOG.log(WARNING, "task " + logName() + " failed: " + error.getMessage());
       outcome = failure("missing_secret", error.getMessage());
       return false;
     }
@@ -300,7 +300,7 @@ final class Attempt implements Runnable {
   }
 
   private Tasks.Report permanentFailure(String errorClass, String message) {
-    Transport.LOG.log(WARNING, "task " + assignment.name() + " failed: " + message);
+    Transport.LOG.log(WARNING, "task " + logName() + " failed: " + message);
     logRemark(message);
     return failure(errorClass, message).retry(false);
   }
@@ -315,12 +315,21 @@ final class Attempt implements Runnable {
     log.write(bytes, 0, bytes.length);
   }
 
+  /** Adds the run's key if the run's name is the hash of that key. */
+  private String logName() {
+    var details = task.details;
+    if (details == null || details.key().isEmpty() || assignment.run().startsWith("k-")) {
+      return assignment.name();
+    }
+    return assignment.name() + " (key \"" + details.key().replaceAll("\\p{Cc}", "?") + "\")";
+  }
+
   private void logFailure(Throwable error) {
     var trace = new StringWriter();
     error.printStackTrace(new PrintWriter(trace));
     byte[] bytes = trace.toString().getBytes(UTF_8);
     log.write(bytes, 0, bytes.length); // The handler may have closed its PrintStream.
-    String message = "task " + assignment.name() + " failed";
+    String message = "task " + logName() + " failed";
     if (assignment.secrets().isEmpty()) {
       Transport.LOG.log(WARNING, message, error);
     } else { // The logger would print the exception unmasked.
