@@ -48,6 +48,9 @@ sections:
       action: Run `troupe tasks rerun JOB RUN --task TASK`.
     scheduler_job_not_compacted:
       meaning: The scheduler could not archive runs, and retries.
+    scheduler_job_redefined:
+      meaning: >-
+        A job has a new revision. `changes` has the changed keys, with the old and new values of those that cannot hold a secret.
     scheduler_job_unreadable:
       meaning: A new leader cannot read a job or lacks its time zone.
       action: Define the job again, or install the zone.

@@ -56,13 +56,15 @@ interface Scheduler {
   # `force` includes the fire times whose history was evicted or lost in a restore; they may have run.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
-              priority :Int32, now :Bool $Recipe.addedIn(5))
+              priority :Int32, now :Bool $Recipe.addedIn(5), allHeld :Bool $Recipe.addedIn(8))
           -> (tasks :UInt32, waiting :Text $Recipe.addedIn(5),
               followers :List(Text) $Recipe.addedIn(5)) $Recipe.sessionless;
   # Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the action
   # does not need them. Returns the number of affected tasks, after the last batch of a large run.
   # For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
   # For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
+  # `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
+  # with `all_held` those that were in line or postponed too.
 
   setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ()
       $Recipe.sessionless;
@@ -103,13 +105,16 @@ interface Scheduler {
                fromMs :Int64 $Recipe.timestamp,
                untilMs :Int64 = 9223372036854775807 $Recipe.timestamp, limit :UInt32 = 100,
                after :Text, skipHistory :Bool $Recipe.addedIn(6),
-               newestFirst :Bool $Recipe.addedIn(7), backlog :Bool $Recipe.addedIn(7))
+               newestFirst :Bool $Recipe.addedIn(7), backlog :Bool $Recipe.addedIn(7),
+               tenant :Text $Recipe.addedIn(8), withoutTenant :Bool $Recipe.addedIn(8))
       -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
   # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
   # newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
   # to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
   # release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists the runs
-  # in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
+  # in one job's backlog instead, which are otherwise omitted. Both need feature level 7. `tenant` or
+  # `without_tenant` selects some of the backlog's runs; a page can then be empty although it is not
+  # the last. These two need release 0.8.0.
 
   runOnce @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, slot :Int64)
           -> (mine :Bool, newest :Int64) $Recipe.needsSession;
@@ -660,6 +665,8 @@ struct TriggerRecord {
   postponed @35 :UInt32;        # The active runs that wait in the backlog's index. Needs level 8.
   dueLanes @36 :UInt32;         # The lanes in which such a run waits for its turn.
   deletion @37 :BacklogDeletion;  # Absent unless deleted runs are still stored. Needs level 8.
+  heldInLine @38 :UInt32;       # The backlog's runs with `wasInLine`. An older leader drops it.
+  heldFromSequence @39 :UInt64;  # With `heldFrom`, the first run that `keepsLine` has not examined.
 
   struct Stop {
     job @0 :Text;               # The hash of the job's name.
@@ -683,6 +690,7 @@ struct BacklogRecord {
   restoredAt @11 :Int64;        # Elapsed time.
   bytes @12 :UInt64;            # The approximate size of all runs.
   repairedLast @13 :Bool;       # A repair of `rerun_failed` has taken the last place.
+  keepsLine @14 :Bool;          # The decision has no `heldUntil`, and spares runs with `wasInLine`.
 }
 
 struct BacklogDeletion {
@@ -710,6 +718,7 @@ struct BacklogRun {
   key @9 :Text;                 # Only if the run's name is a hash.
   user @10 :Text;
   startId @11 :UInt64;          # As in `RunRecord`.
+  wasInLine @12 :Bool;          # The run is held, and did not wait for a start time.
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first

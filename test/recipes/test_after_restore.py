@@ -116,18 +116,23 @@ class AfterRestore(CommandCase):
         self.restore("saved --replace --run-missed")
         wait_until(lambda: self.runs("pay") >= {first, second, third}, "the missed runs")
 
-    def test_dismissing_all_fire_times_keeps_a_held_backlog(self):
+    def test_dismissing_all_cancels_booked_runs_and_keeps_those_in_line(self):
         self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s", max_active=1,
                     backlog=5)
         self.addCleanup(self.troupe, "tasks", "delete", "bill", "--force")
         for key in "abc":
             self.troupe("tasks", "run", "bill", "--key", key)
+        self.troupe("tasks", "run", "bill", "--key", "booked", "--in", "3s")
         self.back_up()
+        was_booked = "its start time" in self.troupe("tasks", "explain", "bill", "booked").stdout
         saved = time.time()
-        wait_until(lambda: time.time() > saved + 1, "a fire time in the lost interval")
+        wait_until(lambda: time.time() > saved + 3, "both times in the lost interval")
         self.restore()
         wait_until(lambda: ", and " in self.held_finding(), "both kinds of held work", poll_s=0.2)
-        self.assertRegex(self.troupe("tasks", "dismiss", "--all").stderr, "keeps . held runs")
+        dismissal = self.troupe("tasks", "dismiss", "--all").stderr
+        self.assertRegex(dismissal, "keeps . held runs")
+        if was_booked:  # A slow backup may already have the run in line.
+            self.assertIn("cancelled 1 held run\n", dismissal)
         explanation = self.troupe("tasks", "explain", "bill").stdout
         self.assertNotIn("it is held", explanation)
         self.assertRegex(explanation, "backlog: . runs held")

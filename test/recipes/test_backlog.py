@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A job's backlog on a real server: bursts, start times, tenants, limits and restores."""
 
+import json
 import re
 import time
 from typing import Any
@@ -209,6 +210,11 @@ class Deletion(BacklogCase):
         job.start("plain").ok()
         self.api.call("tasks", "await_runs", waiter="w", reset=True,
                       add=[{"job": "mistake", "run": "k-899"}]).ok()
+        for tenant, keys in (("beta", ["other"]), ("", ["plain"]), ("typo", [])):
+            listed = self.troupe("--json", "tasks", "runs", "mistake", "--backlog", "--tenant",
+                                 tenant).stdout
+            self.assertEqual([run["key"] for run in json.loads(listed)["runs"]], keys)
+        self.assertEqual(self.api.call("tasks", "list_runs", job="mistake", tenant="a").status, 400)
         delete = ("tasks", "delete", "mistake", "--backlog")
         self.assertEqual(self.troupe(*delete, "--tenant", "acme").stdout, "899\n")
         self.assertEqual((job.backlog()["runs"], job.backlog().get("deleting", 0)), (2, 0))

@@ -68,6 +68,16 @@ class JobFailures(MessagingCase):
         self.assertNotIn('task=""', self.server.log())
         wait_until(lambda: self.name in json.dumps(self.http.json("/health")), "the finding")
 
+    def test_the_logs_show_the_key_of_a_failed_run(self) -> None:
+        self.define(self.name, FAILING)
+        worker = self.background("worker", "--shell", "--job", self.name)
+        self.troupe("tasks", "run", self.name, "--key", "order:17")
+        while " failed " not in (line := self.line_of(worker)):
+            self.assertTrue(line)
+        self.assertIn('attempt 1 (key "order:17"): ', line)
+        event = f'scheduler_run_failed .*job={self.name} run=h-\\w+ key="?order:17'
+        wait_until(lambda: re.search(event, self.server.log()), "the server's event")
+
     def test_a_dead_letter_goes_to_the_corrected_action(self):
         self.receiver.answer = lambda event: 500
         self.fail_once(webhook=self.receiver.url)

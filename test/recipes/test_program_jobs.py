@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import re
 import tempfile
 from typing import Any
 
@@ -43,6 +44,11 @@ class Define(ProgramCase):
         revisions = [self.define("rolling", attempts).ok().json["revision"]
                      for attempts in (3, 3, 5, 3, 5, 5)]
         self.assertEqual(revisions, [1, 1, 2, 3, 4, 4])
+        wait_until(lambda: "job=rolling revision=4" in self.server.log(), "the last event")
+        self.assertEqual(
+            re.findall(r'scheduler_job_redefined .*job=rolling revision=(\d) user=(\w+) '
+                       r'changes="task main: max_attempts: (.*)"', self.server.log()),
+            [("2", "root", "3 -> 5"), ("3", "root", "5 -> 3"), ("4", "root", "3 -> 5")])
 
     def test_an_operators_change_stays_until_the_job_is_handed_over(self) -> None:
         self.define("tuned", 3).ok()

@@ -34,7 +34,9 @@ void put(const backlog_record& record, wire::BacklogRecord::Builder to) {
   to.setLastTurn(data_of(record.last_turn));
   to.setOvertook(record.overtook);
   to.setHeldFrom(record.decided.from);
-  to.setHeldUntil(record.decided.until);
+  // A leader of release 0.7 would cancel all held runs, so it must find no decision.
+  to.setHeldUntil(record.decided.keeps_line ? 0 : record.decided.until);
+  to.setKeepsLine(record.decided.keeps_line);
   to.setDismissesHeld(record.decided.dismisses);
   to.setRestoreEpoch(record.restore_epoch);
   to.setRestored(record.restored);
@@ -50,7 +52,9 @@ backlog_record backlog_of(wire::BacklogRecord::Reader from) {
           .sequence = from.getSequence(),
           .last_turn = string_of(from.getLastTurn()),
           .overtook = from.getOvertook(),
-          .decided = {from.getHeldFrom(), from.getHeldUntil(), from.getDismissesHeld()},
+          .decided = {from.getHeldFrom(),
+                      from.getKeepsLine() ? held_decision::end_of_time : from.getHeldUntil(),
+                      from.getDismissesHeld(), from.getKeepsLine()},
           .restore_epoch = from.getRestoreEpoch(),
           .restored = from.getRestored(),
           .restored_at = from.getRestoredAt(),
@@ -90,6 +94,7 @@ troupe::blob encode(const backlog_run& run) {
     root.setPriority(static_cast<std::int8_t>(run.inputs.priority));
     root.setRank(static_cast<std::uint8_t>(run.rank));
     root.setIsDate(run.is_date);
+    root.setWasInLine(run.was_in_line);
     root.setAllowEmpty(run.inputs.allow_empty);
     if (!run.inputs.parameters.empty()) root.setParameters(data_of(run.inputs.parameters));
     if (!run.inputs.tenant.empty()) root.setTenant(text_of(run.inputs.tenant));
@@ -105,6 +110,7 @@ bool decode(std::string_view bytes, backlog_run& to) {
     to.inputs.priority = std::int32_t{root.getPriority()};
     to.rank = root.getRank();
     to.is_date = root.getIsDate();
+    to.was_in_line = root.getWasInLine();
     to.inputs.allow_empty = root.getAllowEmpty();
     to.inputs.parameters = string_of(root.getParameters());
     to.inputs.tenant = string_of(root.getTenant());

@@ -77,7 +77,9 @@ troupe::blob encode(const trigger_record& record) {
     const bool has_level_7 = record.deferred != 0 || record.backlog != backlog_record{};
     const bool has_deletion = !record.deletion.cutoffs.empty();
     const bool has_level_8 = record.backlog.postponed != 0;
-    const auto [words, pointers] = has_level_8 ? std::pair{20U, 9U}
+    const bool has_held_line = record.backlog.held_in_line > 0 || record.backlog.decided.keeps_line;
+    const auto [words, pointers] = has_deletion  ? std::pair{20U, 10U}
+                                   : has_level_8 ? std::pair{20U, 9U}
                                    : has_level_7 ? std::pair{19U, 9U}
                                    : has_incidents ? std::pair{19U, 8U}
                                    : has_level_6 ? std::pair{16U, 8U}
@@ -85,7 +87,11 @@ troupe::blob encode(const trigger_record& record) {
                                    : is_newest   ? std::pair{14U, 6U}
                                    : is_extended ? std::pair{13U, 5U}
                                                  : std::pair{5U, 4U};
-    auto root = init_record<wire::TriggerRecord>(pointer, has_deletion, words, pointers);
+    auto root = init_record<wire::TriggerRecord>(pointer, has_held_line, words, pointers);
+    if (has_held_line) {
+      root.setHeldInLine(record.backlog.held_in_line);
+      root.setHeldFromSequence(record.backlog.decided.from_sequence);
+    }
     if (has_deletion) put(record.deletion, root.initDeletion());
     if (has_level_8) {
       root.setPostponed(record.backlog.postponed);
@@ -168,6 +174,8 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.backlog = backlog_of(root.getBacklog());
     to.backlog.postponed = root.getPostponed();
     to.backlog.due_lanes = root.getDueLanes();
+    to.backlog.held_in_line = root.getHeldInLine();
+    to.backlog.decided.from_sequence = root.getHeldFromSequence();
     if (root.hasDeletion()) to.deletion = deletion_of(root.getDeletion());
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();

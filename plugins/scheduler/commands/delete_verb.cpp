@@ -12,8 +12,8 @@ namespace {
 int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto reply =
       door.call_if_supported(tasks::delete_backlog{.job = wish.on.job,
-                                                   .tenant = wish.deleted_tenant.value_or(""),
-                                                   .all_tenants = !wish.deleted_tenant,
+                                                   .tenant = wish.only_tenant.value_or(""),
+                                                   .all_tenants = !wish.only_tenant,
                                                    .mount = wish.mount});
   if (!reply)
     throw call_refused("--backlog needs release 0.8.0 on all members and feature level 8; upgrade "
@@ -45,8 +45,7 @@ void add_backlog_deletion(command_spec& command, task_wish& wish) {
                                    "Delete only the runs in the backlog, and print their number");
   backlog->excludes(command.get_option("RUN"))->excludes(command.get_option("--force"));
   command
-      .add_option("--tenant", wish.deleted_tenant,
-                  "Only this tenant's runs; '' for those without one")
+      .add_option("--tenant", wish.only_tenant, "Only this tenant's runs; '' for those without one")
       ->type_name("NAME")
       ->needs(backlog);
 }

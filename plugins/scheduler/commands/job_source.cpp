@@ -16,15 +16,17 @@
 #include <troupe/commands/printer.hpp>
 
 #include "codec/job_codec.hpp"
+#include "codec/job_keys.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/crontab.hpp"
 #include "commands/foreign_formats.hpp"
-#include "commands/job_keys.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "zones/zone_files.hpp"
 
 namespace troupe::cli {
 namespace {
+
+using scheduler::standard_key;
 
 bool is_installed_program(const std::string& name) {
   const char* const own = std::getenv("PATH");

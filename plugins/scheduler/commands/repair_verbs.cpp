@@ -123,26 +123,32 @@ int rerun_failed_runs(const task_wish& wish, task_door& door, workplace& at) {
   return exit_ok;
 }
 
-/// An empty `run` stands for all held fire times and runs of the job.
-void dismiss_in_job(const std::string& mount, const std::string& job, const std::string& run,
-                    task_door& door, workplace& at) {
-  const auto reply = door.call(tasks::control{
-      .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = mount});
+/// An empty `run` stands for all held fire times, and for the held runs that `all_held` selects.
+/// Returns the number of cancelled runs.
+std::uint32_t dismiss_in_job(const task_wish& wish, const std::string& job, bool all_held,
+                             task_door& door, workplace& at) {
+  const auto& run = wish.on.run;
+  tasks::control request{
+      .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = wish.mount};
+  request.all_held = all_held;
+  const auto supported = all_held ? door.call_if_supported(request) : std::nullopt;
+  request.all_held = false;  // A leader before 0.8.0 refuses it, and cancels all held runs anyway.
+  const auto reply = supported ? *supported : door.call(request);
   if (reply.tasks > 0)
     at.err << "troupe: job " << job << ": cancelled " << count_of(reply.tasks, "held run") << '\n';
   tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
+  return reply.tasks;
 }
 
-/// A schedule fires again, but nothing replaces a submitted run. So the job's held runs stay.
-void dismiss_only_fire_times(const std::string& mount, const tasks::job_facts& job, task_door& door,
-                             workplace& at) {
-  const auto fire_times = stored_trigger(mount, job.job, at).held;
+/// Most of the runs that were in line or postponed may not have run, so they stay held.
+void dismiss_missed_times(const task_wish& wish, const tasks::job_facts& job, task_door& door,
+                          workplace& at) {
+  auto dismissed = stored_trigger(wish.mount, job.job, at).held.size();
+  dismissed += dismiss_in_job(wish, job.job, false, door, at);
   // The job's count includes its held runs.
-  if (job.held_fire_times <= fire_times.size()) return dismiss_in_job(mount, job.job, "", door, at);
-  for (const auto fire_time : fire_times)
-    dismiss_in_job(mount, job.job, scheduler::run_of(fire_time), door, at);
+  if (job.held_fire_times <= dismissed) return;
   at.err << "troupe: the job " << job.job << " keeps "
-         << count_of(job.held_fire_times - fire_times.size(), "held run")
+         << count_of(job.held_fire_times - dismissed, "held run")
          << " in its backlog; `troupe tasks explain " << job.job
          << "` shows how to release or cancel held runs\n";
 }
@@ -188,12 +194,12 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
 
 int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
   if (!wish.on.job.empty()) {
-    dismiss_in_job(wish.mount, wish.on.job, wish.on.run, door, at);
+    dismiss_in_job(wish, wish.on.job, wish.on.run.empty(), door, at);
   } else if (wish.all) {
     auto jobs = all_jobs(wish.mount, door);
     std::erase_if(jobs, [](const tasks::job_facts& job) { return job.held_fire_times == 0; });
     for (const auto& job : jobs)
-      dismiss_only_fire_times(wish.mount, job, door, at);
+      dismiss_missed_times(wish, job, door, at);
     if (jobs.empty()) tell_terminal(at, "no job has held fire times");
   } else {
     at.err << "troupe: name a JOB, or pass --all\n";

@@ -167,11 +167,28 @@ std::vector<tasks::run_facts> newest_candidates(const task_wish& wish, task_door
 
 }  // namespace
 
+void add_backlog_list(command_spec& command, task_wish& wish) {
+  auto* const backlog =
+      command.add_flag("--backlog", wish.backlog, "List the runs that wait in the job's backlog");
+  backlog->needs(command.get_option("JOB"))
+      ->excludes(command.get_option("--state"))
+      ->excludes(command.get_option("--newest-first"));
+  command
+      .add_option("--tenant", wish.only_tenant, "Only this tenant's runs; '' for those without one")
+      ->type_name("NAME")
+      ->needs(backlog);
+}
+
 int show_runs(const task_wish& wish, task_door& door, workplace& at) {
   auto request = runs_request(wish);
   request.newest_first = wish.newest_first;
   request.backlog = wish.backlog;
+  request.tenant = wish.only_tenant.value_or("");
+  request.without_tenant = wish.only_tenant && wish.only_tenant->empty();
   const auto all = collect_runs(request, wish.limit, door);
+  if (!all && wish.only_tenant)
+    throw call_refused(
+        "--tenant needs release 0.8.0 on all members; upgrade them, or leave it out");
   if (!all)
     throw call_refused(std::string{wish.backlog ? "--backlog" : "--newest-first"} +
                        " needs release 0.7.0 on all members and feature level 7; upgrade them, or "

@@ -270,13 +270,9 @@ void add_views(declarer& to) {
   runs.add_option("-n,--limit", to.wish().limit, "The maximum number of runs")
       ->between(1, 100'000)
       ->show_default();
-  auto* const newest = runs.add_flag("--newest-first", to.wish().newest_first,
-                                     "Begin with the run that started last")
-                           ->needs(runs.get_option("JOB"));
-  runs.add_flag("--backlog", to.wish().backlog, "List the runs that wait in the job's backlog")
-      ->needs(runs.get_option("JOB"))
-      ->excludes(runs.get_option("--state"))
-      ->excludes(newest);
+  runs.add_flag("--newest-first", to.wish().newest_first, "Begin with the run that started last")
+      ->needs(runs.get_option("JOB"));
+  add_backlog_list(runs, to.wish());
   const char* const run_help = "The run's name, k-KEY, fire time or date, or latest for the newest";
   to.about(to.add("explain", "Show a run's tasks and attempts, or why a job did not run",
                   explain_run, "etl latest"),
@@ -404,7 +400,7 @@ void add_beginnings(declarer& to) {
   auto& dismiss = to.about(to.add("dismiss", "Drop the fire times and runs that a restore has held",
                                   dismiss_fire_times, "etl"),
                            0, 2);
-  dismiss.add_flag("--all", to.wish().all, "Drop the held fire times of all jobs, but no held runs")
+  dismiss.add_flag("--all", to.wish().all, "Drop the held fire times and bookings of all jobs")
       ->excludes(dismiss.get_option("JOB"));
 }
 

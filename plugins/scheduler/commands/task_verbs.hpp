@@ -43,7 +43,7 @@ struct task_wish {
   bool dry_run = false, prune = false, user_column = false, cron_defaults = false;
   bool allow_empty = false;
   std::string tenant, start_at;  ///< `start_at` is a valid time, or empty.
-  std::optional<std::string> deleted_tenant;
+  std::optional<std::string> only_tenant;
   double delay_s = 0;
   bool failed = false, backlog = false, newest_first = false;
 };
@@ -83,6 +83,7 @@ std::optional<std::vector<scheduler::worker_record>> active_workers(const std::s
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int start_job_run(const task_wish& wish, task_door& door, workplace& at);
+void add_backlog_list(command_spec& command, task_wish& wish);
 void add_backlog_deletion(command_spec& command, task_wish& wish);
 int delete_job_or_run(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);

@@ -16,14 +16,17 @@ void worker_output::print(const std::string& event, const json_value& fields,
 }
 
 void worker_output::print_task(const std::string& event, const scheduler::assignment_text& task,
-                               const std::string& error) {
+                               const std::string& key, const std::string& error) {
   json_value fields{{"job", task.task.job},
                     {"run", task.task.run},
                     {"task", task.task.task},
                     {"attempt", task.attempt}};
+  const bool hides_key = !key.empty() && !task.task.run.starts_with("k-");
+  if (hides_key) fields["key"] = key;
   if (!error.empty()) fields["error"] = error;
   print(event, fields,
         entry_of(task.task) + " attempt " + std::to_string(task.attempt) +
+            (hides_key ? " (key " + json_line(key) + ")" : "") +
             (error.empty() ? "" : ": " + error));
 }
 
@@ -60,16 +63,18 @@ void worker_output::output_dropped(const std::string& reason) {
              harmless(reason) + "; --log-dir keeps the output on this worker\n");
 }
 
-void worker_output::started(const scheduler::assignment_text& task) { print_task("started", task); }
+void worker_output::started(const scheduler::assignment_text& task, const std::string& key) {
+  print_task("started", task, key);
+}
 
-void worker_output::ended(const scheduler::assignment_text& task,
+void worker_output::ended(const scheduler::assignment_text& task, const std::string& key,
                           const scheduler::report_text* outcome) {
   if (outcome == nullptr)
-    print_task("stopped", task);
+    print_task("stopped", task, key);
   else if (outcome->state == scheduler::report_text::what::succeeded)
-    print_task("succeeded", task);
+    print_task("succeeded", task, key);
   else
-    print_task("failed", task, outcome->body);
+    print_task("failed", task, key, outcome->body);
 }
 
 void worker_output::signalled(const std::string& event, const std::string& explanation) {

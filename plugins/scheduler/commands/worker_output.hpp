@@ -21,8 +21,8 @@ public:
   void connection_changed(const std::string& message) override;
   void mount_is_open(const std::vector<std::string>& paths) override;
   void output_dropped(const std::string& reason) override;
-  void started(const scheduler::assignment_text& task) override;
-  void ended(const scheduler::assignment_text& task,
+  void started(const scheduler::assignment_text& task, const std::string& key) override;
+  void ended(const scheduler::assignment_text& task, const std::string& key,
              const scheduler::report_text* outcome) override;
   /// Reports a request of `shutdown_signals`.
   void signalled(const std::string& event, const std::string& explanation);
@@ -31,7 +31,7 @@ private:
   void print(const std::string& event, const nlohmann::ordered_json& fields,
              const std::string& text);
   void print_task(const std::string& event, const scheduler::assignment_text& task,
-                  const std::string& error = {});
+                  const std::string& key, const std::string& error = {});
 
   const scheduler::worker::worker_settings& settings_;
   const bool is_shell_;

@@ -3,12 +3,14 @@
 import type { Child, Context } from "troupe/console";
 import { jobButtons, runButton } from "./actions";
 import { backfill } from "./backfill";
+import { BacklogQuery, backlogList, tenantFilter } from "./backlog_list";
 import { jobGraph } from "./dag";
 import { definitionCards } from "./definition_view";
 import { failedRunList } from "./failed_runs";
-import { backlogList, runSearch, tenantCard, volumeFigures } from "./job_volume";
+import { runSearch, tenantCard, volumeFigures } from "./job_volume";
 import { Environment, Job, JobDefinition, JobDetails, elapsed, runLink, stateBadge } from "./model";
 import { runGrid } from "./run_grid";
+import { Waiting } from "./worker_list";
 
 export function schedule({ ui }: Context, job: Job): Child {
   if (!job.schedule) return ui.h("span", { class: "muted" }, "none");
@@ -93,10 +95,15 @@ function runTable(context: Context, { job, runs }: Job): Child {
 
 function heldNotice(context: Context, { job, held_fire_times: held }: Job): Child {
   const { ui } = context;
+  const request = { action: "dismiss_held", job };
   const dismiss = () => ui.form({
     title: `Dismiss the held work of ${job}?`, action: "Dismiss", danger: true,
     body: "No held fire time will start, and all held runs of the backlog are cancelled.",
-  }, [], () => context.call("control", { action: "dismiss_held", job }));
+  }, [], () => context.call("control", { ...request, all_held: true }).catch(error => {
+    // A leader of release 0.7.0 cancels all held runs anyway.
+    if (!ui.isError(error, "unimplemented", "unknown_field")) throw error;
+    return context.call("control", request);
+  }));
   return held > 0 && ui.notice("warn",
     `${held} held ${held === 1 ? "run" : "runs"} may have run before a restore; see `,
     ui.h("code", null, `troupe tasks explain ${job}`),
@@ -109,6 +116,22 @@ function repairNotice({ ui }: Context, { job, repairable_runs: runs = 0 }: Job):
     ui.h("code", null, `troupe tasks rerun ${job} --failed`), ".");
 }
 
+/** Returns why the job's ready tasks get no worker. */
+async function loadObstacles(context: Context, { job, active_runs, paused }: Job) {
+  if (active_runs === 0 || paused) return [];
+  // The names of a job's kinds begin with its own name and a dot.
+  const { kinds } = await context.call<{ kinds: Waiting[] }>("list_waiting", { after: `${job}.` });
+  return [...new Set(kinds.filter(kind => kind.job === job && kind.reason).map(
+    ({ reason, labels }) => reason + (labels.length > 0 ? ` (labels: ${labels.join(", ")})` : "")))];
+}
+
+function obstacleNotice(context: Context, obstacles: string[]): Child {
+  const { ui } = context;
+  return obstacles.length > 0 && ui.notice("warn",
+    `Tasks of the active runs wait for a worker: ${obstacles.join("; ")}. `,
+    ui.link(context.href("workers"), "Show the workers"));
+}
+
 function jobHeader(context: Context, job: string, tab: string): Child {
   const { ui } = context;
   return [
@@ -118,9 +141,10 @@ function jobHeader(context: Context, job: string, tab: string): Child {
   ];
 }
 
-export function backlogView(context: Context, job: string, after: string): Child {
-  return [jobHeader(context, job, "Backlog"), runSearch(context, job),
-    backlogList(context, job, after)];
+export function backlogView(context: Context, job: string, query: BacklogQuery): Child {
+  return [jobHeader(context, job, "Backlog"),
+    context.ui.h("div", { class: "row" }, runSearch(context, job), tenantFilter(context, job, query)),
+    backlogList(context, job, query)];
 }
 
 export function gridView(context: Context, job: string): Child {
@@ -133,15 +157,28 @@ export function definitionView(context: Context, job: string, revision: number):
 
 export function jobView(context: Context, job: string): Child {
   const { ui } = context;
-  const load = () => context.call<JobDetails>("describe_job", { job });
+  const loadAll = async () => {
+    const details = await context.call<JobDetails>("describe_job", { job });
+    return { ...details, obstacles: await loadObstacles(context, details.summary) };
+  };
+  // The two parts around the failed runs share their calls. The second one reports a missing job.
+  let loading: ReturnType<typeof loadAll> | undefined;
+  const load = () => (loading ??= loadAll().finally(() => (loading = undefined)));
+  const loadIfReadable = () => load().catch(error => {
+    if (!ui.isError(error, "no_node", "no_auth")) throw error;
+    return null;
+  });
   return [
     jobHeader(context, job, "Details"),
     runSearch(context, job),
+    context.live(loadIfReadable, details => details && [
+      volumeFigures(context, details.summary),
+      obstacleNotice(context, details.obstacles),
+      heldNotice(context, details.summary),
+      repairNotice(context, details.summary),
+    ]),
     failedRunList(context, job),
     context.live(load, ({ summary, definition }) => [
-      heldNotice(context, summary),
-      repairNotice(context, summary),
-      volumeFigures(context, summary),
       tenantCard(context, summary),
       ui.card("Overview", jobProperties(context, { summary, definition }), [
         jobButtons(context, summary),

@@ -1,13 +1,21 @@
-// A job's submitted work: its rates, its backlog with the tenants, and the search by key.
+// A job's submitted work: its rates, the tenants of its backlog, and the search by key.
 
-import type { Child, Column, Context } from "troupe/console";
-import { deleteBacklogButton, runButton } from "./actions";
-import { Job, JobDetails, Run, runLink } from "./model";
+import type { Child, Context } from "troupe/console";
+import { deleteBacklogButton } from "./actions";
+import { Job, Run } from "./model";
 
-const PAGE_SIZE = 100;
+/** Without `tenant`, it is the list of all runs. An empty one stands for the runs without a tenant. */
+export function backlogHref(context: Context, job: string, tenant?: string, after = ""): string {
+  const page = after ? [after] : [];
+  return tenant === undefined ? context.href("backlog", job, ...page)
+    : context.href("backlog", job, `tenant=${tenant}`, ...page);
+}
 
-const tenantName = ({ ui }: Context, name?: string): Child =>
-  name || ui.h("span", { class: "muted" }, "no tenant");
+export function tenantLink(context: Context, job: string, tenant = ""): Child {
+  const { ui } = context;
+  return ui.link(backlogHref(context, job, tenant),
+    tenant || ui.h("span", { class: "muted" }, "no tenant"));
+}
 
 /** Returns the name of the run that `text` is the key or the name of, or null. */
 async function findRun(context: Context, job: string, text: string): Promise<string | null> {
@@ -64,36 +72,9 @@ export function tenantCard(context: Context, { job, backlog }: Job): Child {
   const { ui } = context;
   return backlog && backlog.tenants.some(({ name }) => name) &&
     ui.card("Largest tenants in the backlog", ui.table([
-      ["Tenant", ({ name }) => tenantName(context, name)],
+      ["Tenant", ({ name }) => tenantLink(context, job, name)],
       ["Share", ({ amount }) => ui.meter(amount, backlog.runs, "info")],
       ["Runs", ({ amount }) => ui.format.count(amount), "right"],
       ["", ({ name }) => deleteBacklogButton(context, job, name), "right"],
     ], backlog.tenants));
-}
-
-export function backlogList(context: Context, job: string, after: string): Child {
-  const { ui } = context;
-  const columns: Column<Run>[] = [
-    ["Run", run => runLink(context, job, run)],
-    ["Tenant", ({ tenant }) => tenantName(context, tenant)],
-    ["Priority", ({ priority = -1 }) => (priority >= 0 ? priority : "–")],
-    ["Due", run => ui.time(run.due_ms)],
-    ["", run => runButton(context, job, run), "right"],
-  ];
-  const load = async () => {
-    const { summary } = await context.call<JobDetails>("describe_job", { job });
-    const page = summary.backlog ? await context.call<{ runs: Run[]; next: string }>(
-      "list_runs", { job, backlog: true, limit: PAGE_SIZE, after }) : { runs: [], next: "" };
-    return { summary: { ...summary, runs: [] }, ...page };
-  };
-  return context.live(load, ({ summary, runs, next }) => [
-    volumeFigures(context, summary),
-    tenantCard(context, summary),
-    Boolean(summary.backlog && !summary.backlog.deleting) &&
-      ui.h("div", { class: "row" }, deleteBacklogButton(context, job)),
-    ui.card(null, ui.table(columns, runs,
-      ui.empty(after ? "No more runs" : "The backlog is empty",
-        "A run waits here for its start time, or for room if the job has a backlog."))),
-    ui.pages(after && context.href("backlog", job), next && context.href("backlog", job, next)),
-  ]);
 }

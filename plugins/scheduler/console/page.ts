@@ -1,6 +1,7 @@
 // The console's page for jobs, runs and workers.
 
 import type { Child, Context, Page, Tile } from "troupe/console";
+import { backlogQueryOf } from "./backlog_list";
 import { loadFailedRuns } from "./failed_runs";
 import { jobList, queryOf } from "./job_list";
 import { backlogView, definitionView, gridView, jobView } from "./job_views";
@@ -63,7 +64,9 @@ const page: Page = {
       return withTabs(context, query.failing ? "Failed jobs" : "Jobs", jobList(context, query));
     }
     if (view === "definition" && name) return definitionView(context, name, Number(run) || 0);
-    if (view === "backlog" && name) return backlogView(context, name, run ?? "");
+    if (view === "backlog" && name) {
+      return backlogView(context, name, backlogQueryOf(context.route.slice(2)));
+    }
     if (view === "grid" && name) return gridView(context, name);
     if (view === "job" && part === "log") {
       return logView(context, name, run, task, Number(attempt) || 0);

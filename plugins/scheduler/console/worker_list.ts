@@ -21,7 +21,7 @@ interface Worker {
   stalled?: boolean;
 }
 
-interface Waiting {
+export interface Waiting {
   job: string;
   labels: string[];
   since_ms: number;

@@ -5,6 +5,7 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/calls/asked.hpp"
 #include "decisions/sources/events.hpp"
+#include "methods/definition_methods.hpp"
 #include "methods/start_methods.hpp"
 
 namespace scheduler {

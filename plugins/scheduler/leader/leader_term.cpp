@@ -242,9 +242,17 @@ bool leader_term::remove_call(std::uint64_t number) {
 
 void leader_term::publish(const tally& seen) {
   term_.metrics.count(seen);
+  for (const auto& entry : seen.redefinitions) {
+    troupe::sdk::log::info("scheduler_job_redefined", {{"mount", term_.paths.root()},
+                                                       {"job", entry.job},
+                                                       {"revision", entry.revision},
+                                                       {"user", entry.user},
+                                                       {"changes", entry.changes}});
+  }
   for (const auto& entry : seen.notices) {
     std::vector<troupe::sdk::log::field> fields{
         {"mount", term_.paths.root()}, {"job", entry.job}, {"run", entry.run}};
+    if (!entry.key.empty()) fields.emplace_back("key", entry.key);
     if (!entry.task.empty()) fields.emplace_back("task", entry.task);
     fields.emplace_back("reason", entry.reason);
     troupe::sdk::log::write(troupe::sdk::log::level::warning, entry.event, fields);

@@ -7,7 +7,6 @@
 #include "codec/job_reader.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
-#include "core/cron/portable_schedule.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backfill_report.hpp"
@@ -18,7 +17,6 @@
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/admitting.hpp"
-#include "decisions/runs/announcing.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/deleting.hpp"
 #include "decisions/runs/rerun_failed.hpp"
@@ -28,6 +26,7 @@
 #include "decisions/sources/program_jobs.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/workers/restoring.hpp"
+#include "methods/definition_methods.hpp"
 #include "methods/start_methods.hpp"
 #include "methods/worker_methods.hpp"
 
@@ -40,72 +39,8 @@ using troupe::sdk::bad_call;
 
 // Jobs and runs.
 
-void normalize_schedule(std::string& schedule_text, std::string& zone) {
-  if (const auto error = move_zone_prefix(schedule_text, zone)) throw bad_call(error->message);
-  schedule_text = portable_schedule(std::move(schedule_text));
-}
-
-void plan_definition(wire::Job::Reader job, call_plan& plan) {
-  auto schedule_text = string_of(job.getSchedule());
-  plan.zone = string_of(job.getZone());
-  normalize_schedule(schedule_text, plan.zone);
-  plan.object.name = string_of(job.getName());
-  const auto action = job.getOnFailure();
-  plan.announces_failures = action.getWebhook().size() > 0 || action.getQueue().size() > 0 ||
-                            action.getTopic().size() > 0 || action.getJob().size() > 0 ||
-                            action.getReceiver().size() > 0;
-}
-
-/// A job learns of the runs of the jobs that it follows, and takes places in its pools.
-void require_references(call_context& in, const job_definition& job) {
-  auto& tree = in.with.tree();
-  for (const auto& followed : job.follows)
-    if (const auto path = in.with.paths().job(followed); is_name(followed))
-      tree.require(path, tree.node(path) ? path : "", troupe::permission_read, in.call.who);
-  for (const auto& task : job.tasks)
-    if (!task.needs.pool.empty())
-      tree.require(in.with.paths().pool(task.needs.pool), {}, troupe::permission_read, in.call.who);
-}
-
-job_definition definition_param(call_context& in, wire::Job::Reader from) {
-  auto job = job_of(from);
-  if (!job) {
-    throw bad_call("the job uses a rule or policy that this server does not know; remove it, or "
-                   "upgrade the server");
-  }
-  normalize_schedule(job->schedule, job->zone);
-  require_references(in, *job);
-  return std::move(*job);
-}
-
-void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
-                     calls::CheckJobResults::Builder) {
-  const auto job = definition_param(in, params.getJob());
-  std::vector<std::string> pending;
-  for (const auto name : params.getPending())
-    pending.push_back(checked_name("job", name));
-  check_definition(in.with, job, pending, in.call.who);
-  check_failure_action(in.with, job, in.call.who, pending);
-}
-
-void put_revision(std::uint32_t revision, calls::DefineJobResults::Builder results) {
-  results.setRevision(revision);
-  results.setKeepsCommands(true);
-  results.setKeepsResultModes(true);
-  results.setKeepsUniqueKeys(true);
-}
-
 void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
   plan.by_program = params.getByProgram();
-}
-
-void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
-                      calls::DefineJobResults::Builder results) {
-  const auto job = definition_param(in, params.getJob());
-  put_revision(params.getByProgram() ? define_by_program(in.with, job, in.call.who)
-                                     : define_job(in.with, job, in.call.who),
-               results);
-  store_failure_action(in.with, job, in.call.who);
 }
 
 void plan_call(calls::StartRunParams::Reader /*params*/, call_plan& plan) {
@@ -237,8 +172,9 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::STOP_BACKFILL:
     return stop_backfill(in.with, job_param(params));
   case Action::DISMISS_HELD:
-    return results.setTasks(dismiss_held_runs(in.with, job_param(params),
-                                              params.getRun().size() > 0 ? run_param(params) : ""));
+    return results.setTasks(dismiss_held_runs(
+        in.with, job_param(params), params.getRun().size() > 0 ? run_param(params) : "",
+        params.getAllHeld() ? held_scope::all : held_scope::booked));
   case Action::CANCEL_RUN:
     return cancel_all(in.with, job_param(params), run_param(params));
   case Action::DELETE_RUN:
@@ -345,6 +281,10 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
   query.skip_history = params.getSkipHistory();
   query.backlog = params.getBacklog();
   query.newest_first = params.getNewestFirst();
+  if (params.getTenant().size() > 0 || params.getWithoutTenant())
+    query.tenant = string_of(params.getTenant());
+  if (query.tenant && (!query.backlog || query.tenant->empty() != params.getWithoutTenant()))
+    throw bad_call("`tenant` and `without_tenant` need `backlog`; give only one of the two");
   const auto page = list_runs(in.with, query);
   put_each(page.runs, results.initRuns(list_size(page.runs)));
   results.setNext(text_of(page.next));
@@ -451,16 +391,6 @@ served_call typed_method(sdk::request_function<calls::Client, Params, Results> m
 }
 
 }  // namespace
-
-std::optional<troupe::blob> answer_identical_definition(call_context& in) {
-  auto job = sdk::read_params<calls::DefineJobParams>(
-      in.call.params, [](auto params) { return job_of(params.getJob()); });
-  if (!job) return std::nullopt;
-  normalize_schedule(job->schedule, job->zone);  // The call's plan has checked the schedule.
-  const auto revision = identical_revision(in.with, std::move(*job), in.call.who);
-  if (!revision) return std::nullopt;
-  return encoded<calls::DefineJobResults>([&](auto results) { put_revision(*revision, results); });
-}
 
 const std::vector<served_call>& scheduler_methods() {
   static const std::vector<served_call> all{

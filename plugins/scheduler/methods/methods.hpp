@@ -23,8 +23,4 @@ struct served_call {
 
 const std::vector<served_call>& scheduler_methods();
 
-/// Returns the results of a program's `define` if the job has that definition already. The caller
-/// then needs only the permission to read.
-std::optional<troupe::blob> answer_identical_definition(call_context& in);
-
 }  // namespace scheduler

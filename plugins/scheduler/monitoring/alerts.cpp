@@ -28,6 +28,7 @@ std::string alert_of(const std::string& mount, const notice& what) {
                                     std::pair{"run", &what.run}, std::pair{"task", &what.task}})
     if (!value->empty()) labels[name] = *value;
   alert["annotations"]["summary"] = what.reason;
+  if (!what.key.empty()) alert["annotations"]["key"] = what.key;
   return alert.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 

@@ -202,6 +202,10 @@ void for_each_record(F f) {
   f("trigger-postponed-1", delayed);
   delayed.deletion = {{{"acme", 1, 2}, {{}, 3, 4}}, "w"};
   f("trigger-deletion-1", delayed);
+  delayed.backlog.held_in_line = 5;
+  delayed.backlog.decided = {6, held_decision::end_of_time, true, true, 7};
+  f("trigger-held-line-1", delayed);
+  f("backlog-run-3", backlog_run{.state = backlog_state::held, .time = 1, .was_in_line = true});
   f("backlog-run-1",
     backlog_run{"", backlog_state::held, 1, true, 2, 4, {"a:1", "input", "ops", 3, true, "acme"}});
   f("backlog-chunk-1", index_entries{{"a", ""}, {"b", "k-1"}});

@@ -119,6 +119,42 @@ TEST_CASE("a restore holds the postponed runs that came due in its lost interval
   CHECK(f.node_names("/tasks/eu/.sdk/data/backlog/j/index").empty());
 }
 
+TEST_CASE("dismissing the booked runs spares those that were in line or postponed", "[restore]") {
+  restorable_job f;
+  const auto dismiss_booked = [&] {
+    return f.decide(
+        [](book& with) { return dismiss_held_runs(with, "j", "", held_scope::booked); });
+  };
+  f.postpone("postponed", hour);
+  f.set_paused(true);
+  // Each restore holds both kinds, so their dates alternate.
+  for (const std::string round : {"a", "b"}) {
+    f.start_many(round, 600, {"j", {}, false, 1});
+    f.ring();
+    f.start_later("booked-" + round, hour);
+    f.pass(2 * hour);
+    f.restore();
+    f.ring();
+  }
+  f.start_later("future", 5 * hour);
+  REQUIRE(f.status().held == 1'202);
+  CHECK(dismiss_booked() == 2);
+  REQUIRE(f.trigger().backlog.decided.keeps_line);  // It takes several transactions.
+  dismiss_booked();
+  for (int round = 0; round < 20; ++round)
+    f.ring();
+  CHECK(f.summary("booked-a").state == run_state::cancelled);
+  CHECK(f.summary("booked-b").state == run_state::cancelled);
+  CHECK(dismiss_booked() == 0);
+  CHECK_THAT(f.health().held, Contains("1201 runs"));
+  f.release_all();
+  for (int round = 0; round < 20; ++round)
+    f.ring();
+  CHECK(f.status().in_line == 1'200);
+  CHECK(f.status().scheduled == 1);
+  CHECK(f.trigger().backlog.held_in_line == 0);
+}
+
 TEST_CASE("the index of a held postponed run keeps its format", "[restore]") {
   restorable_job f;
   f.postpone("a1", hour);

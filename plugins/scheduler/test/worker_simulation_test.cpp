@@ -45,8 +45,8 @@ public:
   void connection_changed(const std::string&) override {}
   void mount_is_open(const std::vector<std::string>&) override {}
   void output_dropped(const std::string&) override {}
-  void started(const assignment_text&) override { ++starts; }
-  void ended(const assignment_text&, const report_text*) override {}
+  void started(const assignment_text&, const std::string&) override { ++starts; }
+  void ended(const assignment_text&, const std::string&, const report_text*) override {}
 
   kj::Duration task_time = 1 * kj::SECONDS;
   bool ignores_stops = false;

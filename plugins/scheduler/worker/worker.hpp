@@ -44,9 +44,11 @@ public:
   virtual void mount_is_open(const std::vector<std::string>& paths) = 0;
   /// The scheduler has refused output of tasks. The same reason is not repeated.
   virtual void output_dropped(const std::string& reason) = 0;
-  virtual void started(const assignment_text& task) = 0;
+  /// `key` is the key of the task's run, if it has one.
+  virtual void started(const assignment_text& task, const std::string& key) = 0;
   /// `outcome` is null if the worker stopped the command.
-  virtual void ended(const assignment_text& task, const report_text* outcome) = 0;
+  virtual void ended(const assignment_text& task, const std::string& key,
+                     const report_text* outcome) = 0;
 
 protected:
   ~worker_log() = default;

@@ -99,6 +99,61 @@ class SubmittedWork(BrowserCase):
         browser.confirm("Delete")
         browser.see("Deleted 3 runs", "The backlog is empty")
 
+    def test_the_backlog_of_one_tenant(self) -> None:
+        browser = self.browser
+        self.define("deliver", max_active=1, backlog=1000)
+        runs = [{"key": f"order:{number}", "tenant": "acme"} for number in range(103)]
+        runs += [{"key": "north-1", "tenant": "north"}, {"key": "odd", "tenant": HOSTILE[:30]},
+                 {"key": "north-2", "tenant": "north", "delay_ms": 7_200_000}, {"key": "plain"}]
+        for run in runs:
+            self.call("start_run", job="deliver", **run)
+
+        def see_runs(*keys: str) -> None:
+            browser.wait(lambda: browser.texts("td:first-child a[href*='/job/']") == [
+                f"k-{key}" for key in keys], f"the runs {keys}")
+
+        self.open("backlog/deliver")
+        browser.see("Largest tenants")
+        browser.screenshot("backlog-all-tenants")
+        browser.click("north")
+        see_runs("north-1", "north-2")
+        browser.screenshot("backlog-of-tenant")
+        browser.fill(tenant=HOSTILE[:30] + "\n")
+        see_runs("odd")
+        browser.fill(tenant="acme\n")
+        browser.see("Runs of “acme”")
+        browser.click("Next page")
+        see_runs("order:101", "order:102")
+        browser.click("Show all tenants")
+        browser.click("no tenant")
+        see_runs("plain")
+
+    def test_the_rates_stay_above_many_failed_runs(self) -> None:
+        self.define("deliver")
+        for number in range(13):
+            self.call("start_run", job="deliver", key=f"order:{number}")
+            self.finish("failed")
+        self.open("job/deliver")
+        self.browser.see("Runs to repair", "13 failed runs can be repaired")
+        self.assertTrue(self.browser.script(
+            "return document.querySelector('.stats').getBoundingClientRect().bottom < innerHeight"))
+        self.browser.screenshot("job-many-failures")
+
+    def test_a_job_says_why_its_runs_wait(self) -> None:
+        self.worker.delete("/sessions").ok()
+        for job in ("deliver", "deliver-2"):
+            self.define(job, tasks=[{"name": "main", "labels": ["van"] * (job != "deliver")}])
+            for number in range(4):
+                self.call("start_run", job=job, key=f"order:{number}")
+        self.open("job/deliver")
+        self.browser.see("wait for a worker: there is no worker. ", within=".notice")
+        self.browser.screenshot("job-without-worker")
+        self.worker = self.api.session(SESSION_MS)
+        self.worker.call("tasks", "register", worker="w2", slots=4).ok()
+        self.browser.see_no("wait for a worker")
+        self.open("job/deliver-2")
+        self.browser.see("a label is missing (labels: van)", within=".notice")
+
     def test_one_click_repairs_all_failed_runs(self) -> None:
         browser = self.browser
         for job in ("deliver", "mail", "pay"):

@@ -18,30 +18,20 @@
 #include <troupe/sdk/component_type.hpp>
 
 #include "client/codec/message_bytes.hpp"
+#include "codec/job_keys.hpp"
 #include "commands/foreign_formats.hpp"
-#include "commands/job_keys.hpp"
 #include "commands/yaml_documents.hpp"
 #include "core/cron/firing.hpp"
 
 namespace troupe::cli {
 namespace {
 
+using scheduler::is_duration_field;
+using scheduler::names_field;
+using scheduler::standard_key;
+using scheduler::words_for;
 using config::located_value;
 using kind = capnp::schema::Type;
-
-constexpr const char* rules[] = {"all_success", "all_done", "one_success", "none_failed"};
-constexpr const char* misfires[] = {"fire_once", "fire_all", "skip"};
-constexpr const char* overlaps[] = {"allow", "forbid", "replace", "queue"};
-constexpr const char* result_modes[] = {"keep", "none"};
-
-/// The words for the numbers of a field; none for most.
-std::span<const char* const> words_for(std::string_view field) {
-  if (field == "rule" || field == "followRule") return rules;
-  if (field == "misfire") return misfires;
-  if (field == "overlap") return overlaps;
-  if (field == "result") return result_modes;
-  return {};
-}
 
 /// Makes `fire_once`, `FIRE-ONCE` and `FireOnce` equal.
 std::string folded_word(std::string_view word) {

@@ -24,7 +24,7 @@ struct job_file {
 };
 
 /// Each YAML document is a job or a list of jobs, which may be under the key `job` or `jobs`.
-/// Keys are as commands/job_keys.hpp says. `needs`, `costs` and `env` are mappings, and the
+/// Keys are as codec/job_keys.hpp says. `needs`, `costs` and `env` are mappings, and the
 /// rules that the schema has as numbers may be words (`rule: all_done`).
 job_file read_job_file(const std::string& name, std::string text);
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -96,6 +97,7 @@ struct backlog_run {
   std::uint64_t sequence = 0;          ///< The order of submission.
   std::int32_t rank = least_priority;  ///< The priority at which it waits.
   run_inputs inputs = {};              ///< The key is empty unless the run's name is a hash.
+  bool was_in_line = false;            ///< It is held, and did not wait for a start time.
   bool operator==(const backlog_run&) const = default;
 };
 
@@ -104,6 +106,11 @@ struct backlog_run {
 struct held_decision {
   instant from = 0, until = 0;  ///< Both are 0 if there is none.
   bool dismisses = false;       ///< The runs are cancelled. Otherwise they join the line.
+  /// The dismissal spares the runs that were in line or postponed. `until` is then `end_of_time`.
+  bool keeps_line = false;
+  std::uint64_t from_sequence = 0;  ///< With `from`, the first run that it has not examined.
+
+  static constexpr instant end_of_time = std::numeric_limits<instant>::max();
   bool operator==(const held_decision&) const = default;
 };
 
@@ -121,6 +128,7 @@ struct backlog_record {
   bool repaired_last = false;       ///< A repair of `rerun_failed` has taken the last place.
   std::uint32_t postponed = 0;      ///< The active runs that wait here. They need level 8.
   std::uint32_t due_lanes = 0;      ///< The lanes whose first postponed run waits for its turn.
+  std::uint32_t held_in_line = 0;   ///< The runs with `was_in_line`. An older leader resets it.
 
   /// The runs that have not started.
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }

@@ -185,8 +185,9 @@ std::string why_start_waits(book& with, const std::string& job, const std::strin
 }
 
 backlog_summaries list_backlog_summaries(book& with, const std::string& job,
-                                         const std::string& after, std::size_t limit) {
-  auto page = list_backlog(with, job, after, limit);
+                                         const std::string& after, std::size_t limit,
+                                         const std::optional<std::string>& tenant) {
+  auto page = list_backlog(with, job, after, limit, tenant);
   backlog_summaries summaries{{}, std::move(page.next)};
   std::string in_line;
   for (const auto& run : page.runs)

@@ -26,7 +26,8 @@ std::string backlog_obstacle(book& with, const std::string& job);
 
 /// A page of `list_backlog`.
 backlog_summaries list_backlog_summaries(book& with, const std::string& job,
-                                         const std::string& after, std::size_t limit);
+                                         const std::string& after, std::size_t limit,
+                                         const std::optional<std::string>& tenant = std::nullopt);
 
 /// Returns the lines about the backlog for `explain`; none if it is empty.
 std::string explain_backlog(book& with, const std::string& job);

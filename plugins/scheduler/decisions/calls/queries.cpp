@@ -77,7 +77,7 @@ run_page list_runs_in_backlog(book& with, const run_query& query) {
     refuse(error_code::bad_arguments, "a list of the backlog needs a job; name one");
   if (with.job(query.job)->deleted) return {};
   const auto limit = std::clamp<std::size_t>(query.limit, 1, most_runs_of_page);
-  auto page = list_backlog_summaries(with, query.job, query.after, limit);
+  auto page = list_backlog_summaries(with, query.job, query.after, limit, query.tenant);
   std::erase_if(page.runs, [&](const run_facts& run) { return !fits(query, run); });
   return {std::move(page.runs), std::move(page.next)};
 }

@@ -22,6 +22,7 @@ struct run_query {
   bool skip_history = false;
   bool backlog = false;  ///< Lists the runs in the job's backlog instead.
   bool newest_first = false;  ///< It needs a job, and level 7.
+  std::optional<std::string> tenant = {};  ///< Only for `backlog`. Empty means "without a tenant".
 };
 
 struct run_page {

@@ -57,6 +57,7 @@ backlog_orders::backlog_orders(book& with, const std::string& job)
 
 void backlog_orders::insert(const backlog_run& run) {
   ++count_of(run.state);
+  if (run.was_in_line) ++record_.held_in_line;
   if (run.state != backlog_state::in_line)
     return use_start_key(run, [&](const auto& key) { index_.set(key, run.run); });
   const backlog_keys::in_line key{{{run.rank}, run.inputs.tenant}, {run.time, run.sequence}};
@@ -68,6 +69,7 @@ void backlog_orders::insert(const backlog_run& run) {
 
 void backlog_orders::erase(const backlog_run& run) {
   if (count_of(run.state)-- == 0) refuse_unreadable(index_.path());
+  if (run.was_in_line && record_.held_in_line > 0) --record_.held_in_line;
   if (run.state != backlog_state::in_line)
     return use_start_key(run, [&](const auto& key) { index_.erase(key); });
   const backlog_keys::in_line key{{{run.rank}, run.inputs.tenant}, {run.time, run.sequence}};

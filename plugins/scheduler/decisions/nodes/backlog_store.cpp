@@ -1,6 +1,7 @@
 #include "decisions/nodes/backlog_store.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <troupe/base/check.hpp>
@@ -82,6 +83,21 @@ std::string cursor_of_key(std::string_view key) {
   return cursor;
 }
 
+/// Returns up to `limit` entries of the tenant's runs in line, from the key `from` on.
+std::vector<packed_index::entry> scan_lanes(packed_index& index, const std::string& tenant,
+                                            std::string_view from, std::size_t limit) {
+  std::vector<packed_index::entry> entries;
+  for (auto rank = most_priority; rank >= least_priority && entries.size() < limit; --rank) {
+    const auto lane = backlog_keys::in_line::tag +
+                      backlog_keys::encode_fields(backlog_keys::lane{{rank}, tenant});
+    const bool continues = from.starts_with(lane);
+    if (!continues && from > lane) continue;
+    const auto rest = continues ? from.substr(lane.size()) : std::string_view{};
+    std::ranges::move(index.scan(lane, limit - entries.size(), rest), std::back_inserter(entries));
+  }
+  return entries;
+}
+
 }  // namespace
 
 std::optional<backlog_run> stored_in_backlog(book& with, const std::string& job,
@@ -144,6 +160,7 @@ void move_in_backlog(book& with, const std::string& job, backlog_run run, backlo
   with.common().touched->queues.insert(job);
   backlog_orders orders{with, job};
   orders.erase(run);
+  run.was_in_line = run.state == backlog_state::in_line;
   run.state = to;
   run.time = time;
   run.is_date = to == backlog_state::held;
@@ -262,8 +279,9 @@ std::optional<start_time> next_start_time(book& with, const std::string& job) {
   return start_time{std::move(first->value), first->key.start.time};
 }
 
-std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from) {
-  const backlog_keys::held start{{std::max<instant>(from, 0), 0}};
+std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from,
+                                          std::uint64_t from_sequence) {
+  const backlog_keys::held start{{std::max<instant>(from, 0), from_sequence}};
   const auto first = index_of_backlog(with, job).scan_from(start, 1);
   if (first.empty()) return std::nullopt;
   return indexed_run(with, job, first.front().value);
@@ -278,17 +296,30 @@ std::optional<backlog_run> first_run_in_line(book& with, const std::string& job)
 }
 
 backlog_page list_backlog(book& with, const std::string& job, const std::string& after,
-                          std::size_t limit) {
-  const auto from = after.empty() ? std::string{backlog_keys::in_line::tag} : key_of_cursor(after);
-  auto entries = index_of_backlog(with, job).untyped().scan({}, limit + 1, from);
-  backlog_page page;
-  if (entries.size() > limit) {
-    page.next = cursor_of_key(entries.back().first);
-    entries.pop_back();
+                          std::size_t limit, const std::optional<std::string>& tenant) {
+  constexpr std::size_t max_skipped = 2'000;
+  auto from = after.empty() ? std::string{backlog_keys::in_line::tag} : key_of_cursor(after);
+  if (tenant && tenant->size() > max_tenant_bytes) return {};
+  auto& index = index_of_backlog(with, job).untyped();
+  std::vector<packed_index::entry> entries;
+  if (tenant) {
+    entries = scan_lanes(index, *tenant, from, limit + 1);
+    from = std::max(from, std::string{backlog_keys::held::tag});
   }
-  for (const auto& [key, run] : entries) {
-    auto& listed = page.runs.emplace_back(indexed_run(with, job, run));
-    std::string{}.swap(listed.inputs.parameters);  // A page could otherwise hold many megabytes.
+  const auto max_read = limit + (tenant ? max_skipped : 0);
+  const bool has_all = tenant && entries.size() == runs_of_tenant(with, job, *tenant);
+  if (entries.size() <= limit && !has_all)
+    std::ranges::move(index.scan({}, max_read + 1 - entries.size(), from),
+                      std::back_inserter(entries));
+  backlog_page page;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (page.runs.size() == limit || i == max_read) {
+      page.next = cursor_of_key(entries[i].first);
+      break;
+    }
+    auto run = indexed_run(with, job, entries[i].second);
+    std::string{}.swap(run.inputs.parameters);  // A page could otherwise hold many megabytes.
+    if (!tenant || run.inputs.tenant == *tenant) page.runs.push_back(std::move(run));
   }
   return page;
 }

@@ -83,7 +83,8 @@ struct start_time {
 /// Returns the earliest start time of the scheduled runs.
 std::optional<start_time> next_start_time(book& with, const std::string& job);
 /// Returns the held run with the earliest start date from `from` on.
-std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from);
+std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from,
+                                          std::uint64_t from_sequence = 0);
 /// Returns the first run in line by priority and tenant, regardless of the turns.
 std::optional<backlog_run> first_run_in_line(book& with, const std::string& job);
 
@@ -92,9 +93,10 @@ struct backlog_page {
   std::string next;  ///< Empty on the last page.
 };
 /// Lists the runs in line by priority and tenant, then the held and the scheduled ones. `after` is
-/// empty, or the `next` of the previous page.
+/// empty, or the `next` of the previous page. The held and scheduled runs have no order by tenant,
+/// so a page of one `tenant` may have fewer runs although it is not the last.
 backlog_page list_backlog(book& with, const std::string& job, const std::string& after,
-                          std::size_t limit);
+                          std::size_t limit, const std::optional<std::string>& tenant);
 
 std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::string& tenant);
 

@@ -63,6 +63,14 @@ struct settings {
 struct notice {
   std::string_view event;  ///< a literal
   std::string job, run, task, reason;
+  std::string key = {};  ///< `commit_decision` sets it if the run's name is the hash of its key.
+};
+
+/// A job's new revision, for the log.
+struct redefinition {
+  std::string job;
+  std::uint32_t revision = 0;
+  std::string user, changes;
 };
 
 /// What a decision did, for metrics and the log. Counts only if the decision comes to pass.
@@ -79,6 +87,7 @@ struct tally {
   std::size_t runs_succeeded = 0, runs_failed = 0, runs_cancelled = 0, runs_overdue = 0;
   std::size_t dropped_log_bytes = 0;  ///< Output of tasks for which there was no room.
   std::vector<notice> notices;
+  std::vector<redefinition> redefinitions;
   std::vector<run_name> ended_runs;  ///< For the clients that wait for them.
   std::size_t unannounced = 0;  ///< Failed runs that did not reach their `on_failure`.
   std::size_t failure_events = 0;  ///< Numbers the events of this decision.

@@ -205,12 +205,19 @@ void dismiss_postponed(book& with, const std::string& job, const postponed_run& 
 }
 
 void apply_held_decision(book& with, const std::string& job) {
-  auto& decided = trigger_of(with, job).backlog.decided;
+  auto& backlog = trigger_of(with, job).backlog;
+  auto& decided = backlog.decided;
   for (; decided.until != 0 && may_move_in_backlog(with);
        with.budget.spend(work_kind::backlog_move)) {
-    auto run = first_held_run(with, job, decided.from);
-    if (!run || run->time > decided.until) {
+    auto run = first_held_run(with, job, decided.from, decided.from_sequence);
+    if (decided.keeps_line && (!run || backlog.held <= backlog.held_in_line)) {
+      decided = {};
+    } else if (!run || run->time > decided.until) {
       if (!apply_to_next_postponed(with, job, decided)) return;
+    } else if (decided.keeps_line && run->was_in_line) {
+      decided.from = run->time;
+      decided.from_sequence = run->sequence + 1;
+      with.budget.add_bytes(run->inputs.parameters.size());
     } else if (is_cut_off(with, job, *run)) {
       remove_from_backlog(with, job, *run);
     } else if (!decided.dismisses) {

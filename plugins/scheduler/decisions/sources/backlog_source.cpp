@@ -1,6 +1,6 @@
 #include "decisions/sources/backlog_source.hpp"
 
-#include <limits>
+#include <algorithm>
 #include <utility>
 
 #include "decisions/archive/fire_times.hpp"
@@ -66,11 +66,15 @@ void feed_class(book& with, const class_record& kind, std::size_t free_slots) {
       return advance_backlog(with, kind.job, free_slots);
 }
 
-std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run) {
+std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run,
+                                held_scope scope) {
   const auto& trigger = trigger_of(with, job);
-  const auto runs = run.empty() ? count_held_runs(with, job) : 0;
+  auto runs = run.empty() ? count_held_runs(with, job) : 0;
   if (runs > 0) {
-    decide_held_runs(with, job, {1, std::numeric_limits<instant>::max(), true});
+    const bool keeps_line = scope == held_scope::booked;
+    const auto& backlog = trigger.backlog;
+    if (keeps_line) runs = backlog.held - std::min(backlog.held, backlog.held_in_line);
+    if (runs > 0) decide_held_runs(with, job, {1, held_decision::end_of_time, true, keeps_line});
     if (trigger.held.empty()) return runs;
   } else if (const auto found = run.empty() ? std::nullopt : find_in_backlog(with, job, run);
              found && found->state == backlog_state::held) {

@@ -15,8 +15,15 @@ void advance_backlogs(book& with);
 /// The same for one job, before a batch lists a class whose tasks `free_slots` slots could take.
 void feed_class(book& with, const class_record& kind, std::size_t free_slots);
 
-/// Drops the held fire time, or cancels the held run, that `run` names; all of both if it is empty.
-/// Refuses if there is none. Returns the number of cancelled runs.
-std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run);
+enum class held_scope : std::uint8_t {
+  all,
+  booked,  ///< Only the runs that waited for their start time.
+};
+
+/// Drops the held fire time, or cancels the held run, that `run` names. If it is empty, that
+/// applies to all fire times and to the runs of `scope`. Refuses if nothing is held. Returns the
+/// number of cancelled runs.
+std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run,
+                                held_scope scope = held_scope::all);
 
 }  // namespace scheduler

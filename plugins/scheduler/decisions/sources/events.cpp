@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/runs/deferring.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/sources/backlog_source.hpp"
@@ -9,6 +10,16 @@
 #include "decisions/sources/triggers.hpp"
 
 namespace scheduler {
+namespace {
+
+void add_run_key(book& with, notice& entry) try {
+  if (!entry.run.starts_with("h-")) return;
+  if (const auto* record = readable_run(with, entry.job, entry.run)) entry.key = record->key;
+} catch (const troupe::decision_refused&) {
+  return;  // The leader's loop quarantines a corrupt run, and reports it.
+}
+
+}  // namespace
 
 void handle_events(book& with) {
   settle(with);
@@ -32,6 +43,8 @@ void commit_decision(book& with) {
     handle_events(with);
     advance_backlogs(with);
   } while (!with.events.ended_runs.empty() || !with.events.deferring_runs.empty());
+  for (auto& entry : with.seen.notices)
+    add_run_key(with, entry);
   with.commit();
 }
 

@@ -234,6 +234,7 @@ bool has_prior_request(book& with, const std::string& job) {
 
 void decide_held_runs(book& with, const std::string& job, const held_decision& decision) {
   auto& decided = trigger_of(with, job).backlog.decided;
+  if (decided.keeps_line && decision.keeps_line) return;  // It differs only in its progress.
   if (decided.until != 0 && decided != decision) {
     refuse(error_code::node_exists, "held runs of job \"" + job +
                                         "\" are being released or dismissed; try again shortly");

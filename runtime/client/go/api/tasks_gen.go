@@ -65,7 +65,9 @@ func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
 // Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
 // the action does not need them. Returns the number of affected tasks, after the last batch of a
 // large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For an
-// action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
+// action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`. `dismiss_held`
+// without a `run` also cancels the held runs that waited for their start time, and with `all_held`
+// those that were in line or postponed too.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
 	return Send[TasksControlResult](ctx, c.Caller, c.route("control", false), p)
 }
@@ -129,6 +131,8 @@ func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJo
 // `after` to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a
 // leader of release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists
 // the runs in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
+// `tenant` or `without_tenant` selects some of the backlog's runs; a page can then be empty
+// although it is not the last. These two need release 0.8.0.
 func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRunsResult, error) {
 	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
@@ -544,6 +548,7 @@ type TasksErrorRule struct {
 
 type TasksControlParams struct {
 	Action   TasksControlParamsAction `json:"action,omitempty"`
+	AllHeld  *bool                    `json:"all_held,omitempty"`
 	Job      string                   `json:"job,omitempty"`
 	Now      *bool                    `json:"now,omitempty"`
 	Priority *int64                   `json:"priority,omitempty"`
@@ -766,8 +771,10 @@ type TasksListRunsParams struct {
 	NewestFirst *bool                    `json:"newest_first,omitempty"`
 	SkipHistory *bool                    `json:"skip_history,omitempty"`
 	State       TasksListRunsParamsState `json:"state,omitempty"`
+	Tenant      string                   `json:"tenant,omitempty"`
 	// Default: 9223372036854775807.
-	UntilMs *int64 `json:"until_ms,omitempty"`
+	UntilMs       *int64 `json:"until_ms,omitempty"`
+	WithoutTenant *bool  `json:"without_tenant,omitempty"`
 }
 
 type TasksListRunsResult struct {

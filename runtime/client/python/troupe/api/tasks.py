@@ -81,19 +81,22 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "check_job", None, {"job": job, "pending": pending})
 
     @_api.method
-    def control(self, *, action: ControlParamsAction | None = None, job: str | None = None,
-                now: bool | None = None, priority: int | None = None, run: str | None = None,
-                task: str | None = None, wait_ms: int | None = None) -> _api.Request[ControlResult]:
+    def control(self, *, action: ControlParamsAction | None = None, all_held: bool | None = None,
+                job: str | None = None, now: bool | None = None, priority: int | None = None,
+                run: str | None = None, task: str | None = None,
+                wait_ms: int | None = None) -> _api.Request[ControlResult]:
         """Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
         action does not need them. Returns the number of affected tasks, after the last batch of a
         large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
         For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
+        `dismiss_held` without a `run` also cancels the held runs that waited for their start time,
+        and with `all_held` those that were in line or postponed too.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "control", ControlResult, {
-            "action": action, "job": job, "now": now, "priority": priority, "run": run,
-            "task": task, "wait_ms": wait_ms})
+            "action": action, "all_held": all_held, "job": job, "now": now, "priority": priority,
+            "run": run, "task": task, "wait_ms": wait_ms})
 
     @_api.method
     def define_job(self, *, by_program: bool | None = None, job: Job,
@@ -174,14 +177,16 @@ class Tasks(_api.Calls[_api.CallerT]):
     def list_runs(self, *, after: str | None = None, backlog: bool | None = None,
                   from_ms: int | None = None, job: str | None = None, limit: int | None = None,
                   newest_first: bool | None = None, skip_history: bool | None = None,
-                  state: ListRunsParamsState | None = None,
-                  until_ms: int | None = None) -> _api.Request[ListRunsResult]:
+                  state: ListRunsParamsState | None = None, tenant: str | None = None,
+                  until_ms: int | None = None,
+                  without_tenant: bool | None = None) -> _api.Request[ListRunsResult]:
         """Lists the runs whose fire time is in a range: first the recent ones, then the history
         from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it
         as `after` to continue. `skip_history` leaves out the archived runs, which cannot be
         repaired; a leader of release 0.5.0 ignores it. `newest_first` orders one job's runs by
         time. `backlog` lists the runs in one job's backlog instead, which are otherwise omitted.
-        Both need feature level 7.
+        Both need feature level 7. `tenant` or `without_tenant` selects some of the backlog's runs;
+        a page can then be empty although it is not the last. These two need release 0.8.0.
 
         limit: Default: 100.
         until_ms: Default: 9223372036854775807.
@@ -189,7 +194,7 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "list_runs", ListRunsResult, {
             "after": after, "backlog": backlog, "from_ms": from_ms, "job": job, "limit": limit,
             "newest_first": newest_first, "skip_history": skip_history, "state": state,
-            "until_ms": until_ms})
+            "tenant": tenant, "until_ms": until_ms, "without_tenant": without_tenant})
 
     @_api.method
     def list_waiting(self, *, after: str | None = None) -> _api.Request[ListWaitingResult]:

@@ -76,6 +76,8 @@ public final class Tasks {
    * action does not need them. Returns the number of affected tasks, after the last batch of a
    * large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For
    * an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
+   * `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
+   * with `all_held` those that were in line or postponed too.
    */
   public ControlResult control(ControlParams params) {
     return route("control", false).send(caller, params, ControlResult.class);
@@ -146,6 +148,8 @@ public final class Tasks {
    * to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
    * release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists the
    * runs in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
+   * `tenant` or `without_tenant` selects some of the backlog's runs; a page can then be empty
+   * although it is not the last. These two need release 0.8.0.
    */
   public ListRunsResult listRuns(ListRunsParams params) {
     return route("list_runs", false).send(caller, params, ListRunsResult.class);
@@ -779,6 +783,7 @@ public final class Tasks {
 
   public static final class ControlParams {
     private ControlParamsAction action;
+    private Boolean allHeld;
     private String job;
     private Boolean now;
     private Long priority;
@@ -786,6 +791,7 @@ public final class Tasks {
     private String task;
     private Long waitMs;
     public ControlParams action(ControlParamsAction value) { action = value; return this; }
+    public ControlParams allHeld(boolean value) { allHeld = value; return this; }
     public ControlParams job(String value) { job = value; return this; }
     public ControlParams now(boolean value) { now = value; return this; }
     public ControlParams priority(long value) { priority = value; return this; }
@@ -1038,7 +1044,9 @@ public final class Tasks {
     private Boolean newestFirst;
     private Boolean skipHistory;
     private ListRunsParamsState state;
+    private String tenant;
     private Long untilMs;
+    private Boolean withoutTenant;
     public ListRunsParams after(String value) { after = value; return this; }
     public ListRunsParams backlog(boolean value) { backlog = value; return this; }
     public ListRunsParams fromMs(long value) { fromMs = value; return this; }
@@ -1048,8 +1056,10 @@ public final class Tasks {
     public ListRunsParams newestFirst(boolean value) { newestFirst = value; return this; }
     public ListRunsParams skipHistory(boolean value) { skipHistory = value; return this; }
     public ListRunsParams state(ListRunsParamsState value) { state = value; return this; }
+    public ListRunsParams tenant(String value) { tenant = value; return this; }
     /** Default: 9223372036854775807. */
     public ListRunsParams untilMs(long value) { untilMs = value; return this; }
+    public ListRunsParams withoutTenant(boolean value) { withoutTenant = value; return this; }
   }
 
   public record ListRunsResult(String next, List<RunFacts> runs) {}

@@ -1,8 +1,8 @@
-#include "commands/job_keys.hpp"
+#include "codec/job_keys.hpp"
 
 #include <troupe/base/text.hpp>
 
-namespace troupe::cli {
+namespace scheduler {
 namespace {
 
 struct job_key {
@@ -35,13 +35,18 @@ constexpr job_key renamed[] = {
     {"Demand", "apart", "anti_affinity"},
 };
 
+constexpr const char* rule_words[] = {"all_success", "all_done", "one_success", "none_failed"};
+constexpr const char* misfire_words[] = {"fire_once", "fire_all", "skip"};
+constexpr const char* overlap_words[] = {"allow", "forbid", "replace", "queue"};
+constexpr const char* result_words[] = {"keep", "none"};
+
 /// `cancelGraceMs` gives `cancel_grace`: a duration carries its unit in its value.
 std::string snake_case(std::string_view field) {
   if (is_duration_field(field)) field.remove_suffix(2);
   std::string key;
   for (const unsigned char c : field) {
-    if (ascii::is_upper(c)) key += '_';
-    key += ascii::to_lower(c);
+    if (troupe::ascii::is_upper(c)) key += '_';
+    key += troupe::ascii::to_lower(c);
   }
   return key;
 }
@@ -54,8 +59,16 @@ std::string standard_key(std::string_view structure, std::string_view field) {
   return snake_case(field);
 }
 
+std::span<const char* const> words_for(std::string_view field) {
+  if (field == "rule" || field == "followRule") return rule_words;
+  if (field == "misfire") return misfire_words;
+  if (field == "overlap") return overlap_words;
+  if (field == "result") return result_words;
+  return {};
+}
+
 bool names_field(std::string_view key, std::string_view structure, std::string_view field) {
   return key == field || key == snake_case(field) || key == standard_key(structure, field);
 }
 
-}  // namespace troupe::cli
+}  // namespace scheduler

@@ -1,0 +1,113 @@
+#include "methods/definition_methods.hpp"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <troupe/sdk/typed_recipe.hpp>
+
+#include "codec/capnp_bytes.hpp"
+#include "codec/job_changes.hpp"
+#include "codec/job_reader.hpp"
+#include "codec/name_params.hpp"
+#include "core/cron/portable_schedule.hpp"
+#include "decisions/runs/announcing.hpp"
+#include "decisions/sources/jobs.hpp"
+#include "decisions/sources/program_jobs.hpp"
+
+namespace scheduler {
+namespace {
+
+namespace sdk = troupe::sdk;
+using calls = wire::Scheduler;
+using troupe::sdk::bad_call;
+
+void normalize_schedule(std::string& schedule_text, std::string& zone) {
+  if (const auto error = move_zone_prefix(schedule_text, zone)) throw bad_call(error->message);
+  schedule_text = portable_schedule(std::move(schedule_text));
+}
+
+/// A job learns of the runs of the jobs that it follows, and takes places in its pools.
+void require_references(call_context& in, const job_definition& job) {
+  auto& tree = in.with.tree();
+  for (const auto& followed : job.follows)
+    if (const auto path = in.with.paths().job(followed); is_name(followed))
+      tree.require(path, tree.node(path) ? path : "", troupe::permission_read, in.call.who);
+  for (const auto& task : job.tasks)
+    if (!task.needs.pool.empty())
+      tree.require(in.with.paths().pool(task.needs.pool), {}, troupe::permission_read, in.call.who);
+}
+
+job_definition definition_param(call_context& in, wire::Job::Reader from) {
+  auto job = job_of(from);
+  if (!job) {
+    throw bad_call("the job uses a rule or policy that this server does not know; remove it, or "
+                   "upgrade the server");
+  }
+  normalize_schedule(job->schedule, job->zone);
+  require_references(in, *job);
+  return std::move(*job);
+}
+
+void put_revision(std::uint32_t revision, calls::DefineJobResults::Builder results) {
+  results.setRevision(revision);
+  results.setKeepsCommands(true);
+  results.setKeepsResultModes(true);
+  results.setKeepsUniqueKeys(true);
+}
+
+/// Returns 0 for a job that does not exist.
+std::uint32_t current_revision(book& with, const std::string& job) {
+  const auto* const record = is_name(job) ? with.job(job) : nullptr;
+  return record == nullptr ? 0 : record->revision;
+}
+
+}  // namespace
+
+void plan_definition(wire::Job::Reader job, call_plan& plan) {
+  auto schedule_text = string_of(job.getSchedule());
+  plan.zone = string_of(job.getZone());
+  normalize_schedule(schedule_text, plan.zone);
+  plan.object.name = string_of(job.getName());
+  const auto action = job.getOnFailure();
+  plan.announces_failures = action.getWebhook().size() > 0 || action.getQueue().size() > 0 ||
+                            action.getTopic().size() > 0 || action.getJob().size() > 0 ||
+                            action.getReceiver().size() > 0;
+}
+
+void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
+                     calls::CheckJobResults::Builder /*results*/) {
+  const auto job = definition_param(in, params.getJob());
+  std::vector<std::string> pending;
+  for (const auto name : params.getPending())
+    pending.push_back(checked_name("job", name));
+  check_definition(in.with, job, pending, in.call.who);
+  check_failure_action(in.with, job, in.call.who, pending);
+}
+
+void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
+                      calls::DefineJobResults::Builder results) {
+  const auto job = definition_param(in, params.getJob());
+  const auto before = current_revision(in.with, job.name);
+  const auto revision = params.getByProgram() ? define_by_program(in.with, job, in.call.who)
+                                              : define_job(in.with, job, in.call.who);
+  put_revision(revision, results);
+  store_failure_action(in.with, job, in.call.who);
+  if (before == 0 || before == revision) return;
+  in.with.seen.redefinitions.push_back(
+      {job.name, revision, calling_user(in),
+       describe_changes(in.with.definition(job.name, before).job,
+                        in.with.definition(job.name, revision).job)});
+}
+
+std::optional<troupe::blob> answer_identical_definition(call_context& in) {
+  auto job = sdk::read_params<calls::DefineJobParams>(
+      in.call.params, [](auto params) { return job_of(params.getJob()); });
+  if (!job) return std::nullopt;
+  normalize_schedule(job->schedule, job->zone);  // The call's plan has checked the schedule.
+  const auto revision = identical_revision(in.with, std::move(*job), in.call.who);
+  if (!revision) return std::nullopt;
+  return encoded<calls::DefineJobResults>([&](auto results) { put_revision(*revision, results); });
+}
+
+}  // namespace scheduler
