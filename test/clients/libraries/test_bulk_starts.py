@@ -124,8 +124,8 @@ class AnyServer:
     def test_a_handlers_runs_pass_its_own_run(self) -> None:
         """A C++ handler asks for that with `now`, as it does in a single start."""
         def scenario(job: Job) -> None:
-            job.define({"name": "main", "labels": [job.name]}, overlap="queue")
-            worker = job.driver.send("work", label=job.name, secrets_dir="")
+            job.define({"name": "main"}, overlap="queue")
+            worker = job.work()
             job.start("outer")
             worker.next("task")
             send_many(job, ["outside"]).result()

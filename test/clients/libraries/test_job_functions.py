@@ -98,6 +98,17 @@ class JobFunctions(HandleCase):
             worker.stop()
         self.play(scenario)
 
+    def test_deleting_a_run_stops_its_handler(self) -> None:
+        def scenario(job: Job) -> None:
+            define(job)
+            worker, key = job.work(), job.start("input")
+            worker.next("task")
+            job.send("delete", key).result()
+            worker.next("cancelled")
+            job.fails("status", key, "no_node")
+            worker.stop()
+        self.play(scenario)
+
     def test_a_run_says_why_it_waits(self) -> None:
         def scenario(job: Job) -> None:
             define(job)
