@@ -82,15 +82,22 @@ std::vector<std::string> overlay::children_of(std::string_view path) const {
 std::vector<std::string> overlay::children_after(std::string_view path, std::string_view after,
                                                  std::size_t limit) const {
   std::vector<std::string_view> found;
-  // A child in flight overrules the committed child of its name.
-  absl::flat_hash_set<std::string_view> in_flight_names;
-  if (const auto known = nodes_.find(path); known != nodes_.end()) {
-    for (const auto* child = (*known)->first_child; child; child = child->next_sibling) {
-      const auto name = base_name(child->path);
-      in_flight_names.insert(name);
-      if (child->view.exists && name > after) found.push_back(name);
-    }
+  const auto known = nodes_.find(path);
+  const pending_node* const first = known == nodes_.end() ? nullptr : (*known)->first_child;
+  const auto prefix_size = first ? first->path.size() - base_name(first->path).size() : 0;
+  for (const auto* child = first; child; child = child->next_sibling) {
+    if (!child->view.exists) continue;
+    const auto name = std::string_view{child->path}.substr(prefix_size);
+    if (name > after) found.push_back(name);
   }
+  // A child in flight overrules the committed child of its name.
+  std::string child_path;
+  const auto is_overruled = [&](std::string_view name) {
+    if (!first) return false;
+    child_path.assign(first->path, 0, prefix_size).append(name);
+    const auto child = nodes_.find(std::string_view{child_path});
+    return child != nodes_.end() && (*child)->parent != nullptr;
+  };
   const node* const parent = committed_.find(path);
   if (parent && committed_.nodes().first_child(*parent)) {
     const auto& names = committed_.order().of(*parent);
@@ -98,7 +105,7 @@ std::vector<std::string> overlay::children_after(std::string_view path, std::str
                  "a znode's ordered index has all children");
     const auto enough = found.size() + limit;
     for (auto name = names.upper_bound(after); name != names.end() && found.size() < enough; ++name)
-      if (!in_flight_names.contains(*name)) found.push_back(*name);
+      if (!is_overruled(*name)) found.push_back(*name);
   }
   const auto end = found.begin() + static_cast<std::ptrdiff_t>(std::min(limit, found.size()));
   std::partial_sort(found.begin(), end, found.end());
