@@ -80,6 +80,19 @@ options_shape options_shape_of(schema_field parameter) {
   return made;
 }
 
+std::optional<plain_slot> plain_slot_of(schema_field field) {
+  using type = capnp::schema::Type;
+  const auto proto = field.getProto();
+  if (!proto.isSlot() || proto.getSlot().getHadExplicitDefault() ||
+      proto.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT)
+    return std::nullopt;
+  const auto which = field.getType().which();
+  for (const auto plain :
+       {type::BOOL, type::INT32, type::INT64, type::UINT32, type::UINT64, type::TEXT, type::DATA})
+    if (which == plain) return plain_slot{which, proto.getSlot().getOffset()};
+  return std::nullopt;
+}
+
 void check_keys(const object_shape& shape) {
   std::set<std::string> keys;
   for (const auto& one : shape.properties)
@@ -215,6 +228,7 @@ property schema_shapes::property_of(std::vector<schema_field> path) {
                 std::move(path),
                 {}};
   made.field_type = field.getType();
+  made.slot = plain_slot_of(field);
   made.is_data = element.isData();
   if (annotation(field.getProto(), required_id)) made.is_required = true;
   if (element.isStruct()) made.object = &shape_of(element.asStruct());

@@ -27,6 +27,12 @@ struct public_name {
   std::string alias;  ///< The schema's name in snake_case, which is accepted on input.
 };
 
+/// Where a struct has a number, a Bool, a Text or Data, in multiples of that type's size.
+struct plain_slot {
+  capnp::schema::Type::Which type = capnp::schema::Type::VOID;
+  std::uint32_t offset = 0;
+};
+
 /// One key of a JSON object. The members about its type describe the innermost element of a list.
 struct property : public_name {
   std::string doc;
@@ -37,6 +43,8 @@ struct property : public_name {
   bool is_data = false;
   bool is_required = false;
   capnp::Type field_type = {};  ///< Of `path.back()`, which would derive it again on each use.
+  /// Set if `path.back()` has such a type, is in no union and has no explicit default.
+  std::optional<plain_slot> slot = {};
 
   [[nodiscard]] capnp::Type type() const { return field_type; }
 };

@@ -1,9 +1,11 @@
 // A method's results to JSON.
 #include <algorithm>
 #include <cmath>
+#include <cstdint>
 #include <optional>
 #include <utility>
 
+#include <capnp/any.h>
 #include <capnp/dynamic.h>
 #include <capnp/serialize.h>
 #include <kj/encoding.h>
@@ -29,11 +31,51 @@ bool is_present(DynamicStruct::Reader owner, const schema_field& field, bool is_
   return false;
 }
 
+/// A struct of an older schema may end before the field, which is then zero.
+template <class Number>
+Number number_at(capnp::AnyStruct::Reader owner, std::size_t index) {
+  const auto bytes = owner.getDataSection();
+  if ((index + 1) * sizeof(Number) > bytes.size()) return 0;
+  std::uint64_t bits = 0;
+  for (std::size_t i = 0; i < sizeof(Number); ++i)
+    bits |= std::uint64_t{bytes[(index * sizeof(Number)) + i]} << (8 * i);
+  return static_cast<Number>(bits);
+}
+
+template <class Blob>
+typename Blob::Reader blob_at(capnp::AnyStruct::Reader owner, std::uint32_t index) {
+  const auto pointers = owner.getPointerSection();
+  return index < pointers.size() ? pointers[index].getAs<Blob>() : typename Blob::Reader{};
+}
+
+/// Returns what `DynamicStruct::Reader::get` does, which derives the field's type at each call.
+DynamicValue::Reader value_at(capnp::AnyStruct::Reader owner, plain_slot slot) {
+  using type = capnp::schema::Type;
+  switch (slot.type) {
+  case type::BOOL:
+    return ((number_at<std::uint8_t>(owner, slot.offset / 8) >> (slot.offset % 8)) & 1) != 0;
+  case type::INT32:
+    return number_at<std::int32_t>(owner, slot.offset);
+  case type::INT64:
+    return number_at<std::int64_t>(owner, slot.offset);
+  case type::UINT32:
+    return number_at<std::uint32_t>(owner, slot.offset);
+  case type::UINT64:
+    return number_at<std::uint64_t>(owner, slot.offset);
+  case type::TEXT:
+    return blob_at<capnp::Text>(owner, slot.offset);
+  default:
+    return blob_at<capnp::Data>(owner, slot.offset);
+  }
+}
+
 std::optional<DynamicValue::Reader> value_in(DynamicStruct::Reader object, const property& what) {
+  if (what.slot && what.path.size() == 1) return value_at(object, *what.slot);
   DynamicValue::Reader value = object;
   for (const auto& step : what.path) {
     const auto owner = value.as<DynamicStruct>();
     const bool is_inline_struct = &step != &what.path.back();
+    if (what.slot && !is_inline_struct) return value_at(owner, *what.slot);
     if (!is_present(owner, step, is_inline_struct || what.type().isStruct())) return std::nullopt;
     value = owner.get(step);
   }
@@ -137,7 +179,10 @@ void append_object(std::string& out, DynamicStruct::Reader object, const object_
     if (!value) continue;
     const bool as_base64 = one.is_data && is_binary(*value);
     if (out.back() != '{') out += ',';
-    append_json_string(out, as_base64 ? one.name + std::string{base64_suffix} : one.name);
+    if (as_base64)
+      append_json_string(out, one.name + std::string{base64_suffix});
+    else
+      append_json_string(out, one.name);
     out += ':';
     append_value(out, *value, one, as_base64);
   }
