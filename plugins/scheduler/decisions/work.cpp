@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "codec/job_codec.hpp"
 #include "decisions/archive/eviction.hpp"
@@ -88,6 +89,16 @@ std::optional<batch_reply> assign_in_call(book& with, const work& what) {
   auto reply = assign_batch(with, what.limits, what.batch);
   commit_decision(with);
   return reply;
+}
+
+bool is_final_batch(book& with, const work& what, const batch_reply& batch) {
+  const auto& later = *with.common().touched;
+  if (batch.has_more || batch.classes != batch.stuck || !later.workers.empty() ||
+      !later.kinds.empty() || !later.pools.empty())
+    return false;
+  // The removal of a class is not among the `touched` changes.
+  const auto classes = with.tree().node(with.paths().folder("ready"));
+  return classes && std::cmp_equal(classes->stat.num_children, what.batch.cache->kind_count());
 }
 
 work_done do_work(book& with, const work& what, const troupe::sdk::outages& outages) {

@@ -66,6 +66,9 @@ work_done do_work(book& with, const work& what, const troupe::sdk::outages& outa
 /// Runs only the batch of `what`, after a call's own changes, and commits it. Returns nothing if
 /// those changes are enough for one decision.
 std::optional<batch_reply> assign_in_call(book& with, const work& what);
+/// Whether that batch has left nothing to do, and the cache knows all that the call has changed
+/// since. The loop then needs no batch for this transaction. Ask at the end of the decision.
+bool is_final_batch(book& with, const work& what, const batch_reply& batch);
 
 /// What a new leader begins with: the folders are made, and it learns of workers. Jobs, and whoever
 /// has an inbox, are listed by decisions of their own, because all of these may be many.

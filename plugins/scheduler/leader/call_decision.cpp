@@ -54,12 +54,16 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     if (plan.adds_work) tree.spare_reserve();
     book with{tree, common, call.number};
     call_context in{with, call, plan, offer};
+    if (offer != nullptr) with.ready_lists.open();
     try {
       reply.bytes = served.run(in);
     } catch (const troupe::sdk::bad_call& wrong) {
       refuse(troupe::error_code::bad_arguments, wrong.what());
     }
     commit_decision(with);
+    const bool assigns =
+        offer != nullptr && plan.starts_run && should_assign_after_start(with, plan.object.name);
+    if (!assigns) with.ready_lists.flush();
     if (plan.adds_work && plan.object.folder == "jobs") {
       enforce_budget(with, plan.object.name);  // The tree now counts what the call adds.
       with.commit();
@@ -72,10 +76,15 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     if (served.keeps_results || served.needs == right::to_work || (served.writes && has_key))
       record.remember(reply.bytes, {}, {&grant, 1});
     if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
-    if (plan.starts_run && should_assign_after_start(with, plan.object.name)) in.assign();
+    if (assigns) in.assign();
+    with.ready_lists.flush();  // The step may have run no batch.
     if (in.assigned) {
       reply.assigned = in.assigned->given_out;
       reply.polls = answer_polls(with, *in.assigned, offer->polls);
+      if (is_final_batch(with, offer->request, *in.assigned)) {
+        offer->final_at = tree.next_zxid().value;
+        reply.final_batch = std::move(in.assigned);
+      }
     }
     reply.awaits = answer_awaits(with, with.seen.ended_runs, waiters);
     reply.checks = std::move(in.checks);

@@ -22,6 +22,7 @@ struct call_reply {
   bool waits = false;  ///< A bulk operation is unfinished.
   inbox_news inbox = {};
   std::size_t assigned = 0;  ///< The tasks that the offered step has given to any worker.
+  std::optional<batch_reply> final_batch = {};  ///< Set if the loop runs no batch after that step.
   poll_answers polls = {};
   run_checks checks = {};
   await_answers awaits = {};

@@ -129,12 +129,15 @@ void leader_loop::on_started(time_point now) {
   if (options_.preempt) due_.preempt = now + preempt_period;
 }
 
-void leader_loop::on_change(const mount_change& change) {
+void leader_loop::on_change(const mount_change& change, bool has_final_batch) {
   if (change.name.empty()) return;
   retry(quarantine_.release_changed(paths_, change.path));
   if (const auto step = step_for_change(change)) add(*step);
   const bool is_bucket = change.parent == "timers" && change.rest.empty() && !change.deleted;
   if (is_bucket || change.parent == "workers") add({step_kind::timers});
+  const bool is_of_tasks =
+      change.parent == "ready" || change.parent == "inbox" || change.parent == "pools";
+  if (has_final_batch && is_of_tasks) return;
   if (steps_.feed().note(change.parent, change.name, change.rest, change.created, change.deleted))
     add({step_kind::assign});
 }
@@ -199,6 +202,11 @@ step_batch leader_loop::finish_decision() {
   return *std::exchange(in_flight_, std::nullopt);
 }
 
+void leader_loop::note_batch(const batch_reply& batch) {
+  has_stuck_tasks_ = batch.crowded > 0;
+  is_saturated_ = batch.stuck > 0 && batch.full == batch.workers;
+}
+
 void leader_loop::on_committed(const work_done& done, time_point now) {
   const auto request = finish_decision().request;
   steps_.add_remainder(request, done);
@@ -211,10 +219,7 @@ void leader_loop::on_committed(const work_done& done, time_point now) {
   }
   if (std::exchange(clock_offset_, done.clock_offset) != done.clock_offset)
     effects_.scan_schedules = true;
-  if (done.assigned) {
-    has_stuck_tasks_ = done.assigned->crowded > 0;
-    is_saturated_ = done.assigned->stuck > 0 && done.assigned->full == done.assigned->workers;
-  }
+  if (done.assigned) note_batch(*done.assigned);
   if (state_ == loop_state::isolating) {
     if (--single_steps_left_ == 0 || steps_.empty()) become_batching();
   } else if (quarantine_.deadline() == no_deadline) {

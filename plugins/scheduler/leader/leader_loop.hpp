@@ -86,7 +86,8 @@ public:
   leader_loop(layout paths, const loop_options& options);
 
   void add(const loop_step& step) { steps_.add(step); }
-  void on_change(const mount_change& change);
+  /// `has_final_batch` says that the change's transaction has run all assignment that it calls for.
+  void on_change(const mount_change& change, bool has_final_batch = false);
   void on_policy_change();
   /// The tree has been read.
   void on_started(troupe::monotonic_time now);
@@ -101,6 +102,8 @@ public:
   /// The same for a start, given the number of starts in flight that have such a step. The starts
   /// of a burst share the loop's batches instead, and so do those that join a backlog.
   [[nodiscard]] std::optional<work> assignment_for_start(std::size_t in_flight);
+  /// Such a step has committed, and no batch of the loop follows it; see `is_final_batch`.
+  void on_final_batch(const batch_reply& batch) { note_batch(batch); }
   /// Such a step has run, and has not been committed.
   void on_assignment_undone() { on_policy_change(); }
 
@@ -123,6 +126,7 @@ private:
   void check_invariants() const;
 
   step_batch finish_decision();
+  void note_batch(const batch_reply& batch);
   void small_steps_failed(const step_batch& batch, const decision_failure& failure, time_point now);
   void bulk_failed(const loop_step& step, const decision_failure& failure, time_point now);
   void upkeep_failed(const loop_step& step, const decision_failure& failure, time_point now);

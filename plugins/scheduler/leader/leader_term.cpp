@@ -56,7 +56,8 @@ void leader_term::on_change(const troupe::sdk::recipe_change& event) {
   if (change.parent == "inbox" && !change.rest.empty() && !change.rest.ends_with("/report"))
     polls_.on_inbox_change(change);
   awaits_.on_change(change);
-  loop_.on_change(change);
+  // A transaction's changes follow the outcomes of earlier ones, so only the oldest offer can match.
+  loop_.on_change(change, !offers_.empty() && offers_.front()->final_at == event.zxid.value);
   advance();
 }
 
@@ -156,25 +157,29 @@ void leader_term::serve(const planned_call& planned) {
   if (planned.plan.await_change) return awaits_.add(planned);
   std::optional<work> step;
   if (planned.plan.reports > 0) step = loop_.assignment_for_report();
-  // A batch for one start costs more than a shared one, which only a poll's answer makes up for.
-  if (planned.plan.starts_run && polls_.size() > 0)
-    step = loop_.assignment_for_start(assigning_starts_);
+  if (planned.plan.starts_run) step = loop_.assignment_for_start(assigning_starts_);
   if (!step) return decide_call(planned);
   if (planned.plan.starts_run) ++assigning_starts_;
   const auto offer = std::make_shared<offered_step>();
   offer->request = std::move(*step);
   offer->polls = polls_.begin_assigning();
+  offers_.push_back(offer);
   decide_call({planned.call, planned.served, planned.plan, offer});
 }
 
 bool leader_term::end_offer(const planned_call& planned, const call_outcome& outcome) {
   if (planned.plan.starts_run) --assigning_starts_;
+  offers_.erase(std::ranges::find(offers_, planned.offer));
   const bool has_failed = outcome.value == nullptr;
   if (has_failed) {
     polls_.end_assigning(planned.offer->polls, {});
   } else {
     polls_.end_assigning(planned.offer->polls, outcome.value->polls);
     term_.metrics.given_out.add(outcome.value->assigned);
+    if (const auto& batch = outcome.value->final_batch) {
+      loop_.on_final_batch(*batch);
+      term_.metrics.show(*batch);
+    }
   }
   const int uses = planned.offer->uses.load();
   if (uses > (has_failed ? 0 : 1)) {

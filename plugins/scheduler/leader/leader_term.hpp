@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
+#include <memory>
 
 #include "leader/await_table.hpp"
 #include "leader/call_gate.hpp"
@@ -59,6 +61,7 @@ private:
   call_gate gate_{term_, [this](const planned_call& planned) { serve(planned); }};
   poll_table polls_{term_};
   await_table awaits_{term_};
+  std::deque<std::shared_ptr<offered_step>> offers_;  ///< Those in flight, the oldest first.
   std::size_t assigning_starts_ = 0;                  ///< The starts in flight that have an offer.
   std::map<std::uint64_t, bulk_reply> bulk_replies_;  ///< By the number of the call.
   job_surveyor jobs_{term_, monitor_};

@@ -84,9 +84,9 @@ bool put_brief(const inbox_entry& entry, wire::Assignment::Builder to) {
 reply_features reply_features_of(book& with, const std::string& worker) {
   const auto node = with.tree().node(with.paths().worker(worker));
   if (!node) return {};
-  const auto record = read_worker(node->data.view());
+  const auto* const record = with.common().worker_records->parse(node->data.view());
   const auto has = [&](std::string_view feature, troupe::feature_level level) {
-    return record && std::ranges::count(record->features, feature) > 0 &&
+    return record != nullptr && std::ranges::count(record->features, feature) > 0 &&
            with.tree().has_level(level);
   };
   return {.takes_next_tasks = has(next_task_feature, troupe::feature_level::v0_6),

@@ -46,6 +46,9 @@ struct offered_step {
   poll_access polls;
   /// How many runs of the decision have reached the step. Only the first one takes it.
   std::atomic<int> uses = 0;
+  /// The decision's zxid if `is_final_batch` holds. The actor needs it before the outcome, because
+  /// the changes arrive first.
+  std::atomic<std::uint64_t> final_at = 0;
 };
 
 /// What a worker learns about its inbox from a call, as names of assignments.

@@ -127,7 +127,10 @@ TEST_CASE("equal weights: as good as trying everything, up to 7 tasks and 4 work
 
 TEST_CASE("equal weights and labels: as good as trying everything", "[assign]") {
   CHECK(rc::check([] {
-    const auto what = arbitrary({.labels = true});
+    auto what = arbitrary({.labels = true});
+    if (*rc::gen::inRange(0, 3) == 0)  // Tasks of one class are paired without a flow.
+      for (auto& task : what.tasks)
+        task.needs = what.tasks.front().needs;
     const auto given = assign(what.tasks, what.workers);
     RC_ASSERT(is_possible(what, given));
     const auto best = by_brute_force(what, by_objective(what));

@@ -31,6 +31,35 @@ bool asks_for_labels_only(const open_task& task) {
   return task.needs->needs.empty() && task.needs->apart.empty();
 }
 
+/// Whether every worker that suits one of the tasks suits all, and only its slots limit it.
+bool are_interchangeable(const std::vector<open_task>& tasks) {
+  const auto& first = tasks.front();
+  return asks_for_labels_only(first) && std::ranges::all_of(tasks, [&](const open_task& task) {
+           return task.needs == first.needs && task.job == first.job;
+         });
+}
+
+/// As `pair_off`, with only the workers that `is_usable` accepts.
+template <class IsUsable>
+assignment pair_among(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
+                      IsUsable is_usable) {
+  assignment given(tasks.size());
+  // The least load first; among equals the first worker.
+  using place = std::tuple<std::int64_t, std::size_t, std::uint32_t>;
+  std::priority_queue<place, std::vector<place>, std::greater<>> places;
+  for (std::size_t i = 0; i < workers.size(); ++i)
+    if (workers[i].slots > 0 && is_usable(workers[i]))
+      places.emplace(workers[i].load, i, workers[i].slots);
+  for (const auto task : by_ratio(tasks)) {
+    if (places.empty()) break;
+    const auto [load, worker, slots] = places.top();
+    places.pop();
+    given[task] = worker;
+    if (slots > 1) places.emplace(load + tasks[task].weight, worker, slots - 1);
+  }
+  return given;
+}
+
 /// The usual case, known without a search: what the tasks ask for has cost nothing.
 bool is_as_good_as_paired(const std::vector<open_task>& tasks,
                           const std::vector<open_worker>& workers, const assignment& given) {
@@ -64,21 +93,7 @@ std::int64_t objective(const std::vector<open_task>& tasks, const std::vector<op
 }
 
 assignment pair_off(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
-  assignment given(tasks.size());
-  if (tasks.empty()) return given;
-  // The least load first; among equals the first worker.
-  using place = std::tuple<std::int64_t, std::size_t, std::uint32_t>;
-  std::priority_queue<place, std::vector<place>, std::greater<>> places;
-  for (std::size_t i = 0; i < workers.size(); ++i)
-    if (workers[i].slots > 0) places.emplace(workers[i].load, i, workers[i].slots);
-  for (const auto task : by_ratio(tasks)) {
-    if (places.empty()) break;
-    const auto [load, worker, slots] = places.top();
-    places.pop();
-    given[task] = worker;
-    if (slots > 1) places.emplace(load + tasks[task].weight, worker, slots - 1);
-  }
-  return given;
+  return pair_among(tasks, workers, [](const open_worker&) { return true; });
 }
 
 assignment greedy(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
@@ -105,6 +120,11 @@ assignment assign(const std::vector<open_task>& tasks, const std::vector<open_wo
                   const assignment_limits& limits) {
   if (tasks.empty() || workers.empty()) return assignment(tasks.size());
   if (equal_weights(tasks)) {
+    if (are_interchangeable(tasks)) {
+      return pair_among(tasks, workers, [&](const open_worker& worker) {
+        return obstacle_to(tasks.front(), worker) == obstacle::none;
+      });
+    }
     const auto is_limited = [&](const open_worker& worker) {
       return worker.jobs != nullptr || std::ranges::any_of(tasks, [&](const open_task& task) {
                return !can_execute(worker.kind, task.needs->kind);

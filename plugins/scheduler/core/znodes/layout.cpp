@@ -21,12 +21,13 @@ std::string joined(std::initializer_list<std::string_view> parts) {
   std::size_t size = parts.size();
   for (const auto part : parts)
     size += part.size();
-  std::string path;
-  path.reserve(size);
+  std::string path(size, '/');
+  std::size_t end = 0;
   for (const auto part : parts) {
-    if (!path.empty()) path += '/';
-    path += part;
+    if (end > 0) ++end;
+    end += part.copy(path.data() + end, part.size());
   }
+  path.resize(end);
   return path;
 }
 

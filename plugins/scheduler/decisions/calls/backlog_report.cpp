@@ -100,10 +100,9 @@ std::size_t idle_slots(book& with, const std::string& job) {
   const auto first = known.graph.upstream_first.front();
   const open_task task{1, known.job.tasks[first].weight, &known.demands[first], job};
   std::size_t slots = 0;
-  worker_parser parser;
   const auto parent = with.paths().folder("workers");
   for (const auto& id : with.tree().children_after(parent, {}, max_workers)) {
-    const auto worker = available_worker(with, id, parser);
+    const auto worker = available_worker(with, id);
     if (worker && obstacle_to(task, *worker) == obstacle::none) slots += worker->slots;
   }
   return room_in_pool(with, task.needs->pool, room_in_pool(with, std::string{all_tasks}, slots));

@@ -45,7 +45,12 @@ public:
     return with_.tree().children_after(path_, after, count);
   }
 
-  /// Refuses the decision if the index is empty.
+  /// These two refuse the decision if the index is empty.
+  void require_entry() {
+    const auto node = with_.tree().node(path_);
+    if (!node || node->stat.num_children == 0) refuse_unreadable(path_);
+  }
+
   const std::string& head() {
     auto& name = with_.index_heads[path_];
     if (!name.empty()) return name;
@@ -93,7 +98,12 @@ void count_indexed_runs(book& with, const std::string& job, job_line& line) {
   auto& load = line.load;
   load.active += trigger.indexed_executing + trigger.indexed_waiting;
   load.executing += trigger.indexed_executing;
-  if (trigger.indexed_executing > 0) line.last_executing = run_index{with, job, "executing"}.head();
+  if (trigger.indexed_executing > 0) {
+    line.last_executing.clear();
+    // A count without entries would hold the job's runs back for ever, and without an error.
+    if (line.rules.policy != overlap_policy::allow || load.counted() >= line.rules.most_active)
+      run_index{with, job, "executing"}.require_entry();
+  }
   if (trigger.indexed_waiting == 0) return;
   auto name = run_index{with, job, "line"}.head();
   name.erase(0, name.find('.') + 1);
@@ -224,12 +234,18 @@ job_line line_of_job(book& with, const std::string& job) {
   return line;
 }
 
+std::string executing_run(book& with, const std::string& job, const job_line& line) {
+  if (!line.last_executing.empty()) return line.last_executing;
+  return run_index{with, job, "executing"}.head();
+}
+
 std::string waiting_reason(book& with, const std::string& job, const std::string& run) {
   const auto* record = readable_run(with, job, run);
   if (record == nullptr || !record->waiting) return {};
   const auto line = line_of_job(with, job);
   if (line.load.executing > 0)
-    return "run " + line.last_executing + " is active, and the job's runs must not overlap";
+    return "run " + executing_run(with, job, line) +
+           " is active, and the job's runs must not overlap";
   if (waits_after_restore(with, job)) return restore_wait_reason;
   if (line.load.is_stopping) return "a worker is stopping a deleted run, for at most cancel_grace";
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";

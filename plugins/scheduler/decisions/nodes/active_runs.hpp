@@ -38,10 +38,13 @@ std::vector<std::string> active_runs_after(book& with, const std::string& job,
 struct job_line {
   overlap_rules rules;
   job_load load = {};
-  std::string last_executing = {}, first_waiting = {};
+  std::string last_executing = {};  ///< Empty if only the index has one; see `executing_run`.
+  std::string first_waiting = {};
 };
 
 job_line line_of_job(book& with, const std::string& job);
+/// Names one of the line's executing runs, of which there must be some.
+std::string executing_run(book& with, const std::string& job, const job_line& line);
 
 /// Returns null for a quarantined run, which counts as executing.
 const run_record* readable_run(book& with, const std::string& job, const std::string& run);

@@ -228,8 +228,10 @@ std::vector<backlog_orders::candidate> backlog_orders::candidates() {
   const auto last = last_turns(record_);
   std::vector<candidate> heads;
   for (auto rank = most_priority; rank >= least_priority; --rank) {
-    const auto lanes = index_.scan<backlog_keys::ring>(2, backlog_keys::priority{rank});
-    if (lanes.empty()) continue;
+    auto lanes = index_.scan_from(backlog_keys::ring{{rank}}, 2);
+    if (lanes.empty()) break;
+    rank = lanes.front().key.rank.value;  // The priorities in between have no lanes.
+    if (lanes.back().key.rank.value != rank) lanes.pop_back();
     // No lane gets two turns in a row, so a new tenant waits for no further run of a large one.
     const bool had_last_turn = std::ranges::count(last, lanes.front().value) > 0;
     auto& head = heads.emplace_back(first_of((had_last_turn ? lanes.back() : lanes.front()).value));

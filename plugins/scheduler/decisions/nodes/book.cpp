@@ -9,34 +9,40 @@ void refuse(troupe::error_code error, const std::string& why) {
 }
 
 book::book(troupe::decision_tree& tree, const settings& common, std::uint64_t random)
-    : tree_(tree), common_(common), random_(random) {}
+    : ready_lists(tree), tree_(tree), common_(common), random_(random) {}
 
 std::uint64_t book::random() noexcept { return random_ = troupe::prng{random_}(); }
 
-job_record* book::job(std::string_view job) { return jobs_.find(tree_, paths().job(job)); }
+job_record* book::job(std::string_view job) {
+  return jobs_.find(tree_, {job}, [&] { return paths().job(job); });
+}
 
 trigger_record* book::trigger(std::string_view job) {
-  return triggers_.find(tree_, paths().trigger(job));
+  return triggers_.find(tree_, {job}, [&] { return paths().trigger(job); });
 }
 
 dropped_record* book::dropped(std::string_view job) {
-  return dropped_.find(tree_, paths().dropped(job));
+  return dropped_.find(tree_, {job}, [&] { return paths().dropped(job); });
 }
 
 run_record* book::run(std::string_view job, std::string_view run) {
-  return runs_.find(tree_, paths().run(job, run));
+  return runs_.find(tree_, {job, run}, [&] { return paths().run(job, run); });
 }
 
 bulk_record* book::bulk(std::string_view job, std::string_view run) {
-  return bulks_.find(tree_, paths().bulk(job, run));
+  return bulks_.find(tree_, {job, run}, [&] { return paths().bulk(job, run); });
 }
 
-task_record* book::task(const task_name& name) { return tasks_.find(tree_, paths().task(name)); }
+task_record* book::task(const task_name& name) {
+  return tasks_.find(tree_, {name.job, name.run, name.task}, [&] { return paths().task(name); });
+}
 
-pool_record* book::pool(std::string_view pool) { return pools_.find(tree_, paths().pool(pool)); }
+pool_record* book::pool(std::string_view pool) {
+  return pools_.find(tree_, {pool}, [&] { return paths().pool(pool); });
+}
 
 holding_record* book::holding(std::string_view worker) {
-  return holdings_.find(tree_, paths().inbox(worker));
+  return holdings_.find(tree_, {worker}, [&] { return paths().inbox(worker); });
 }
 
 packed_index& book::index(const std::string& path) {
@@ -141,12 +147,14 @@ void book::create_later(std::string path, std::string data) {
 }
 
 const known_job& book::definition(std::string_view job, std::uint32_t revision) {
+  auto& last = last_definition_;
+  if (last.known != nullptr && last.revision == revision && last.job == job) return *last.known;
   const auto path = paths().definition(job, revision);
   auto& known = definitions_[path];
-  if (known) return *known;
-  const auto facts = tree_.node(path);
-  if (facts) known = common_.definitions->read(path, facts->data);
+  if (const auto facts = known ? std::nullopt : tree_.node(path))
+    known = common_.definitions->read(path, facts->data);
   if (!known) refuse_unreadable(path);
+  last = {std::string{job}, revision, known.get()};
   return *known;
 }
 
@@ -176,6 +184,14 @@ void book::commit() {
   for (auto& [path, data] : later_)
     create_node(tree_, path, troupe::blob{data});
   later_.clear();
+}
+
+void book::commit_run(std::string_view job, std::string_view run) {
+  const auto path = paths().run(job, run);
+  if (runs_.is_unwritten(path)) return commit();
+  runs_.commit_subtree(tree_, path);
+  bulks_.commit_subtree(tree_, path);
+  tasks_.commit_subtree(tree_, path);
 }
 
 }  // namespace scheduler

@@ -17,6 +17,7 @@
 #include "core/znodes/records.hpp"
 #include "decisions/nodes/change_set.hpp"
 #include "decisions/nodes/definition_cache.hpp"
+#include "decisions/nodes/list_buffer.hpp"
 #include "decisions/nodes/packed_index.hpp"
 #include "decisions/nodes/recent_ends.hpp"
 #include "decisions/nodes/retention_hints.hpp"
@@ -24,6 +25,7 @@
 #include "decisions/nodes/table.hpp"
 #include "decisions/nodes/work_budget.hpp"
 #include "decisions/nodes/worker_logins.hpp"
+#include "decisions/nodes/worker_parser.hpp"
 
 namespace scheduler {
 
@@ -57,6 +59,7 @@ struct settings {
   std::shared_ptr<change_set> touched = std::make_shared<change_set>();
   std::shared_ptr<recent_ends> ends = std::make_shared<recent_ends>();  ///< Never null.
   run_limits counts = {};
+  std::shared_ptr<worker_parser> worker_records = std::make_shared<worker_parser>();  ///< Not null.
 };
 
 /// Something that people should hear of, for the log. What does not apply is empty.
@@ -196,9 +199,13 @@ public:
   decision_events events;
   /// The first children of the indexes of active runs, by path, until such an index changes.
   std::map<std::string, std::string> index_heads;
+  /// The lists of the ready index. `commit` does not flush them.
+  list_buffer ready_lists;
 
   /// Writes all records that have changed.
   void commit();
+  /// Writes at least those of one run and its tasks.
+  void commit_run(std::string_view job, std::string_view run);
 
 private:
   troupe::decision_tree& tree_;
@@ -216,6 +223,11 @@ private:
   table<holding_record> holdings_;
   std::map<std::string, packed_index> indexes_;
   std::map<std::string, std::shared_ptr<const known_job>> definitions_;
+  struct {
+    std::string job;
+    std::uint32_t revision = 0;
+    const known_job* known = nullptr;  ///< One of `definitions_`, or null.
+  } last_definition_;
   std::vector<std::pair<std::string, std::string>> later_;
 };
 

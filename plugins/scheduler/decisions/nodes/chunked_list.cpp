@@ -1,5 +1,6 @@
 #include "decisions/nodes/chunked_list.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdio>
@@ -46,6 +47,14 @@ std::string append(troupe::decision_tree& tree, const std::string& list, std::st
   auto path = chunk + "/" + std::string{name};
   create_node(tree, path, {});
   return path;
+}
+
+open_chunk last_chunk_of(troupe::decision_tree& tree, const std::string& list) {
+  const auto facts = tree.node(list);
+  open_chunk last{chunk_path(list, facts ? last_chunk(*facts) : 0), names_per_chunk};
+  if (const auto stored = facts ? tree.node(last.path) : std::nullopt)
+    last.room -= std::min(last.room, static_cast<std::size_t>(stored->stat.num_children));
+  return last;
 }
 
 void remove_entry(troupe::decision_tree& tree, const std::string& path, std::string_view stop) {

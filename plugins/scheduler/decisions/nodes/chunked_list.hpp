@@ -16,6 +16,13 @@ inline constexpr std::size_t names_per_chunk = 128;
 /// that path. A few accesses, however long the list is.
 std::string append(troupe::decision_tree& tree, const std::string& list, std::string_view name);
 
+/// The chunk that `append` fills next, unless it has no room. It need not exist.
+struct open_chunk {
+  std::string path;
+  std::size_t room = 0;
+};
+open_chunk last_chunk_of(troupe::decision_tree& tree, const std::string& list);
+
 /// Removes an entry by its path, and what is empty above it, up to but without `stop`.
 void remove_entry(troupe::decision_tree& tree, const std::string& path, std::string_view stop);
 

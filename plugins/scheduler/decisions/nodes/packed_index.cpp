@@ -13,11 +13,11 @@ constexpr const char* unbounded_chunk = "z";
 /// Keeps the order of the keys.
 std::string chunk_name_of(std::string_view key) {
   constexpr std::string_view digits = "0123456789abcdef";
-  std::string name;
-  name.reserve(2 * key.size());
+  std::string name(2 * key.size(), '0');
+  auto* next = name.data();
   for (const char c : key) {
-    name += digits[static_cast<unsigned char>(c) / 16U];
-    name += digits[static_cast<unsigned char>(c) % 16U];
+    *next++ = digits[static_cast<unsigned char>(c) / 16U];
+    *next++ = digits[static_cast<unsigned char>(c) % 16U];
   }
   return name;
 }
@@ -31,9 +31,13 @@ void create_closed_node(troupe::decision_tree& tree, const std::string& path, tr
 
 packed_index::chunk_map::iterator packed_index::chunk_after(const std::string& name) {
   if (name == unbounded_chunk) return chunks_.end();
+  if (const auto known = chunks_.upper_bound(name);
+      known != chunks_.end() && known->second.first_after && *known->second.first_after <= name)
+    return known;
   const auto names = tree_.children_after(parent_, name, 1);
   if (names.empty()) return chunks_.end();
   const auto [found, is_new] = chunks_.try_emplace(names.front());
+  found->second.first_after = name;
   if (!is_new) return found;
   const auto path = parent_ + "/" + names.front();
   const auto node = tree_.node(path);

@@ -47,6 +47,8 @@ private:
   struct chunk {
     std::map<std::string, std::string, std::less<>> entries = {};
     bool is_changed = false;
+    /// No chunk lies between this name and the chunk, apart from those in `chunks_`.
+    std::optional<std::string> first_after = {};
   };
   using chunk_map = std::map<std::string, chunk>;
 

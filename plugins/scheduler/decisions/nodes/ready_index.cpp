@@ -8,7 +8,6 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
-#include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/suspects.hpp"
 
 namespace scheduler {
@@ -74,8 +73,8 @@ std::string add_ready(book& with, const task_name& name, const task_record& task
   const auto path = class_for(with, what);
   if (path.empty()) return {};
   with.common().touched->queues.insert(name.job);
-  return append(with.tree(), path + "/" + std::to_string(task.priority),
-                entry_name(task.ready, name));
+  return with.ready_lists.append(path + "/" + std::to_string(task.priority),
+                                 entry_name(task.ready, name));
 }
 
 bool is_outside(const task_record& task) noexcept {
@@ -91,7 +90,7 @@ void remove_ready(book& with, task_record& task) {
   const auto ready = with.paths().folder("ready");
   const auto below = task.place.substr(std::min(ready.size() + 1, task.place.size()));
   with.common().touched->queues.insert(below.substr(0, below.find('.')));  // The job's name.
-  remove_entry(with.tree(), task.place, ready);
+  with.ready_lists.remove(task.place, ready);
   task.place.clear();
 }
 
@@ -127,16 +126,16 @@ std::optional<task_name> task_of_ready_entry(const std::string& entry) {
 }  // namespace
 
 void list_first(book& with, waiting_class& which, std::size_t most) {
-  auto priorities = with.tree().children(which.path);
+  auto priorities = with.ready_lists.lists_in(which.path);
   std::reverse(priorities.begin(), priorities.end());  // one digit each
   which.listed += 1 + priorities.size();
   for (const auto& priority : priorities) {
     const auto list = which.path + "/" + priority;
-    auto entries = first_of(with.tree(), list, most, which.listed);
+    auto entries = with.ready_lists.first_of(list, most, which.listed);
     // A stray znode at the head must not hide the tasks behind it.
     constexpr std::size_t max_strays = 32;
     if (!entries.empty() && !task_of_ready_entry(entries.front()))
-      entries = first_of(with.tree(), list, most + max_strays, which.listed);
+      entries = with.ready_lists.first_of(list, most + max_strays, which.listed);
     for (const auto& entry : entries) {
       const auto name = troupe::base_name(entry);
       const auto dot = name.find('.');
@@ -153,7 +152,8 @@ void list_first(book& with, waiting_class& which, std::size_t most) {
 namespace {
 
 std::size_t count_in_class(book& with, const std::string& path, std::size_t enough) {
-  std::size_t count = 0;
+  std::size_t count = with.ready_lists.unwritten_below(path);
+  if (count >= enough) return count;
   for (const auto& priority : with.tree().children(path)) {
     const auto list = std::string{path}.append("/").append(priority);
     for (const auto& chunk : with.tree().children_after(list, {}, enough - count)) {

@@ -1,10 +1,13 @@
 /// Records of one kind, as a decision sees and changes them.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <troupe/base/decision.hpp>
 
@@ -42,20 +45,23 @@ struct record_zxids {
 template <class Record>
 class table {
 public:
+  /// The names that make up a record's path.
+  using names = std::array<std::string_view, 3>;
+
+  table() = default;
+  table(const table&) = delete;
+  table& operator=(const table&) = delete;
+
   /// Null if there is no such node. One whose bytes are not ours refuses the decision
-  /// (`refuse_unreadable`).
-  Record* find(troupe::decision_tree& tree, const std::string& path) {
-    const auto [where, is_new] = slots_.try_emplace(path);
-    auto& one = where->second;
-    if (!is_new) return one.record ? &*one.record : nullptr;
-    const auto facts = tree.node(path);
-    if (!facts) return nullptr;
-    one.was = facts->data;
-    one.zxids = {facts->stat.czxid, facts->stat.mzxid};
-    if (!decode(one.was.view(), one.record.emplace())) {
-      refuse_unreadable(path);
+  /// (`refuse_unreadable`). Most lookups repeat the previous one, and then need no path.
+  template <class MakePath>
+  Record* find(troupe::decision_tree& tree, const names& key, MakePath make_path) {
+    if (last_slot_ == nullptr || key[2] != last_key_[2] || key[1] != last_key_[1] ||
+        key[0] != last_key_[0]) {
+      last_slot_ = &load(tree, make_path());
+      std::ranges::copy(key, last_key_.begin());
     }
-    return &*one.record;
+    return last_slot_->record ? &*last_slot_->record : nullptr;
   }
 
   /// `find` or `add` must have returned the record.
@@ -74,21 +80,26 @@ public:
   /// Forgets a record whose node is removed by other means.
   void forget(const std::string& path) { slots_[path].record.reset(); }
 
+  /// Whether the record has been added, and not committed.
+  [[nodiscard]] bool is_unwritten(const std::string& path) const {
+    const auto found = slots_.find(path);
+    return found != slots_.end() && found->second.is_new;
+  }
+
   /// Writes what has changed; parents before children.
   void commit(troupe::decision_tree& tree) {
-    for (auto& [path, one] : slots_) {
-      if (!one.record) continue;
-      const auto bytes = one.is_new ? encode(*one.record) : encode_update(*one.record, one.was);
-      if (one.is_new) {
-        create_node(tree, path, bytes);
-        one.zxids = {tree.next_zxid(), tree.next_zxid()};
-      } else if (!(bytes == one.was)) {
-        must(tree.set_data(path, bytes, troupe::any_version), "write", path);
-        one.zxids.written = tree.next_zxid();
-      }
-      one.is_new = false;
-      one.was = bytes;
-    }
+    for (auto& [path, one] : slots_)
+      write(tree, path, one);
+  }
+
+  /// The same for the records at or below a path.
+  void commit_subtree(troupe::decision_tree& tree, const std::string& root) {
+    if (const auto found = slots_.find(root); found != slots_.end())
+      write(tree, root, found->second);
+    const auto prefix = root + "/";
+    for (auto below = slots_.lower_bound(prefix);
+         below != slots_.end() && below->first.starts_with(prefix); ++below)
+      write(tree, below->first, below->second);
   }
 
 private:
@@ -98,7 +109,35 @@ private:
     record_zxids zxids;
     bool is_new = false;
   };
-  std::map<std::string, slot> slots_;
+
+  slot& load(troupe::decision_tree& tree, std::string wanted) {
+    const auto [where, is_new] = slots_.try_emplace(std::move(wanted));
+    auto& [path, one] = *where;
+    const auto facts = is_new ? tree.node(path) : std::nullopt;
+    if (!facts) return one;
+    one.was = facts->data;
+    one.zxids = {facts->stat.czxid, facts->stat.mzxid};
+    if (!decode(one.was.view(), one.record.emplace())) refuse_unreadable(path);
+    return one;
+  }
+
+  static void write(troupe::decision_tree& tree, const std::string& path, slot& one) {
+    if (!one.record) return;
+    const auto bytes = one.is_new ? encode(*one.record) : encode_update(*one.record, one.was);
+    if (one.is_new) {
+      create_node(tree, path, bytes);
+      one.zxids = {tree.next_zxid(), tree.next_zxid()};
+    } else if (!(bytes == one.was)) {
+      must(tree.set_data(path, bytes, troupe::any_version), "write", path);
+      one.zxids.written = tree.next_zxid();
+    }
+    one.is_new = false;
+    one.was = bytes;
+  }
+
+  std::map<std::string, slot> slots_;  ///< None is ever erased.
+  slot* last_slot_ = nullptr;          ///< The result of the last `find`, for `last_key_`.
+  std::array<std::string, 3> last_key_;
 };
 
 }  // namespace scheduler

@@ -223,7 +223,8 @@ bool has_quarantined_tasks(book& with, const std::string& job) {
 
 void note_overlap(book& with, const std::string& job, const run_offer& offer,
                   const job_line& line) {
-  const auto& obstacle = line.load.executing > 0 ? line.last_executing : line.first_waiting;
+  const auto obstacle =
+      line.load.executing > 0 ? executing_run(with, job, line) : line.first_waiting;
   dropped_range dropped{offer.due, offer.due, 0, reason_of(line.rules.policy), obstacle};
   if (offer.request.source != run_source::fire_time) dropped.run = offer.run;
   ++with.seen.dropped;
@@ -314,14 +315,18 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer) 
   return applied;
 }
 
+std::size_t ready_tasks_wanted(book& with, const std::string& job, std::size_t free_slots) {
+  const auto enough = ready_tasks_ahead + free_slots;
+  if (newest_definition(with, job).overlap.backlog == 0 || has_quarantined_tasks(with, job))
+    return enough;
+  return enough - std::min(enough, count_ready(with, job, enough));
+}
+
 admission_request backlog_request(book& with, const std::string& job, run_source source,
                                   std::size_t free_slots) {
-  const auto enough = ready_tasks_ahead + free_slots;
   admission_request request{source};
   request.is_saturated =
-      has_too_many_runs(with, job) ||
-      (newest_definition(with, job).overlap.backlog > 0 && !has_quarantined_tasks(with, job) &&
-       count_ready(with, job, enough) >= enough);
+      has_too_many_runs(with, job) || ready_tasks_wanted(with, job, free_slots) == 0;
   return request;
 }
 

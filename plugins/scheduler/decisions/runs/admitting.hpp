@@ -25,6 +25,9 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer);
 /// A run leaves the backlog while its job has fewer ready tasks beyond the free slots.
 inline constexpr std::size_t ready_tasks_ahead = 4;
 
+/// Returns how many further ready tasks the job may get, at least, before that rule holds it back.
+std::size_t ready_tasks_wanted(book& with, const std::string& job, std::size_t free_slots);
+
 /// Returns the request of a manual run or of the backlog, with `is_saturated`.
 admission_request backlog_request(book& with, const std::string& job, run_source source,
                                   std::size_t free_slots);

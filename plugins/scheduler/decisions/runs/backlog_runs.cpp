@@ -120,9 +120,12 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
                           reserve_use reserve) {
   if (with.job(job)->paused || all_are_paused(with)) return false;
   auto& backlog = trigger_of(with, job).backlog;
+  std::size_t wanted = 0;  // A lower bound, so that most runs need no new count of ready tasks.
   while (has_backlog_line(with, job)) {
     if (!may_leave_in_decision(with, job)) return false;
-    const auto request = backlog_request(with, job, run_source::backlog_run, free_slots);
+    if (wanted == 0) wanted = ready_tasks_wanted(with, job, free_slots);
+    admission_request request{run_source::backlog_run};
+    request.is_saturated = wanted == 0 || has_too_many_runs(with, job);
     if (would_hold(with, job, request)) break;
     evict_for_run(with, job, bytes_for_run(with, job));
     const bool has_room = has_room_to_leave(with, job);
@@ -131,6 +134,7 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
       with.budget.spend(work_kind::backlog_start);
       if (!repair_next_in_line(with, job)) return false;
       backlog.repaired_last = true;
+      wanted = 0;
       continue;
     }
     if (!has_room && (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
@@ -143,10 +147,13 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
       with.budget.spend(work_kind::backlog_start);
       continue;
     }
-    if (const auto* run = std::get_if<backlog_run>(&next))
+    if (const auto* run = std::get_if<backlog_run>(&next)) {
       create_from_backlog(with, job, *run, due_at_start(with, *run), request);
-    else
+      wanted -= std::min(wanted, tasks_at_first(newest_definition(with, job)));
+    } else {
       continue_postponed(with, job, std::get<postponed_run>(std::move(next)));
+      wanted = 0;
+    }
     backlog.repaired_last = false;
   }
   return true;

@@ -12,7 +12,6 @@
 #include "codec/job_codec.hpp"
 #include "core/assignment/assignment.hpp"
 #include "core/assignment/start_order.hpp"
-#include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/sources/backlog_source.hpp"
@@ -51,7 +50,7 @@ bool remove_orphans(book& with, waiting_class& which, std::size_t limit) {
   if (with.aside().has_job(with.paths(), job) || with.job(job) != nullptr) return false;
   list_first(with, which, limit);
   for (const auto& head : which.first)
-    remove_entry(with.tree(), head.entry, with.paths().folder("ready"));
+    with.ready_lists.remove(head.entry, with.paths().folder("ready"));
   which.listed += which.first.size();
   return !which.first.empty();
 }
@@ -350,7 +349,7 @@ private:
     with_.subject = head.entry;
     auto* task = with_.task(head.name);
     if (task != nullptr && task->place == head.entry) return task;
-    remove_entry(with_.tree(), head.entry, with_.paths().folder("ready"));
+    with_.ready_lists.remove(head.entry, with_.paths().folder("ready"));
     progressed_ = true;
     return nullptr;
   }
@@ -465,6 +464,7 @@ private:
 
 batch_reply assign_batch(book& with, const batch_limits& limits, const batch_request& request) {
   const auto cache = request.cache ? request.cache : std::make_shared<match_cache>();
+  with.ready_lists.open();
   advance_backlogs(with);
   std::uint64_t number = 0;
   if (!request.is_in_call)
@@ -474,6 +474,7 @@ batch_reply assign_batch(book& with, const batch_limits& limits, const batch_req
   if (request.woken) cache->queue_fitting_kinds();
   assignment_batch batch{with, limits, *cache};
   const auto assigned = cache->read_changed_workers(with, limits.workers) ? batch.run() : 0;
+  with.ready_lists.flush();
   batch_reply reply{cache->workers().totals(), number, assigned, cache->has_work()};
   reply.receivers = batch.take_receivers();
   reply.crowded = cache->count(kind_state::crowded);

@@ -95,7 +95,7 @@ bool match_cache::verify_worker(book& with, const std::string& id) {
 
 bool match_cache::refresh_worker(book& with, const std::string& id) {
   last_read_.workers.insert(id);  // First, because reading may refuse the decision.
-  const auto change = workers_.update(id, available_worker(with, id, parser_));
+  const auto change = workers_.update(id, available_worker(with, id));
   if (change == worker_index::change::none) return false;
   if (change == worker_index::change::offer) queue_affected(kind_state::unmatched, id);
   for (const auto state : {kind_state::crowded, kind_state::pool_full, kind_state::fitting})

@@ -82,6 +82,7 @@ public:
 
   [[nodiscard]] worker_index& workers() noexcept { return workers_; }
   [[nodiscard]] std::size_t count(kind_state state) { return by_state_[state].size(); }
+  [[nodiscard]] std::size_t kind_count() const noexcept { return kinds_.size(); }
   [[nodiscard]] bool has_work() const noexcept;
   /// Whether this batch has used up its comparisons of kinds with workers.
   [[nodiscard]] bool is_exhausted() const noexcept { return workers_.comparisons >= 65'536; }
@@ -98,7 +99,6 @@ private:
   auto kinds_of_job(const std::string& job);
 
   worker_index workers_;
-  worker_parser parser_;
   /// Changed workers are read in rounds, so that a stream of changes cannot hold up assignment.
   std::set<std::string> this_round_, next_round_;
   std::map<std::string, cached_kind> kinds_;

@@ -84,9 +84,8 @@ public:
     auto names = with.tree().children(with.paths().folder("workers"));
     begin_anywhere(with, names);
     names.resize(std::min(names.size(), max_workers));
-    worker_parser parser;
     for (const auto& name : names)
-      if (auto worker = available_worker(with, name, parser)) add_target(std::move(*worker));
+      if (auto worker = available_worker(with, name)) add_target(std::move(*worker));
   }
 
   /// Returns whether the task has left its worker.

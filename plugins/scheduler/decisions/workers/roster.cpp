@@ -12,23 +12,13 @@
 
 namespace scheduler {
 
-const worker_record* worker_parser::parse(std::string_view text) {
-  if (record_ && text == text_) return &*record_;
-  record_.reset();
-  auto parsed = read_worker(text);
-  if (!parsed) return nullptr;
-  text_ = text;
-  return &record_.emplace(std::move(*parsed));
-}
-
-std::optional<indexed_worker> available_worker(book& with, const std::string& id,
-                                               worker_parser& parser) {
+std::optional<indexed_worker> available_worker(book& with, const std::string& id) {
   if (with.aside().has(with.paths().inbox(id))) return std::nullopt;
   const auto facts = with.tree().node(with.paths().worker(id));
   if (!facts || !facts->stat.ephemeral_owner || !is_name(id)) return std::nullopt;
   if (!with.tree().is_open(facts->stat.ephemeral_owner)) return std::nullopt;
   if (is_unconfirmed(with, *facts)) return std::nullopt;
-  const auto* said = parser.parse(facts->data.view());
+  const auto* said = with.common().worker_records->parse(facts->data.view());
   if (said == nullptr || said->draining) return std::nullopt;
   indexed_worker worker;
   worker.id = id;
@@ -65,9 +55,8 @@ roster look_at_first(book& with, std::vector<std::string> names, std::size_t mos
   roster found;
   if (names.size() > most) names.resize(most);
   if (!names.empty()) found.last = names.back();
-  worker_parser parser;
   for (const auto& name : names)
-    if (auto worker = available_worker(with, name, parser))
+    if (auto worker = available_worker(with, name))
       found.workers.push_back(std::move(*worker));
   return found;
 }

@@ -20,21 +20,8 @@ struct roster {
   std::string last;  ///< the name of the last one that was looked at
 };
 
-/// Remembers the last record that it has parsed, because each task rereads its worker's record
-/// several times.
-class worker_parser {
-public:
-  /// Returns null for an invalid record. The result lasts until the next call.
-  const worker_record* parse(std::string_view text);
-
-private:
-  std::string text_;
-  std::optional<worker_record> record_;
-};
-
 /// The worker as it can be given tasks; nothing if it cannot.
-std::optional<indexed_worker> available_worker(book& with, const std::string& id,
-                                               worker_parser& parser);
+std::optional<indexed_worker> available_worker(book& with, const std::string& id);
 
 /// Looks at most at `most` workers, from the one after `after` on and around.
 roster workers_after(book& with, std::string_view after, std::size_t most);

@@ -61,6 +61,7 @@ task_record* announced(book& with, const task_name& name, const claim& by) {
   auto* holding = task != nullptr && first ? with.holding(by.worker) : nullptr;
   if (holding == nullptr) return task;
   holding->begins = true;
+  if (holding->stalled_at != 0) with.common().touched->workers.emplace(by.worker);
   // During the pause, a stalled worker gets tasks only for the slots that work anyway.
   if (!is_in_stall_pause(*holding, task->attempts.back().assigned)) end_stall(*holding);
   return task;

@@ -40,7 +40,12 @@ public:
   }
 
   void commit(const std::function<void(book&)>& decision) {
-    decide(decision);
+    decide([&](book& with) {
+      with.ready_lists.open();  // As in a start or a report.
+      decision(with);
+      commit_decision(with);
+      with.ready_lists.flush();
+    });
     notify();
   }
 
@@ -51,14 +56,14 @@ public:
 
   /// Adds the batch that a final report may run in its own decision.
   void assign_after_report(book& with) {
-    if (const auto request = loop_->assignment_for_report()) assign_in_call(with, *request);
+    if (const auto request = loop_->assignment_for_report()) take_step(with, *request);
   }
 
   /// The same for a start. Returns the number of assigned tasks.
   std::size_t assign_after_start(book& with) {
     commit_decision(with);
     const auto request = loop_->assignment_for_start(0);
-    return request ? assign_in_call(with, *request).value().given_out : 0;
+    return request ? take_step(with, *request).value().given_out : 0;
   }
 
   /// Runs the loop until it waits.
@@ -82,6 +87,12 @@ public:
   std::function<void()> on_change = [] {};  ///< Runs after each transaction that changes a znode.
 
 private:
+  std::optional<batch_reply> take_step(book& with, const work& request) {
+    auto batch = assign_in_call(with, request);
+    if (batch && is_final_batch(with, request, *batch)) final_batch_ = batch;
+    return batch;
+  }
+
   [[nodiscard]] troupe::monotonic_time monotonic_now() const {
     return {troupe::milliseconds{now()}};
   }
@@ -96,6 +107,8 @@ private:
 
   void notify() {
     using enum troupe::event_kind;
+    const auto final_batch = std::exchange(final_batch_, std::nullopt);
+    if (final_batch) loop_->on_final_batch(*final_batch);
     if (tree.changes().empty()) return;
     const auto& contents = tree.contents();
     for (const auto& [deleted, path] : tree.changes()) {
@@ -103,7 +116,8 @@ private:
       const bool is_new =
           node != contents.nodes.end() && node->second.stat.czxid.value == contents.last_zxid;
       const auto written = is_new ? node_created : node_data_changed;
-      loop_->on_change({common.paths, path, deleted ? node_deleted : written});
+      loop_->on_change({common.paths, path, deleted ? node_deleted : written},
+                       final_batch.has_value());
     }
     read_changes(tree, common.paths, stored);
     on_change();
@@ -113,6 +127,7 @@ private:
   instant elected_at_ = 0;
   std::vector<std::pair<instant, duration>> pauses_;  ///< Their ends and lengths, in this term.
   std::optional<leader_loop> loop_;
+  std::optional<batch_reply> final_batch_;  ///< Of the current decision.
 };
 
 }  // namespace scheduler_model
