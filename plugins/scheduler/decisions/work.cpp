@@ -96,6 +96,7 @@ bool is_final_batch(book& with, const work& what, const batch_reply& batch) {
   if (batch.has_more || batch.classes != batch.stuck || !later.workers.empty() ||
       !later.kinds.empty() || !later.pools.empty())
     return false;
+  if (!with.common().retention->crowded_jobs.empty()) return false;  // `do_work` hands these on.
   // The removal of a class is not among the `touched` changes.
   const auto classes = with.tree().node(with.paths().folder("ready"));
   return classes && std::cmp_equal(classes->stat.num_children, what.batch.cache->kind_count());

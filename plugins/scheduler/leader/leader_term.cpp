@@ -56,7 +56,8 @@ void leader_term::on_change(const troupe::sdk::recipe_change& event) {
   if (change.parent == "inbox" && !change.rest.empty() && !change.rest.ends_with("/report"))
     polls_.on_inbox_change(change);
   awaits_.on_change(change);
-  // A transaction's changes follow the outcomes of earlier ones, so only the oldest offer can match.
+  // A transaction's changes follow the outcomes of earlier ones, so only the oldest offer can
+  // match.
   loop_.on_change(change, !offers_.empty() && offers_.front()->final_at == event.zxid.value);
   advance();
 }

@@ -15,7 +15,7 @@ namespace {
 /// Prepares the answers of one decision, and limits their total size.
 class poll_answerer {
 public:
-  explicit poll_answerer(book& with) : with_(with), details_(with) {}
+  explicit poll_answerer(book& with) : with_(with), details_(with, details_writer::source::book) {}
 
   [[nodiscard]] bool is_full() const { return details_.is_full(); }
 
@@ -132,7 +132,9 @@ std::optional<task_details> details_writer::read(const task_name& name,
   if (is_full()) return std::nullopt;
   ++tasks_;
   // After a corrupt record, a book must not commit, so this one is separate.
-  book reader{with_.tree(), with_.common(), 0};
+  std::optional<book> separate;
+  auto& reader =
+      source_ == source::book ? with_ : separate.emplace(with_.tree(), with_.common(), 0);
   try {
     demand_right(reader.tree(), reader.paths(), caller, right::to_look, {"jobs", name.job});
     auto details = details_of(reader, name, caller);

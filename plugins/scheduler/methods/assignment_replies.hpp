@@ -31,8 +31,13 @@ reply_features reply_features_of(book& with, const std::string& worker);
 /// decision.
 class details_writer {
 public:
+  enum class source : std::uint8_t {
+    tree,  ///< The records may be corrupt.
+    book,  ///< The decision has assigned the tasks, and so has read their records.
+  };
+
   /// `with` must have committed its records.
-  explicit details_writer(book& with) : with_(with) {}
+  details_writer(book& with, source records) : with_(with), source_(records) {}
 
   /// Adds nothing if `describe_task` would refuse the caller. `to` has a field `details`.
   void add(const task_name& name, const troupe::identities& caller, auto to) {
@@ -49,6 +54,7 @@ private:
   std::optional<task_details> read(const task_name& name, const troupe::identities& caller);
 
   book& with_;
+  const source source_;
   std::size_t tasks_ = 0, bytes_ = 0;
 };
 

@@ -50,19 +50,19 @@ void put_next_tasks(call_context& in, const std::string& worker, reply_features 
   if (share.empty()) return;
   const auto& names = share.mapped();
   auto next = results.initNext(list_size(names));
-  details_writer details{in.with};
+  details_writer details{in.with, details_writer::source::book};
   assignment_writer writer{details, in.call.who, features};
   unsigned i = 0;
   for (; i < next.size() && writer.has_room(); ++i) {
     const auto stored = in.with.tree().node(in.with.paths().assignment(worker, names[i])).value();
     in.inbox.next.push_back(entry_of(names[i]));
+    writer.put_next_task(names[i], stored.data.view(), next[i]);
     if (const auto* task = starts > 0 ? in.with.task(names[i]) : nullptr;
         task != nullptr && task->attempt == 1) {
       --starts;
       const claim by{worker, task->attempt, task->fence};
       next[i].setStarted(begin(in.with, names[i], by) == hearing::accepted);
     }
-    writer.put_next_task(names[i], stored.data.view(), next[i]);
   }
   if (i == next.size()) return;
   auto delivered = results.disownNext();
@@ -108,7 +108,7 @@ void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
   in.with.common().logins->note(in.with.tree(), in.call.session, in.call.who);
   in.with.common().touched->workers.insert(string_of(params.getWorker()));  // For a new login.
   confirm_worker(in.with, string_of(params.getWorker()));
-  details_writer details{in.with};
+  details_writer details{in.with, details_writer::source::tree};
   assignment_writer{details, in.call.who, reply_features_of(in.with, string_of(params.getWorker()))}
       .put_inbox(
           inbox, [&](const std::string& name) { return !in.plan.known.contains(name); }, results);

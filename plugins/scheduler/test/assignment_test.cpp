@@ -316,12 +316,12 @@ TEST_CASE("an assignment is explained: the chosen worker, and what the others wo
   workers[1].labels = {"cold"};
   const auto given = assign(tasks, workers);
   CHECK(given == assignment{2, 1});
-  const auto first = explain(tasks, workers, given, 0, 10);
+  const auto first = explain(tasks, workers_with(tasks, workers, given), given, 0, 10);
   REQUIRE(first.size() == 3);
   CHECK((first[0].worker == 2 && first[0].score == 0));
   CHECK((first[1].worker == 0 && first[1].score == 500));
   CHECK((first[2].worker == 1 && first[2].score == 2000));
-  const auto second = explain(tasks, workers, given, 1, 2);
+  const auto second = explain(tasks, workers_with(tasks, workers, given), given, 1, 2);
   REQUIRE(second.size() == 2);
   CHECK((second[0].worker == 1 && second[0].score == 1200));
   CHECK(second[1].why_not == obstacle::label);

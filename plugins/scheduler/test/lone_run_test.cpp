@@ -63,7 +63,8 @@ struct one_slot_worker : world {
   troupe::session_id session;
 };
 
-TEST_CASE_METHOD(one_slot_worker, "a lone run takes three transactions, and no decision of the loop",
+TEST_CASE_METHOD(one_slot_worker,
+                 "a lone run takes three transactions, and no decision of the loop",
                  "[simulation][polls]") {
   const bool does_poll_wait = GENERATE(true, false);
   for (const auto* key : {"1", "2", "3"}) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <capnp/serialize.h>
+#include <nlohmann/json.hpp>
 
 #include "runtime/sdk/schema/compiled_schemas.hpp"
 
@@ -229,6 +230,8 @@ property schema_shapes::property_of(std::vector<schema_field> path) {
                 {}};
   made.field_type = field.getType();
   made.slot = plain_slot_of(field);
+  made.encoded_name =
+      nlohmann::json(made.name).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   made.is_data = element.isData();
   if (annotation(field.getProto(), required_id)) made.is_required = true;
   if (element.isStruct()) made.object = &shape_of(element.asStruct());

@@ -45,6 +45,7 @@ struct property : public_name {
   capnp::Type field_type = {};  ///< Of `path.back()`, which would derive it again on each use.
   /// Set if `path.back()` has such a type, is in no union and has no explicit default.
   std::optional<plain_slot> slot = {};
+  std::string encoded_name = {};  ///< `name` as a JSON string.
 
   [[nodiscard]] capnp::Type type() const { return field_type; }
 };

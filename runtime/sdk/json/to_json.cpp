@@ -182,7 +182,7 @@ void append_object(std::string& out, DynamicStruct::Reader object, const object_
     if (as_base64)
       append_json_string(out, one.name + std::string{base64_suffix});
     else
-      append_json_string(out, one.name);
+      out += one.encoded_name;
     out += ':';
     append_value(out, *value, one, as_base64);
   }

@@ -148,21 +148,28 @@ assignment assign(const std::vector<open_task>& tasks, const std::vector<open_wo
   return given;
 }
 
+std::vector<open_worker> workers_with(const std::vector<open_task>& tasks,
+                                      std::vector<open_worker> workers, const assignment& given) {
+  for (std::size_t task = 0; task < tasks.size(); ++task)
+    if (const auto worker = given[task]) put(tasks[task], workers[*worker]);
+  return workers;
+}
+
 std::vector<alternative> explain(const std::vector<open_task>& tasks,
-                                 const std::vector<open_worker>& workers, const assignment& given,
+                                 const std::vector<open_worker>& occupied, const assignment& given,
                                  std::size_t task, std::size_t most) {
-  auto now = workers;
-  std::vector<std::int64_t> found(workers.size());
-  for (std::size_t i = 0; i < workers.size(); ++i)
-    found[i] = workers[i].load;
-  for (std::size_t other = 0; other < tasks.size(); ++other) {
-    if (other == task || !given[other]) continue;
-    put(tasks[other], now[*given[other]]);
-    if (goes_before(tasks, other, task)) found[*given[other]] += tasks[other].weight;
-  }
+  std::vector<std::int64_t> found(occupied.size());
+  for (std::size_t i = 0; i < occupied.size(); ++i)
+    found[i] = occupied[i].load;
+  for (std::size_t other = 0; other < tasks.size(); ++other)
+    if (given[other] && !goes_before(tasks, other, task))
+      found[*given[other]] -= tasks[other].weight;
   std::vector<alternative> all;
-  for (std::size_t i = 0; i < workers.size(); ++i)
-    all.push_back({i, tasks[task].matters * found[i], obstacle_to(tasks[task], now[i])});
+  all.reserve(occupied.size());
+  for (std::size_t i = 0; i < occupied.size(); ++i) {
+    const auto why_not = given[task] == i ? obstacle::none : obstacle_to(tasks[task], occupied[i]);
+    all.push_back({i, tasks[task].matters * found[i], why_not});
+  }
   std::stable_sort(all.begin(), all.end(), [&](const alternative& a, const alternative& b) {
     const auto key = [&](const alternative& one) {
       return std::tuple{given[task] != one.worker, one.why_not != obstacle::none, one.score};

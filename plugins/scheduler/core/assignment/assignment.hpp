@@ -62,10 +62,15 @@ struct alternative {
   obstacle why_not = obstacle::none;
 };
 
+/// Returns the workers as they are once they have their tasks.
+std::vector<open_worker> workers_with(const std::vector<open_task>& tasks,
+                                      std::vector<open_worker> workers, const assignment& given);
+
 /// All workers for one task, given where all others are: those that fit first, the best first.
 /// At most `most` of them, and the chosen one in any case, which comes first.
+/// @param occupied the result of `workers_with`
 std::vector<alternative> explain(const std::vector<open_task>& tasks,
-                                 const std::vector<open_worker>& workers, const assignment& given,
+                                 const std::vector<open_worker>& occupied, const assignment& given,
                                  std::size_t task, std::size_t most);
 
 }  // namespace scheduler

@@ -150,18 +150,30 @@ std::string write_assignment(const assignment_text& what) {
   std::string env;
   for (const auto& [name, value] : what.env)
     env.append(name).append("=").append(value).push_back('\0');
-  return field("job", what.task.job) + field("run", what.task.run) + field("task", what.task.task) +
-         field("attempt", what.attempt) + field("fence", what.fence) +
-         field("state", what.cancelled ? "cancelled" : "assigned") +
-         field("schedule-to-start-ms", what.limits.schedule_to_start) +
-         field("start-to-close-ms", what.limits.start_to_close) +
-         field("schedule-to-close-ms", what.limits.schedule_to_close) +
-         field("heartbeat-ms", what.limits.heartbeat) +
-         field("payload-bytes", what.payload.size()) + field("item-bytes", what.item.size()) +
-         (env.empty() ? "" : field("env-bytes", env.size())) +
-         optional_field("secrets", comma_separated(what.secrets)) +
-         optional_field("fire-time", what.fire_time) + optional_field("date", what.date) + "\n" +
-         what.payload + what.item + env;
+  constexpr std::size_t usual_field_bytes = 384;
+  std::string text;
+  text.reserve(usual_field_bytes + what.payload.size() + what.item.size() + env.size());
+  const auto add = [&text](std::string_view key, std::string_view value) {
+    text.append(key).append(": ").append(value).push_back('\n');
+  };
+  add("job", what.task.job);
+  add("run", what.task.run);
+  add("task", what.task.task);
+  add("attempt", std::to_string(what.attempt));
+  add("fence", std::to_string(what.fence));
+  add("state", what.cancelled ? "cancelled" : "assigned");
+  add("schedule-to-start-ms", std::to_string(what.limits.schedule_to_start));
+  add("start-to-close-ms", std::to_string(what.limits.start_to_close));
+  add("schedule-to-close-ms", std::to_string(what.limits.schedule_to_close));
+  add("heartbeat-ms", std::to_string(what.limits.heartbeat));
+  add("payload-bytes", std::to_string(what.payload.size()));
+  add("item-bytes", std::to_string(what.item.size()));
+  if (!env.empty()) add("env-bytes", std::to_string(env.size()));
+  if (const auto secrets = comma_separated(what.secrets); !secrets.empty()) add("secrets", secrets);
+  if (!what.fire_time.empty()) add("fire-time", what.fire_time);
+  if (!what.date.empty()) add("date", what.date);
+  text.append("\n").append(what.payload).append(what.item).append(env);
+  return text;
 }
 
 troupe::result<assignment_text> read_assignment(std::string_view text) {

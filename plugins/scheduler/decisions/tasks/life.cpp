@@ -37,7 +37,7 @@ std::string assignment_of(book& with, const task_name& name, const task_record& 
   // If the zone is not installed on the leader, the task gets no date rather than a wrong one.
   if (const auto* zone = with.common().zones(job.zone)) {
     text.fire_time = local_time_text(*zone, run.due);
-    text.date = local_date_text(*zone, run.due);
+    text.date = text.fire_time.substr(0, text.fire_time.find('T'));
   }
   for (const auto& [variable, value] : text.env)
     with.budget.add_bytes(variable.size() + value.size());
@@ -114,9 +114,12 @@ void release(book& with, const task_name& name, task_record& task, reason why) {
   attempt.why = why;
   const auto& definition = with.definition(name, task);
   const auto path = with.paths().assignment(attempt.worker, name);
-  // The worker may have said something that nobody has read.
-  with.tree().remove(path + "/report", troupe::any_version);
-  const auto error = with.tree().remove(path, troupe::any_version);
+  auto error = with.tree().remove(path, troupe::any_version);
+  if (error == troupe::error_code::not_empty) {
+    // The worker may have said something that nobody has read.
+    with.tree().remove(path + "/report", troupe::any_version);
+    error = with.tree().remove(path, troupe::any_version);
+  }
   if (error != troupe::error_code::no_node) must(error, "remove", path);
   count_in_pool(with, definition.needs.pool, false);
   count_in_pool(with, std::string{all_tasks}, false);

@@ -425,13 +425,14 @@ private:
     const auto& chosen = plan.chosen;
     const auto& given = plan.given;
     const auto count = std::min(chosen.size(), limits_.tasks);  // The others only reserve slots.
+    const auto occupied = workers_with(plan.tasks, plan.workers, given);
     for (std::size_t i = 0; i < count && with_.budget.may_write(); ++i) {
       if (!given[i]) continue;
       const auto& name = chosen[i].which->name;
       auto* task = task_at(*chosen[i].which);
       if (task == nullptr || is_stopping(with_, name.job, name.run)) continue;
       const auto& worker = plan.workers[*given[i]].id;
-      const auto why = explain(plan.tasks, plan.workers, given, i, alternatives_kept);
+      const auto why = explain(plan.tasks, occupied, given, i, alternatives_kept);
       on_behalf_of(chosen[i].of->path, [&] {
         hand_out(with_, name, *task, worker, explanation_of(why, plan.workers));
       });
