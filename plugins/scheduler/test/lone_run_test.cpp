@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -27,7 +28,10 @@ struct one_slot_worker : world {
     settle();
   }
 
-  void settle() { ensemble.run_for(50ms); }
+  void settle() { ensemble.run_for(20ms); }
+  void await(std::uint64_t call) {
+    REQUIRE(ensemble.run_until([&] { return host.ended(call); }));
+  }
 
   /// Returns the first series whose line has all these parts.
   std::int64_t metric(const std::vector<std::string>& parts) {
@@ -50,13 +54,14 @@ struct one_slot_worker : world {
 
   /// Reports on the only task that the poll has returned.
   void report(std::uint64_t poll, report_text::what state) {
+    await(poll);
     const auto inbox = calls.polled(poll);
     REQUIRE(inbox.size() == 1);
     const auto& [name, stored] = *inbox.begin();
     const auto assignment = read_assignment(stored).value();
     const auto text = write_report({state, assignment.attempt, assignment.fence, "", "", {}});
     const auto call = calls.report(leader(), session, "w", name, text);
-    settle();
+    await(call);
     REQUIRE(calls.heard(call) == hearing::accepted);
   }
 
@@ -67,20 +72,28 @@ TEST_CASE_METHOD(one_slot_worker,
                  "a lone run takes three transactions, and no decision of the loop",
                  "[simulation][polls]") {
   const bool does_poll_wait = GENERATE(true, false);
-  for (const auto* key : {"1", "2", "3"}) {
-    CAPTURE(does_poll_wait, key);
-    const auto decided = decisions(), written = transactions();
+  CAPTURE(does_poll_wait);
+  constexpr int runs = 50;
+  const auto written = transactions(), decided = decisions();
+  for (int run = 0; run < runs; ++run) {
     auto poll = does_poll_wait ? begin_poll() : 0;
-    start("j", key);
+    start("j", std::to_string(run));
     settle();
-    CHECK(free_slots() == 0);
     if (!does_poll_wait) poll = begin_poll();
     report(poll, report_text::what::running);
     report(poll, report_text::what::succeeded);
-    CHECK(free_slots() == 1);
-    CHECK(transactions() - written == 3);
-    CHECK(decisions() - decided == 4);  // The poll reads once.
   }
+  // The poll reads once. The remainder is periodic work, because a scrape takes seconds.
+  CHECK((decisions() - decided) / runs == 4);
+  CHECK(transactions() - written == 3 * runs);
+}
+
+TEST_CASE_METHOD(one_slot_worker, "the metrics show the batches of starts and reports",
+                 "[simulation][polls]") {
+  start("j", "1");
+  CHECK(free_slots() == 0);
+  report(begin_poll(), report_text::what::succeeded);
+  CHECK(free_slots() == 1);
 }
 
 TEST_CASE_METHOD(one_slot_worker, "starts assign again once the waiting tasks have gone",
@@ -91,7 +104,9 @@ TEST_CASE_METHOD(one_slot_worker, "starts assign again once the waiting tasks ha
     report(begin_poll(), report_text::what::succeeded);
   const auto written = transactions();
   start("j", "3");
-  CHECK(calls.polled(begin_poll()).contains("j.k-3.t"));
+  const auto poll = begin_poll();
+  await(poll);
+  CHECK(calls.polled(poll).contains("j.k-3.t"));
   CHECK(transactions() - written == 1);
 }
 
