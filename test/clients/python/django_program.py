@@ -9,6 +9,7 @@ import gc
 import os
 import sys
 import threading
+import unittest
 from collections.abc import Iterator
 from typing import Any
 
@@ -52,6 +53,12 @@ def drop_own_connection() -> None:
 def without_settings() -> None:
     job.worker()(lambda _task: "done")
     assert job.start().result() == b"done"
+
+
+def bare_atomic() -> None:
+    """Django would take the task for the name of a database, and every task would fail."""
+    with unittest.TestCase().assertRaisesRegex(TypeError, r"lambda task: transaction.atomic\(\)"):
+        job.worker(around=transaction.atomic)(print)
 
 
 def threads() -> None:

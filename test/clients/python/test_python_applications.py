@@ -77,9 +77,13 @@ class WithoutServer(unittest.TestCase):
         def undecorated(_task: object) -> Iterator[None]:
             yield
 
+        @contextlib.contextmanager
+        def without_task() -> Iterator[None]:
+            yield
+
         manager = contextlib.contextmanager(undecorated)(None)
         for client in (troupe.Client(), aio.Client()):
-            for around in (undecorated, threading.Lock(), manager):
+            for around in (undecorated, threading.Lock(), manager, without_task):
                 with self.assertRaisesRegex(TypeError, "returns a context manager"):
                     client.job("job").worker(around=around)(print)
 

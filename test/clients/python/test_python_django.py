@@ -33,6 +33,9 @@ class Django(PythonCase):
     def test_a_program_may_import_django_without_settings(self) -> None:
         self.execute("without_settings")
 
+    def test_around_refuses_a_bare_atomic(self) -> None:
+        self.execute("bare_atomic")
+
     def test_a_task_closes_its_connection_and_a_direct_call_does_not(self) -> None:
         self.execute("threads")
 

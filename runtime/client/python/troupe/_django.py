@@ -25,6 +25,11 @@ def _handler() -> Any:
     return getattr(sys.modules.get("django.db"), "connections", None)
 
 
+def is_atomic(function: object) -> bool:
+    module = sys.modules.get("django.db.transaction")
+    return module is not None and function is module.atomic
+
+
 def _databases() -> Iterator[tuple[str, Any]]:
     """Yields the aliases and connection objects that this thread has used."""
     if (handler := _handler()) is not None:

@@ -19,11 +19,22 @@ Around = Callable[[Task], contextlib.AbstractContextManager[object]
                   | contextlib.AbstractAsyncContextManager[object]]
 
 
+def _has_no_parameters(function: Callable[..., object]) -> bool:
+    try:
+        return not inspect.signature(function).parameters
+    except (TypeError, ValueError):  # Some built-in functions have no signature.
+        return False
+
+
 def check_around(around: object) -> None:
+    if _django.is_atomic(around):
+        raise TypeError("`around` gets the task, which Django's `atomic` would take for the name "
+                        "of a database; pass `lambda task: transaction.atomic()`")
     is_bare = (inspect.isgeneratorfunction(around) or inspect.isasyncgenfunction(around)
                or inspect.iscoroutinefunction(around))
     is_manager = hasattr(type(around), "__exit__")
-    if around is not None and (is_bare or is_manager or not callable(around)):
+    if around is not None and (is_bare or is_manager or not callable(around)
+                               or _has_no_parameters(around)):
         raise TypeError("`around` must be a function that takes the task and returns a context "
                         f"manager, not {around!r}; pass `lambda task: MANAGER`, or decorate a "
                         "generator with contextlib.contextmanager")
