@@ -69,6 +69,7 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
         self.answering = threading.Event()  # While it is clear, responses wait in the proxy.
         self.answering.set()
         self.bytes_per_s = None  # If set, the responses of all connections share this bandwidth.
+        self.request_bytes_per_s = None  # If set, each connection's requests have this bandwidth.
         self.throttled_bytes = 0
         self._link_mutex = threading.Lock()
         self._link_free_at = 0.0
@@ -85,6 +86,10 @@ class CuttingProxy(socketserver.ThreadingTCPServer):
             self._closed.wait(delay)
             client.sendall(packet)
         client.sendall(chunk)
+
+    def delay_request(self, chunk):
+        if rate := self.request_bytes_per_s:
+            self._closed.wait(len(chunk) / rate)
 
     def close(self):
         self._closed.set()
@@ -119,6 +124,7 @@ class _Forwarder(socketserver.BaseRequestHandler):
         is_refused = False
         with contextlib.suppress(OSError):
             while chunk := self.request.recv(65536):
+                self.server.delay_request(chunk)
                 if self.server.requests is not None:
                     self.server.requests.append(chunk)
                 for marker, count in (drops := self.server.drops).items():

@@ -7,8 +7,9 @@ const (
 	smallBatchBytes = 32 << 10        // The size of such a batch is not the cause of its delay.
 )
 
-// batchLimit is the number of messages that a consumer asks for. It shrinks after a slow or failed
-// call, and doubles after a quick one. The C++, Python and Java libraries have the same rules.
+// batchLimit is the number of messages that a consumer asks for, or of bytes that a bulk start sends.
+// It shrinks after a slow or failed call, and doubles after a quick one. The C++, Python and Java
+// libraries have the same rules.
 type batchLimit struct {
 	count   int // Always from 1 to maximum.
 	maximum int

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"troupe.example/troupe/api"
 )
@@ -46,6 +47,9 @@ func (e *StartManyError) Unwrap() error { return e.cause }
 // the runs that have started.
 func (j *Job) StartMany(ctx context.Context, inputs []RunInput) ([]*Run, error) {
 	bulk := bulkStart{job: j, inputs: inputs, firstEmpty: -1, callRuns: maxCallRuns}
+	// On a thin link, a call must still arrive within one member's share of the timeout.
+	bulk.callBytes = batchLimit{count: smallBatchBytes, maximum: maxCallBytes,
+		target: shorter(batchTarget, j.client.transport.timeout/membersPerTimeout/2)}
 	err := bulk.prepare()
 	for err == nil && bulk.started < len(inputs) {
 		err = bulk.step(ctx)
@@ -69,6 +73,7 @@ type bulkStart struct {
 	started    int
 	doubtEnd   int
 	callRuns   int // The size of the next call. It is zero with an older server.
+	callBytes  batchLimit
 }
 
 func (b *bulkStart) prepare() error {
@@ -102,31 +107,34 @@ func (r RunInput) check() *Error {
 	return r.Options.check()
 }
 
-// endOfCall returns the index of the first run that the next bulk call does not carry.
-func (b *bulkStart) endOfCall() int {
+// endOfCall returns the index of the first run that the next bulk call does not carry, and that
+// call's size.
+func (b *bulkStart) endOfCall() (end, size int) {
 	const fieldBytes, escapedBytes = 160, 6 // At most, for a run and for a byte of text.
-	end, size := b.started, 0
-	for ; end < len(b.requests) && end-b.started < b.callRuns && end != b.firstEmpty; end++ {
+	for end = b.started; end < len(b.requests) && end-b.started < b.callRuns && end != b.firstEmpty; end++ {
 		request := b.requests[end]
-		size += fieldBytes + escapedBytes*(len(request.Key)+len(request.Tenant)) + len(request.Parameters)*4/3
-		if size > maxCallBytes {
+		bytes := fieldBytes + escapedBytes*(len(request.Key)+len(request.Tenant)) + len(request.Parameters)*4/3
+		if end > b.started && size+bytes > b.callBytes.count {
 			break
 		}
+		size += bytes
 	}
-	return end
+	return end, size
 }
 
 // step makes a bulk call. If the server refuses that, StartWith starts the next run or explains why not.
 func (b *bulkStart) step(ctx context.Context) error {
-	end := b.endOfCall()
+	end, size := b.endOfCall()
 	if end == b.started {
 		return b.startNext(ctx)
 	}
 	tasks := api.Tasks{Caller: sessionless{b.job.client}, Component: b.job.Component}
+	sentAt := time.Now()
 	reply, err := tasks.StartRuns(ctx, api.TasksStartRunsParams{Job: b.job.Name, Runs: b.requests[b.started:end]})
 	var refusal *Error
 	switch sent := end - b.started; {
 	case err == nil:
+		b.callBytes.arrived(size, size, time.Since(sentAt))
 		for _, isNew := range reply.Started {
 			b.confirm(isNew)
 		}

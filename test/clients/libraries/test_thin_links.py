@@ -75,6 +75,17 @@ class ThinLinks(ThinLinkCase):
             self.assertGreater(sizes[-1], 16)
         self.play(scenario)
 
+    def test_a_bulk_start_makes_calls_that_arrive_in_time(self):
+        def scenario(driver, name):
+            Api(self.http.port).call("tasks", "define_job",
+                                     job={"name": name, "tasks": [{"name": "main"}]}).ok()
+            runs = [{"key": data.strip(), "data": data} for data in numbered(100, 6000)]
+            driver.proxy.request_bytes_per_s = BYTES_PER_S
+            self.addCleanup(setattr, driver.proxy, "request_bytes_per_s", None)
+            self.assertEqual(driver.send("start_many", job=name, runs=runs).result(),
+                             [[run["key"], True] for run in runs])
+        self.play(scenario)
+
     def start_large_tasks(self, driver, name, count):
         """Returns the worker, when each task has begun its first attempt."""
         api, payloads = Api(self.http.port), numbered(count, 60_000)

@@ -3,6 +3,7 @@
 
 import asyncio
 import datetime
+import pickle
 import signal
 import threading
 import uuid
@@ -62,11 +63,25 @@ class StartMany(PythonCase):
                                self.job.start_many, [1, 2, {3}])
         self.assertRaisesRegex(ValueError, "item 1 is invalid", self.job.start_many, ["", "\ud800"])
         self.assertRaisesRegex(troupe.Error, "priority", self.job.start_many, [1], priority=10)
+        self.assertRaisesRegex(TypeError, "delay must be seconds or a timedelta, not function",
+                               self.job.start_many, [1], delay=lambda item: item)
+        self.assertRaisesRegex(troupe.Error, "item 1 is invalid: the tenant has a NUL",
+                               self.job.start_many, ["a", "b\0"], tenant=str)
         self.assertEqual(self.client.recipe("tasks").list_runs(job=self.job.name)["runs"], [])
 
     def test_a_lazy_job_is_defined_if_it_is_missing(self) -> None:
         runs = self.client.job("lazy").define(lazy=True).start_many(range(3), key=str)
         self.assertEqual([self.describe(run)["parameters"] for run in runs], ["0", "1", "2"])
+
+    def test_an_error_can_leave_a_process_pool(self) -> None:
+        self.job.define(max_active=1, backlog=1)
+        with self.assertRaises(troupe.JobFull) as caught:
+            self.job.start_many(range(3), key=str)
+        copy = pickle.loads(pickle.dumps(caught.exception))
+        self.assertEqual((type(copy), str(copy), copy.problem, copy.started, copy.in_doubt),
+                         (troupe.JobFull, str(caught.exception), caught.exception.problem,
+                          ["0", "1"], []))
+        self.assertIsInstance(caught.exception.started[0], troupe.Run)
 
     def check_interruption(self, error: Any, log: list[str]) -> None:
         self.assertEqual((error.started, error.in_doubt[0].key), ([], "0"))

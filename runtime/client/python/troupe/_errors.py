@@ -21,6 +21,13 @@ class Error(Exception):
         self.problem = problem or {}
         self.code = self.problem.get("code", self.code)
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A run's handle belongs to its process, so a pickled error has the runs' keys instead."""
+        state = {name: [getattr(run, "key", run) for run in value]
+                 if name in ("started", "in_doubt") else value
+                 for name, value in vars(self).items()}
+        return type(self), self.args, state
+
 
 class NoNode(Error):
     """The znode or its parent does not exist."""

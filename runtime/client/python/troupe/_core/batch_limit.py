@@ -1,4 +1,7 @@
-"""How many messages a consumer asks for. The C++, Go and Java libraries have the same rules."""
+"""How many messages a consumer asks for, or how many bytes a bulk start sends.
+
+The C++, Go and Java libraries have the same rules.
+"""
 
 TARGET_S = 2.0  # A batch should arrive within this time.
 SMALL_BATCH_BYTES = 32 << 10  # The size of such a batch is not the cause of its delay.

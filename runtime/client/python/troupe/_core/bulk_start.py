@@ -5,16 +5,19 @@ import datetime
 import functools
 import json
 import os
+import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from .._errors import Closed, Error, OutcomeUnknown, Unavailable
 from .._log import log
 from .._values import encode_value
+from .batch_limit import SMALL_BATCH_BYTES, TARGET_S, BatchLimit
 from .calls import UNSUPPORTED
 from .components import name_of
 from .job_requests import Duration, Key, key_text, start_fields
 from .runs import Run
+from .transport import MEMBERS_PER_TIMEOUT
 
 if TYPE_CHECKING:
     from .jobs import Job
@@ -44,7 +47,10 @@ def _checked_text(value: Key, what: str, min_bytes: int, max_bytes: int) -> str:
 
 
 def _checked_tenant(tenant: Key | None) -> str:
-    return "" if tenant is None else _checked_text(tenant, "tenant", 0, MAX_TENANT_BYTES)
+    text = "" if tenant is None else _checked_text(tenant, "tenant", 0, MAX_TENANT_BYTES)
+    if "\0" in text:
+        raise Error("the tenant has a NUL character; remove it", {"code": "bad_request"})
+    return text
 
 
 @functools.lru_cache
@@ -93,6 +99,9 @@ class BulkStart(Generic[Handle]):
         self._started: list[Handle] = []
         self._doubt_end = 0
         self._call_runs = MAX_CALL_RUNS  # The size of the next call. Zero with an older server.
+        # On a thin link, a call must still arrive within one member's share of the timeout.
+        share = job._scheduler.sessions._transport.timeout / MEMBERS_PER_TIMEOUT
+        self._call_bytes = BatchLimit(SMALL_BATCH_BYTES, MAX_CALL_BYTES, min(TARGET_S, share / 2))
 
     async def start(self, items: Iterable[Item], key: KeyOf[Item] | None,
                     tenant: TenantOf[Item] | None) -> list[Handle]:
@@ -146,8 +155,8 @@ class BulkStart(Generic[Handle]):
         if self._first_empty is not None and self._first_empty >= first:
             end = min(end, self._first_empty)
         for index in range(first, end):
-            if (size := size + len(self._encoded[index]) + 1) > MAX_CALL_BYTES:
-                return index
+            if (size := size + len(self._encoded[index]) + 1) > self._call_bytes.count:
+                return max(index, first + 1)
         return end
 
     async def _start_until(self, end: int) -> bool:
@@ -157,6 +166,7 @@ class BulkStart(Generic[Handle]):
         body = f'{{"job":{_quoted(self._job.name)},"runs":[{runs}]}}'.encode()
         component = await name_of(scheduler.component)
         earlier_doubt, self._doubt_end = self._doubt_end, max(self._doubt_end, end)
+        sent_at = time.monotonic()
         try:
             reply = await scheduler.sessions.call_encoded(component, "start_runs", body)
         except Error as error:
@@ -170,6 +180,7 @@ class BulkStart(Generic[Handle]):
             # A gateway or a proxy may accept only smaller bodies.
             self._call_runs = 0 if error.code in UNSUPPORTED else (end - first + 1) // 2
             return False
+        self._call_bytes.arrived(len(body), len(body), time.monotonic() - sent_at)
         for index, is_new in enumerate(reply["started"], first):
             self._append(self._job.run(self._inputs[index][0]), is_new)
         self._doubt_end = earlier_doubt

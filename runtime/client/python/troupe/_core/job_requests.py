@@ -54,7 +54,7 @@ def run_name(key: str) -> str:
 def _seconds(duration: Duration, what: str) -> float:
     if isinstance(duration, datetime.timedelta):
         return duration.total_seconds()
-    if isinstance(duration, (str, datetime.date)):
+    if isinstance(duration, (str, datetime.date)) or callable(duration):
         raise TypeError(f"{what} must be seconds or a timedelta, not {type(duration).__name__}")
     return duration
 

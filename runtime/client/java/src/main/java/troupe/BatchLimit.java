@@ -3,14 +3,15 @@ package troupe;
 import java.time.Duration;
 
 /**
- * The number of messages that a consumer asks for. It shrinks after a slow or failed call, and
- * doubles after a quick one. The C++, Python and Go libraries have the same rules.
+ * The number of messages that a consumer asks for, or of bytes that a bulk start sends. It shrinks
+ * after a slow or failed call, and doubles after a quick one. The C++, Python and Go libraries have
+ * the same rules.
  */
 final class BatchLimit {
   /** A batch should arrive within this time. */
   static final Duration TARGET = Duration.ofSeconds(2);
   /** The size of such a batch is not the cause of its delay. */
-  private static final long SMALL_BATCH_BYTES = 32 << 10;
+  static final int SMALL_BATCH_BYTES = 32 << 10;
 
   private final int maximum;
   private final Duration target;

@@ -2,6 +2,7 @@ package troupe;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import troupe.api.Tasks;
@@ -22,6 +23,7 @@ final class BulkStart {
   private static final int MAX_ESCAPED_BYTES = 6; // One byte of text.
 
   private final JobHandle job;
+  private final BatchLimit callBytes;
   private final List<Entry> entries = new ArrayList<>();
   // Only a single start reports that the job's parameters have replaced empty ones.
   private int firstEmpty = -1;
@@ -31,8 +33,11 @@ final class BulkStart {
 
   private record Entry(RunInput input, RunHandle run, Tasks.RunInputs request, int maxBytes) {}
 
-  BulkStart(JobHandle job) {
+  /** On a thin link, a call must still arrive within one member's {@code share} of the timeout. */
+  BulkStart(JobHandle job, Duration share) {
     this.job = job;
+    callBytes = new BatchLimit(BatchLimit.SMALL_BATCH_BYTES, MAX_CALL_BYTES,
+        Deadline.min(BatchLimit.TARGET, share.dividedBy(2)));
   }
 
   List<RunHandle> start(Iterable<RunInput> inputs) {
@@ -89,7 +94,7 @@ final class BulkStart {
     int end = started;
     for (int size = 0; end < Math.min(entries.size(), started + callRuns); end++) {
       size += entries.get(end).maxBytes();
-      if (end == firstEmpty || size > MAX_CALL_BYTES) break;
+      if (end == firstEmpty || end > started && size > callBytes.count()) break;
     }
     return end;
   }
@@ -97,6 +102,8 @@ final class BulkStart {
   /** Returns false if the server has refused the call, which has then changed nothing. */
   private boolean startUntil(int end) {
     var requests = entries.subList(started, end).stream().map(Entry::request).toList();
+    int size = entries.subList(started, end).stream().mapToInt(Entry::maxBytes).sum();
+    var sentAt = Deadline.now();
     List<Boolean> areNew;
     try {
       areNew = job.sessionless()
@@ -109,6 +116,7 @@ final class BulkStart {
       callRuns = Receipts.UNSUPPORTED.contains(error.code()) ? 0 : (requests.size() + 1) / 2;
       return false;
     }
+    callBytes.arrived(size, size, sentAt.elapsed());
     areNew.forEach(this::confirm);
     // The server reads a whole call, even if it has time for only a part of it.
     if (areNew.size() < requests.size()) callRuns = areNew.size();

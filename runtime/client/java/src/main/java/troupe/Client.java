@@ -288,6 +288,11 @@ public final class Client implements Caller, AutoCloseable {
         unused -> new RunMonitor(transport, shared, component)), component, name);
   }
 
+  /** Returns the time that a call can count on at one member. */
+  Duration timeoutShare() {
+    return transport.share(transport.timeout);
+  }
+
   /** Returns a worker of the scheduler, which starts with {@link Worker#run}. */
   public Worker worker(Worker.Handler handler) {
     return new Worker(sessions, handler);

@@ -232,7 +232,7 @@ public final class JobHandle {
    * TroupeException#started}, and those {@link TroupeException#inDoubt}.
    */
   public List<RunHandle> startMany(Iterable<RunInput> inputs) {
-    return new BulkStart(this).start(inputs);
+    return new BulkStart(this, client.timeoutShare()).start(inputs);
   }
 
   /** Its calls have their whole timeout, also if the session is lost. */
