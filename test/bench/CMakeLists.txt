@@ -65,7 +65,9 @@ if(TARGET plugin_scheduler)
     task_bench "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${TROUPE_SCHEMA_DIR}/coordination.capnp"
     "${TROUPE_SCHEMA_DIR}/scheduler.capnp")
   target_link_libraries(task_bench PRIVATE PkgConfig::CAPNP)
-  add_dependencies(bench_programs task_bench)
+  add_executable(task_pool_bench EXCLUDE_FROM_ALL job_programs/pool_worker.cpp)
+  target_link_libraries(task_pool_bench PRIVATE Troupe::task_pool)
+  add_dependencies(bench_programs task_bench task_pool_bench)
 endif()
 
 if(TARGET plugin_queue)

@@ -14,6 +14,7 @@ from runner import noise, page, paired, tables
 from runner.access_control import ACCESS_CONTROL
 from runner.backlog import BACKLOG
 from runner.backup import BACKUP
+from runner.bulk_jobs import BULK_JOBS
 from runner.catching_up import CATCHING_UP
 from runner.consumers import QUEUE_CONSUMERS
 from runner.cycles import CYCLES
@@ -56,7 +57,7 @@ PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
-SINGLE |= USAGE | BACKLOG | TURNS | WAITING
+SINGLE |= USAGE | BACKLOG | TURNS | WAITING | BULK_JOBS
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
@@ -103,6 +104,7 @@ def arguments():
                "`long-turns`: the serving thread's longest turn with millions of runs; "
                "`one-slot` measures what workers gain when a report returns the next task; "
                "`celery` compares Python's submitters and workers with Celery on Redis; "
+               "`bullmq` compares 100,000 runs in bulk with BullMQ on Redis; "
                "`process-workers` compares Python's workers with threads and with processes; "
                "`run-crowd` measures a start beside 3,000 active runs; "
                "`submit-paths` counts them for each way to decode a native call; "

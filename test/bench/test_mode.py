@@ -23,6 +23,7 @@ from runner import (catching_up, consumers, discovery, embedded, envelope, ephem
                     native, page, page_figures, paired, queues, security, single, snapshots,
                     submit_paths, tables)
 from runner.backlog import backlog_costs
+from runner.bulk_jobs import bullmq
 from runner.cycles import cycles
 from runner.distant_join import distant_join
 from runner.ensembles import BareEnsemble, TroupeEnsemble
@@ -184,6 +185,7 @@ def test_scheduler(folder):
     figures += task_crowd(folder, Tiny(), ["troupe"], 20)
     figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
     figures += celery(folder, Tiny(), ["troupe"]) + process_workers(folder, Tiny(), [], 1000)
+    expect(len(bullmq(folder, Tiny(), ["troupe"], 50)) > 1, "the bulk runs have no figures")
     expect_page_rows(figures, "scheduler", "task-crowd", "process-workers")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 

@@ -83,8 +83,12 @@ def build_program(name: str, folder: pathlib.Path) -> list[object]:
     return python_program(LIBRARIES / "python", name)
 
 
+def python_command(library: pathlib.Path = LIBRARIES / "python") -> list[object]:
+    return ["env", f"PYTHONPATH={library}", sys.executable, "-B"]
+
+
 def python_program(library: pathlib.Path, name: str) -> list[object]:
-    return ["env", f"PYTHONPATH={library}", sys.executable, "-B", SOURCES / "consumer.py", name]
+    return [*python_command(library), SOURCES / "consumer.py", name]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -222,12 +226,14 @@ class CountedQueueTroupe(CountedTroupe, QueueTroupe):
         self._dumps += 1
         return counted(self.folder / f"profile.{self._dumps}")
 
-    def log_bytes(self) -> float:
-        metrics = send(self.http_port, ("GET", "/metrics", ""))
-        total = re.search(r"^troupe_storage_appended_bytes_total\S* (\S+)", metrics, re.MULTILINE)
-        if total is None:
-            raise BenchError("the server has no metric troupe_storage_appended_bytes_total")
-        return float(total[1])
+
+def log_bytes(server: QueueTroupe) -> float:
+    """Returns the bytes that the server has appended to its log."""
+    metrics = send(server.http_port, ("GET", "/metrics", ""))
+    total = re.search(r"^troupe_storage_appended_bytes_total\S* (\S+)", metrics, re.MULTILINE)
+    if total is None:
+        raise BenchError("the server has no metric troupe_storage_appended_bytes_total")
+    return float(total[1])
 
 
 def pass_batches(server: QueueTroupe, count: int) -> None:
@@ -246,11 +252,11 @@ def pass_batches(server: QueueTroupe, count: int) -> None:
 
 def batch_costs(server: CountedQueueTroupe, count: int) -> Figures:
     pass_batches(server, BATCH)  # The first put creates the queue.
-    logged = server.log_bytes()
+    logged = log_bytes(server)
     server.instructions()
     pass_batches(server, count)
     instructions = server.instructions()
-    logged = server.log_bytes() - logged
+    logged = log_bytes(server) - logged
     require_empty(server, "the load in batches")
     return [figure("message in batches of 100", instructions / count, "instructions",
                    MAX_BATCHED_INSTRUCTIONS),

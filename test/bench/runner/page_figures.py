@@ -136,6 +136,13 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         *(("celery", f"processor time of the {party} per task, with eight slots",
            *(f"{{eight slots, {kind}, processor time of the {party}}} ms"
              for kind in ("troupe", "celery"))) for party in ("submitter", "server", "worker"))]),
+    "bullmq": (("100,000 runs in bulk", "Troupe", "BullMQ on Redis"), [
+        ("bullmq", label, f"{{{figure}, troupe}}", f"{{{figure}, bullmq ~ {figure}, troupe}}")
+        for label, figure in (
+            ("seconds to submit them", "submitting"),
+            ("server's processor µs to start and finish a run", "server time per run"),
+            ("runs per s of one worker process", "runs executed"),
+            ("server's bytes of memory per finished run", "memory per finished run"))]),
     "process workers": (("a Python worker with processes", "result"), [
         ("process-workers", "rate of computing tasks with two processes, against one",
          "{computing tasks in two processes / computing tasks in one process}"),
@@ -155,6 +162,7 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
          "{an entity beyond its actor} B"),
         ("entities", "saves per s of 64 entities, and their writes with a `guard`",
          "{saves, 64 entities} and {guarded writes, 64 entities}"),
+        ("entities", "saves per s with `groups::stateful`", "{stateful, 64 entities}"),
         ("entities", "a handover with 100 stored entities", "{handover, 100 stored entities} ms"),
         ("entities", "with 100,000 entities and 10,000 alarms",
          "{handover, 100,000 stored entities} ms")]),
