@@ -117,17 +117,18 @@ std::optional<std::string> key_at(sdk::txn& txn, std::string_view path) {
 key_store::key_store(sdk::txn& txn, const settings& options, std::string_view key)
     : txn_(txn), options_(options), key_(key), node_(public_node(txn, key_)) {
   const auto found = sdk::read_valid_record<api::StoredKey>(txn_, record());
-  if (!found) return;
-  const auto stored = **found;
-  state_ = {.latest = stored.getLatest(),
-            .current = stored.getCurrent(),
-            .staged = stored.getStaged(),
-            .percent = stored.getTarget().getPercent(),
-            .label = stored.getTarget().getLabel().cStr(),
-            .czxid = stored.getCzxid(),
-            .last_deletion = stored.getLastDeletion(),
-            .reverted_write = stored.getRevertedWrite().cStr(),
-            .was_closed = stored.getWasClosed()};
+  if (found) {
+    const auto stored = **found;
+    state_ = {.latest = stored.getLatest(),
+              .current = stored.getCurrent(),
+              .staged = stored.getStaged(),
+              .percent = stored.getTarget().getPercent(),
+              .label = stored.getTarget().getLabel().cStr(),
+              .czxid = stored.getCzxid(),
+              .last_deletion = stored.getLastDeletion(),
+              .reverted_write = stored.getRevertedWrite().cStr(),
+              .was_closed = stored.getWasClosed()};
+  }
   const auto is_lost = [&](std::int64_t revision) {
     return revision != 0 && !txn_.find(revision_node("values", revision));
   };
