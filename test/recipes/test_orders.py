@@ -149,7 +149,7 @@ class ShopCase(unittest.TestCase):
         self.database.stop()
         self.release("held:1")
         self.assertEqual(self.order("held:2"), 503)
-        self.wait(lambda: "main failed" in self.output(), "a failure")
+        self.wait(lambda: "(key 'held:1') failed" in self.output(), "a failure")
         self.database.start()
         list(placed)
         self.parcel("held:1")
