@@ -6,6 +6,7 @@
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_reader.hpp"
+#include "core/runs/key_levels.hpp"
 
 namespace scheduler {
 
@@ -16,6 +17,10 @@ namespace {
 constexpr std::uint16_t v3_job_words = 9, v3_job_pointers = 5;
 constexpr std::uint16_t v3_task_words = 12, v3_task_pointers = 8;
 constexpr unsigned tasks_pointer = 1;  ///< The position of `Job.tasks`.
+
+bool has_v3_size(const job_definition& job) {
+  return first_key_of_level(job, troupe::feature_level::v0_4).empty();
+}
 
 void put_variables(const variables& env, capnp::List<wire::Variable>::Builder to) {
   unsigned i = 0;
@@ -144,7 +149,7 @@ void put(const task_definition& task, wire::Task::Builder to) {
 
 void put_tasks(const job_definition& job, wire::Job::Builder root) {
   const auto count = static_cast<unsigned>(job.tasks.size());
-  if (first_key_of_level_4(job).empty()) {
+  if (has_v3_size(job)) {
     auto pointer = capnp::AnyStruct::Builder{kj::mv(root)}.getPointerSection()[tasks_pointer];
     auto tasks = pointer.initAsListOfAnyStruct(v3_task_words, v3_task_pointers, count);
     for (unsigned i = 0; i < count; ++i)
@@ -245,7 +250,7 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
 
 troupe::blob encode(const job_definition& job) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    put(job, first_key_of_level_4(job).empty()
+    put(job, has_v3_size(job)
                  ? pointer.initAsAnyStruct(v3_job_words, v3_job_pointers).as<wire::Job>()
                  : pointer.initAs<wire::Job>());
   });

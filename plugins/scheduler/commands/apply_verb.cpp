@@ -19,6 +19,7 @@
 #include "commands/missing_workers.hpp"
 #include "commands/task_verbs.hpp"
 #include "core/cron/cron_field.hpp"
+#include "core/runs/key_levels.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -157,8 +158,8 @@ std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_
     try {
       const auto& job = change.source->job;
       const bool is_supported = door.check(wish.mount, job_bytes(job), pending);
-      if (!is_supported &&
-          (job.overlap.backlog > 0 || !scheduler::first_key_of_level_5(job).empty()))
+      const auto* const newest = scheduler::newest_key(job);
+      if (!is_supported && newest != nullptr && newest->level > feature_level::v0_4)
         errors += change.source->error(release_needed(job) + "; upgrade them first");
       else if (!is_supported)
         return "troupe: `tasks apply` needs release 0.4.0 on the servers; upgrade them, or use "

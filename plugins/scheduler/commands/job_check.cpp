@@ -13,6 +13,7 @@
 #include "commands/script_warnings.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
+#include "core/runs/key_levels.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "zones/zone_files.hpp"
 
@@ -189,13 +190,13 @@ std::vector<std::string> job_warnings(const scheduler::job_definition& job) {
 }
 
 std::string release_needed(const scheduler::job_definition& job) {
-  const auto needs = [](std::string_view key, const char* release) {
-    return key.empty() ? "" : std::string{key} + " needs release " + release + " on the servers";
-  };
-  if (job.overlap.backlog > 0) return needs("backlog", "0.7.0 and feature level 7");
-  if (const auto key = scheduler::first_key_of_level_5(job); !key.empty())
-    return needs(key, "0.5.0 and feature level 5");
-  return needs(scheduler::first_key_of_level_4(job), "0.4.0");
+  const auto* const newest = scheduler::newest_key(job);
+  if (newest == nullptr) return {};
+  const auto& level = newest->level;
+  return std::string{newest->key} + std::string{newest->condition} + " needs release " +
+         first_release_of(level) +
+         (level > feature_level::v0_4 ? " and feature level " + to_string(level) : "") +
+         " on the servers";
 }
 
 std::string describe_schedule(const std::string& encoded_job) {

@@ -7,6 +7,7 @@
 
 #include "client/codec/message_bytes.hpp"
 #include "codec/job_codec.hpp"
+#include "core/runs/key_levels.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -34,7 +35,7 @@ void require_complete(const std::string& job, const blob& results) {
   read_message<scheduler_calls::DefineJobResults>(results.view(), [&](auto stored) {
     read_message<scheduler::wire::Job>(job, [&](auto definition) {
       if (const auto decoded = scheduler::decode_job(job); decoded && !stored.getKeepsUniqueKeys())
-        dropped_key = scheduler::first_key_of_level_5(*decoded);
+        dropped_key = scheduler::first_key_of_level(*decoded, feature_level::v0_5);
       for (const auto task : definition.getTasks()) {
         drops_commands |= task.getCommand().size() > 0 && !stored.getKeepsCommands();
         drops_result_modes |=

@@ -146,29 +146,6 @@ std::size_t tasks_at_first(const job_definition& job) noexcept {
   return tasks;
 }
 
-std::string_view first_key_of_level_4(const job_definition& job) noexcept {
-  if (!job.env.empty()) return "env";
-  if (!job.secrets.empty()) return "secrets";
-  for (const auto& task : job.tasks) {
-    if (!task.env.empty()) return "env";
-    if (!task.secrets.empty()) return "secrets";
-  }
-  if (!job.parameters.empty()) return "parameters";
-  if (!job.skip_dates.empty()) return "skip_dates";
-  if (job.on_failure != failure_action{}) return "on_failure";
-  return job.job_set.empty() ? "" : "job_set";
-}
-
-std::string_view first_key_of_level_5(const job_definition& job) noexcept {
-  for (const auto& task : job.tasks) {
-    if (task.wait_for_children) return "wait_for_children";
-    if (task.cron_environment) return "cron_environment";
-    if (task.strict_secrets || job.strict_secrets) return "strict_secrets";
-  }
-  if (!job.on_failure.receiver.empty()) return "on_failure.receiver";
-  return job.unique_keys ? "unique_keys" : "";
-}
-
 troupe::result<bool> check_job(const job_definition& job) {
   const auto name = "job " + quote(job.name) + ": ";
   if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};

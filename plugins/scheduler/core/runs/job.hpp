@@ -144,11 +144,6 @@ std::size_t tasks_at_first(const job_definition& job) noexcept;
 /// a-z A-Z 0-9 _ and -.
 bool is_name(std::string_view text) noexcept;
 
-/// Returns a key of the job that releases before 0.4.0 would drop; empty if it has none.
-std::string_view first_key_of_level_4(const job_definition& job) noexcept;
-/// Likewise for releases before 0.5.0.
-std::string_view first_key_of_level_5(const job_definition& job) noexcept;
-
 /// Everything that can be wrong with a definition but its schedule: names, bounds, dependencies
 /// and cycles. The message says which task.
 troupe::result<bool> check_job(const job_definition& job);

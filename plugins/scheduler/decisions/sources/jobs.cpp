@@ -7,6 +7,7 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "core/runs/key_levels.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
@@ -173,16 +174,11 @@ void check_definition(book& with, const job_definition& job,
   if (const auto checked = check_new_job(job); !checked) {
     refuse(error_code::bad_arguments, checked.error().message);
   }
-  if (const auto key = first_key_of_level_4(job); !key.empty()) {
-    with.tree().require_level(troupe::feature_level::v0_4,
-                              "the job key `" + std::string{key} + "`");
+  for (const auto& [level, key, is_used, condition] : key_levels()) {
+    if (!is_used(job)) continue;
+    with.tree().require_level(level,
+                              "the job key `" + std::string{key} + "`" + std::string{condition});
   }
-  if (const std::string key{first_key_of_level_5(job)}; !key.empty())
-    with.tree().require_level(troupe::feature_level::v0_5, "the job key `" + key + "`");
-  if (job.overlap.most_active > max_listed_runs)
-    with.tree().require_level(troupe::feature_level::v0_6, "a `max_active` above 100");
-  if (job.overlap.backlog > 0)
-    with.tree().require_level(troupe::feature_level::v0_7, "the job key `backlog`");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
