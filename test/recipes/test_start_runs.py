@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The method start_runs on a real server: prefixes, refusals, limits and retries."""
 
+import re
 from collections.abc import Iterable
 from typing import Any
 
@@ -93,6 +94,18 @@ class Lists(ListCase):
         self.assertEqual(self.start("missing", []).status, 404)
         self.start("limits", runs_of("abcd")).ok()  # These start at once, which costs more.
         self.assertEqual(self.start("limits", runs_of(range(1_000))).ok().json["accepted"], 1_000)
+
+    def test_a_run_takes_few_bytes_of_the_log(self) -> None:
+        def logged() -> int:
+            page = self.api.page("/metrics").body.decode()
+            return int(re.findall(r"^troupe_storage_appended_bytes_total\S* (\d+)", page, re.M)[0])
+        self.define("small", backlog=10_000)
+        self.start("small", runs_of("abcd")).ok()
+        before = logged()
+        runs = runs_of((f"order-{i}" for i in range(1_000)), parameters="p" * 100, tenant="acme")
+        self.api.with_key("small").call("tasks", "start_runs", job="small", runs=runs).ok()
+        wait_until(lambda: logged() > before + 100 * len(runs), "the metric")
+        self.assertLess(logged() - before, 600 * len(runs))
 
     def test_a_retry_after_a_crash_gets_the_first_answer(self) -> None:
         self.define("crash", max_active=1, backlog=500)

@@ -152,6 +152,23 @@ void leader_term::on_work_done(const work_done& done) {
 
 // ---------------------------------------------------------------- calls
 
+void leader_term::route(const planned_call& planned) {
+  if (!planned.plan.list) return serve(planned);
+  lists_.add(troupe::charged_client(planned.call.who), planned);
+  serve_ready_lists();
+}
+
+void leader_term::serve_ready_lists() {
+  for (const auto& list : lists_.take_ready())
+    term_.actor.go_on_with(list.call.number, [&] { serve(list); });
+}
+
+void leader_term::end_turn(const planned_call& planned) {
+  if (!planned.plan.list) return;
+  lists_.finish(planned);
+  serve_ready_lists();
+}
+
 void leader_term::serve(const planned_call& planned) {
   term_.metrics.reports.add(planned.plan.reports);
   if (!planned.plan.polling_worker.empty()) return polls_.add(planned);
@@ -207,14 +224,19 @@ void leader_term::decide_call(const planned_call& planned) {
     if (outcome.value == nullptr) {
       if (auto plan = plan_with_fewer_runs(planned.plan, outcome))
         return decide_call({planned.call, planned.served, std::move(*plan)});
-      if (!loop_.on_call_failed(failure_in(outcome), term_.now()))
-        return term_.actor.refuse(number, outcome.error, outcome.why);
+      if (!loop_.on_call_failed(failure_in(outcome), term_.now())) {
+        term_.actor.refuse(number, outcome.error, outcome.why);
+        return end_turn(planned);
+      }
       advance();
       return decide_call({planned.call, planned.served, planned.plan});
     }
     awaits_.on_runs_ended(outcome.value->seen.ended_runs, outcome.value->awaits);
     publish(outcome.value->seen);
-    if (!outcome.value->waits) return term_.actor.answer(number, outcome.value->bytes);
+    if (!outcome.value->waits) {
+      term_.actor.answer(number, outcome.value->bytes);
+      return end_turn(planned);
+    }
     const auto& run = planned.plan.awaits.value();
     term_.actor.note_effect(number);
     bulk_replies_.emplace(number, bulk_reply{run, outcome.value->bytes});
@@ -241,7 +263,7 @@ void leader_term::end_bulk_calls(const loop_effects::bulk_outcome& outcome) {
 
 bool leader_term::remove_call(std::uint64_t number) {
   return polls_.remove(number) || awaits_.remove(number) || gate_.remove(number) ||
-         bulk_replies_.erase(number) > 0;
+         lists_.remove(number) || bulk_replies_.erase(number) > 0;
 }
 
 // ---------------------------------------------------------------- monitoring

@@ -8,6 +8,7 @@
 
 #include "leader/await_table.hpp"
 #include "leader/call_gate.hpp"
+#include "leader/list_turns.hpp"
 #include "leader/poll_table.hpp"
 #include "leader/surveyors.hpp"
 #include "leader/tree_scanner.hpp"
@@ -43,7 +44,11 @@ private:
   void apply(const loop_effects& effects);
   void submit_work(work request);
   void on_work_done(const work_done& done);
+  void route(const planned_call& planned);
   void serve(const planned_call& planned);
+  void serve_ready_lists();
+  /// Lets further lists begin, if the call that has ended was one.
+  void end_turn(const planned_call& planned);
   void decide_call(const planned_call& planned);
   /// Returns false if the call has failed with its assignment step, and is repeated without it.
   bool end_offer(const planned_call& planned, const call_outcome& outcome);
@@ -58,9 +63,10 @@ private:
   troupe::sdk::timer timer_;
   troupe::monotonic_time timer_due_ = no_deadline;
   tree_scanner scanner_{term_, loop_, [this] { advance(); }};
-  call_gate gate_{term_, [this](const planned_call& planned) { serve(planned); }};
+  call_gate gate_{term_, [this](const planned_call& planned) { route(planned); }};
   poll_table polls_{term_};
   await_table awaits_{term_};
+  list_turns lists_;
   std::deque<std::shared_ptr<offered_step>> offers_;  ///< Those in flight, the oldest first.
   std::size_t assigning_starts_ = 0;                  ///< The starts in flight that have an offer.
   std::map<std::uint64_t, bulk_reply> bulk_replies_;  ///< By the number of the call.

@@ -30,9 +30,10 @@ struct call_plan {
   std::size_t reports = 0;         ///< The reports in the call, for a metric.
   bool starts_run = false;
   std::shared_ptr<list_attempt> list;  ///< Set for `start_runs`.
-  bool adds_work = false;              ///< A full tree or mount refuses the call.
-  bool announces_failures = false;     ///< The actor must first find the trigger component.
-  bool by_program = false;             ///< The call is a program's `define`.
+  std::size_t listed_runs = 0;
+  bool adds_work = false;           ///< A full tree or mount refuses the call.
+  bool announces_failures = false;  ///< The actor must first find the trigger component.
+  bool by_program = false;          ///< The call is a program's `define`.
   call_object object;
   std::multiset<std::string> known;  ///< The assignments that the polling worker knows.
   std::shared_ptr<const await_request> await_change;  ///< Set for `await_runs`.

@@ -107,6 +107,7 @@ void plan_start_list(list_params::Reader params, call_plan& plan) {
                                 std::to_string(max_bytes_per_start) + " are allowed, so split it");
   }
   plan.starts_run = plan.adds_work = true;
+  plan.listed_runs = runs.size();
   plan.list = std::make_shared<list_attempt>();
 }
 

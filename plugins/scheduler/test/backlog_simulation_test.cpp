@@ -41,11 +41,13 @@ private:
   std::uint64_t call_ = 0;
 };
 
-/// Repeats each start until it has an answer, and then awaits all of its runs.
+/// Repeats each start, or each list of starts, until it has an answer, and then awaits all of its
+/// runs.
 class simulated_tenant {
 public:
-  simulated_tenant(world& servers, const std::string& name, int runs)
-      : calls_(servers.calls), starts_(servers), waits_(servers), name_(name) {
+  simulated_tenant(world& servers, const std::string& name, int runs, std::size_t list_size = 0)
+      : calls_(servers.calls), host_(servers.host), starts_(servers), waits_(servers), name_(name),
+        list_size_(list_size) {
     auto& random = servers.ensemble.world().random();
     for (int i = 0; i < runs; ++i) {
       auto& request = unsent_.emplace_back(run_request{"j", {name + std::to_string(i)}});
@@ -57,7 +59,7 @@ public:
   }
 
   void take_turn() {
-    if (!starts_.is_busy()) submit();
+    if (!starts_.is_busy()) list_size_ == 0 ? submit() : submit_list();
     if (!waits_.is_busy()) await();
   }
   [[nodiscard]] bool is_done() const { return results.size() == delays.size(); }
@@ -66,12 +68,29 @@ public:
   std::map<std::string, std::string> results;
 
 private:
+  void note_started() {
+    awaited_.insert(unadded_.emplace_back("k-" + unsent_.front().inputs.key));
+    unsent_.pop_front();
+  }
+
   void submit() {
-    if (starts_.take_success() != 0) {
-      awaited_.insert(unadded_.emplace_back("k-" + unsent_.front().inputs.key));
-      unsent_.pop_front();
-    }
+    if (starts_.take_success() != 0) note_started();
     if (!unsent_.empty()) starts_.send(&scheduler_caller::submit, unsent_.front());
+  }
+
+  /// Also the attempt after a lost answer must report each run as new.
+  void submit_list() {
+    if (const auto call = starts_.take_success()) {
+      for (const bool is_new : scheduler_caller::started_of(host_.find(call)->results)) {
+        CHECK(is_new);
+        note_started();
+      }
+      ++request_id_;
+    }
+    if (unsent_.empty()) return;
+    const auto count = static_cast<std::ptrdiff_t>(std::min(list_size_, unsent_.size()));
+    starts_.send(&scheduler_caller::start_list,
+                 list_params{{unsent_.begin(), unsent_.begin() + count}, {.http_id = request_id_}});
   }
 
   void await() {
@@ -95,9 +114,11 @@ private:
   }
 
   scheduler_caller& calls_;
+  troupe::testing::sim_host& host_;
   leader_line starts_, waits_;
   std::string name_;
-  std::uint64_t serial_ = 0;
+  std::size_t list_size_;  ///< With 0, each run has its own call.
+  std::uint64_t serial_ = 0, request_id_ = 1;
   std::deque<run_request> unsent_;
   std::set<std::string> awaited_;
   std::vector<std::string> unadded_;
@@ -121,12 +142,12 @@ void drain_through_faults(std::uint64_t seed) {
   job.tasks = {sim_task("t")};
   job.grace = 1'000;
   job.overlap.most_active = 3;
-  job.overlap.backlog = 100;
+  job.overlap.backlog = 30;  // A list meets this limit halfway.
   servers.define(job);
   servers.start("j", "first");  // Its record gives the time before all other submissions.
   const auto begun = servers.run(servers.leader(), "j", "k-first").value().begun;
-  std::array tenants{simulated_tenant{servers, "large", 45},
-                     simulated_tenant{servers, "small", 15}};
+  std::array tenants{simulated_tenant{servers, "listed", 60, 7},
+                     simulated_tenant{servers, "single", 15}};
 
   std::size_t waiting = 0;
   const auto take_turns = [&](int turn) {

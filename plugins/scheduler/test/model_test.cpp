@@ -122,7 +122,7 @@ void check_random_histories(std::uint64_t count) {
 }
 
 void check_histories_with_backlogs(std::uint64_t count) {
-  std::size_t left = 0, continued = 0, overtakings = 0;
+  std::size_t left = 0, continued = 0, refused_lists = 0, overtakings = 0;
   const auto seeds = scheduler_tests::simulated::seeds_wanted(1, count);
   for (const auto seed : seeds) {
     CAPTURE(seed);
@@ -132,11 +132,13 @@ void check_histories_with_backlogs(std::uint64_t count) {
     check_history(both, [&] { random_history{both, random}.run(); });
     left += both.runs_from_backlog;
     continued += both.continued_runs;
+    refused_lists += both.refused_lists;
     overtakings += both.state.models.at("etl").backlog.overtakings;
   }
   if (seeds.size() < count) return;
   CHECK(left > 5 * count);
   CHECK(continued > count);
+  CHECK(refused_lists > count);
   CHECK(overtakings > 0);
 }
 

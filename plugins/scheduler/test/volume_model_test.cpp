@@ -29,10 +29,15 @@ TEST_CASE("one tenant's postponed runs delay no other tenant", "[model][volume]"
   check_volume(&volume_history::run_postponements, 12);
 }
 
+TEST_CASE("each run of a list takes effect once, beside a full backlog", "[model][volume]") {
+  check_volume(&volume_history::run_lists, 4);
+}
+
 TEST_CASE("the rules for many runs hold for 2000 histories", "[model][volume][long]") {
   check_volume(&volume_history::run_crawl, 2'000);
   check_volume(&volume_history::run_outage, 2'000);
   check_volume(&volume_history::run_postponements, 2'000);
+  check_volume(&volume_history::run_lists, 200);  // Each has ten times as many runs.
 }
 
 }  // namespace

@@ -206,6 +206,11 @@ instant turn_time(const book& with, const run_record& run) {
   return changed == 0 ? run.begun : changed + with.clock_offset();
 }
 
+void count_backlog(const trigger_record& trigger, job_load& load) {
+  load.in_line = trigger.backlog.in_line;
+  load.has_due_postponed = trigger.backlog.due_lanes > 0;
+}
+
 job_line line_of_job(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
   job_line line{newest_definition(with, job).overlap};
@@ -215,8 +220,7 @@ job_line line_of_job(book& with, const std::string& job) {
   load.is_stopping = stopping_until(with, job) > with.elapsed();
   load.catching_up = trigger.catching_up;
   load.deferred = trigger.deferred;
-  load.in_line = trigger.backlog.in_line;
-  load.has_due_postponed = trigger.backlog.due_lanes > 0;
+  count_backlog(trigger, load);
   load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);

@@ -46,6 +46,9 @@ job_line line_of_job(book& with, const std::string& job);
 /// Names one of the line's executing runs, of which there must be some.
 std::string executing_run(book& with, const std::string& job, const job_line& line);
 
+/// Renews the part of a load that describes the backlog.
+void count_backlog(const trigger_record& trigger, job_load& load);
+
 /// Returns null for a quarantined run, which counts as executing.
 const run_record* readable_run(book& with, const std::string& job, const std::string& run);
 

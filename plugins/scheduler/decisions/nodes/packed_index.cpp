@@ -22,6 +22,11 @@ std::string chunk_name_of(std::string_view key) {
   return name;
 }
 
+/// The key and the value each have a byte for their length.
+std::size_t bytes_of_entry(const index_entries::value_type& entry) {
+  return 2 + entry.first.size() + entry.second.size();
+}
+
 }  // namespace
 
 void create_closed_node(troupe::decision_tree& tree, const std::string& path, troupe::blob data) {
@@ -42,6 +47,7 @@ packed_index::chunk_map::iterator packed_index::chunk_after(const std::string& n
   const auto path = parent_ + "/" + names.front();
   const auto node = tree_.node(path);
   if (!node || !decode(node->data.view(), found->second.entries)) refuse_unreadable(path);
+  found->second.bytes = node->data.size();
   return found;
 }
 
@@ -66,18 +72,18 @@ void packed_index::mark_changed(chunk& changed) {
 
 void packed_index::split_if_full(chunk& full) {
   auto& upper = full.entries;
-  std::size_t bytes = 0;
-  for (const auto& [key, value] : upper)
-    bytes += 2 + key.size() + value.size();
-  if (bytes <= max_chunk_bytes) return;
+  if (full.bytes <= max_chunk_bytes) return;
   const auto middle = std::next(upper.begin(), static_cast<std::ptrdiff_t>(upper.size() / 2));
   // The bound is the shortest prefix that still exceeds the lower half.
   const auto& bound = middle->first;
   const auto common = std::ranges::mismatch(bound, std::prev(middle)->first).in1 - bound.begin();
   const auto name = chunk_name_of(bound.substr(0, static_cast<std::size_t>(common) + 1));
-  auto& lower = add_chunk(name)->second.entries;
-  while (upper.begin() != middle)
-    lower.insert(lower.end(), upper.extract(upper.begin()));
+  auto& lower = add_chunk(name)->second;
+  while (upper.begin() != middle) {
+    const auto moved = lower.entries.insert(lower.entries.end(), upper.extract(upper.begin()));
+    lower.bytes += bytes_of_entry(*moved);
+  }
+  full.bytes -= lower.bytes;
 }
 
 std::optional<std::string> packed_index::find(std::string_view key) {
@@ -107,15 +113,22 @@ std::vector<packed_index::entry> packed_index::scan(std::string_view prefix, std
 void packed_index::set(const std::string& key, std::string value) {
   auto owner = chunk_of(key);
   if (owner == chunks_.end()) owner = add_chunk(unbounded_chunk);
-  owner->second.entries.insert_or_assign(key, std::move(value));
+  auto& bytes = owner->second.bytes;
+  const auto [stored, is_new] = owner->second.entries.try_emplace(key);
+  if (!is_new) bytes -= bytes_of_entry(*stored);
+  stored->second = std::move(value);
+  bytes += bytes_of_entry(*stored);
   mark_changed(owner->second);
   split_if_full(owner->second);
 }
 
 void packed_index::erase(std::string_view key) {
   const auto owner = chunk_of(key);
-  if (owner == chunks_.end() || owner->second.entries.erase(std::string{key}) == 0)
-    refuse_unreadable(parent_);
+  if (owner == chunks_.end()) refuse_unreadable(parent_);
+  const auto stored = owner->second.entries.find(key);
+  if (stored == owner->second.entries.end()) refuse_unreadable(parent_);
+  owner->second.bytes -= bytes_of_entry(*stored);
+  owner->second.entries.erase(stored);
   if (!owner->second.entries.empty()) return mark_changed(owner->second);
   const auto path = parent_ + "/" + owner->first;
   must(tree_.remove(path, troupe::any_version), "remove", path);

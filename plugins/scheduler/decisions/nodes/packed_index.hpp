@@ -46,6 +46,7 @@ public:
 private:
   struct chunk {
     std::map<std::string, std::string, std::less<>> entries = {};
+    std::size_t bytes = 0;  ///< Of the encoded entries.
     bool is_changed = false;
     /// No chunk lies between this name and the chunk, apart from those in `chunks_`.
     std::optional<std::string> first_after = {};

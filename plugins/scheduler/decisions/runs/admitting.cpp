@@ -284,10 +284,7 @@ admission apply_admission(book& with, const std::string& job, const job_line& li
   return result.verdict;
 }
 
-}  // namespace
-
-admission offer_run(book& with, const std::string& job, const run_offer& offer) {
-  auto line = line_of_job(with, job);
+admission offer_in_line(book& with, const std::string& job, const run_offer& offer, job_line line) {
   const auto verdict = admit(line.rules, line.load, offer.request).verdict;
   if (verdict != admission::start && verdict != admission::wait && verdict != admission::replace) {
     apply_admission(with, job, line, offer.request);
@@ -313,6 +310,26 @@ admission offer_run(book& with, const std::string& job, const run_offer& offer) 
   if (request.source == run_source::manual && !request.now && line.rules.backlog > 0)
     note_turn(with, job, rank_of(newest_definition(with, job), offer), offer.inputs.tenant);
   return applied;
+}
+
+}  // namespace
+
+admission offer_run(book& with, const std::string& job, const run_offer& offer) {
+  return offer_in_line(with, job, offer, line_of_job(with, job));
+}
+
+admission manual_offers::offer(book& with, const std::string& job, run_offer& offer) {
+  TROUPE_CHECK(offer.request.source == run_source::manual, "other sources use `offer_run`");
+  if (line_) {
+    count_backlog(trigger_of(with, job), line_->load);
+  } else {
+    is_saturated_ = backlog_request(with, job, run_source::manual, 0).is_saturated;
+    line_ = line_of_job(with, job);
+  }
+  offer.request.is_saturated = is_saturated_;
+  const auto verdict = offer_in_line(with, job, offer, *line_);
+  if (verdict != admission::backlog) forget();
+  return verdict;
 }
 
 std::size_t ready_tasks_wanted(book& with, const std::string& job, std::size_t free_slots) {

@@ -2,9 +2,11 @@
 /// turn here. Waiting runs and queued fire times form one line, in the order of their arrival.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "core/runs/admission.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -21,6 +23,19 @@ struct run_offer {
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is
 /// no room for the run yet, the verdict is `hold`.
 admission offer_run(book& with, const std::string& job, const run_offer& offer);
+
+/// Does the same for consecutive manual runs of one job, and sets their `is_saturated`. A run that
+/// joins the backlog changes no active run and no ready task, so the next one reads neither again.
+class manual_offers {
+public:
+  admission offer(book& with, const std::string& job, run_offer& offer);
+  /// Must follow any other change of the job's active runs.
+  void forget() noexcept { line_.reset(); }
+
+private:
+  std::optional<job_line> line_;  ///< Set while the last run has joined the backlog.
+  bool is_saturated_ = false;
+};
 
 /// A run leaves the backlog while its job has fewer ready tasks beyond the free slots.
 inline constexpr std::size_t ready_tasks_ahead = 4;

@@ -14,7 +14,6 @@
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
-#include "decisions/runs/admitting.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
@@ -214,6 +213,11 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
 }
 
 run_reply request_run(book& with, const run_request& request) {
+  manual_offers offers;
+  return request_run(with, request, offers);
+}
+
+run_reply request_run(book& with, const run_request& request, manual_offers& offers) {
   const auto& definition = newest_definition(with, request.job);
   const auto run = run_of_key(request.inputs.key);
   check_key(with, request.inputs.key);
@@ -234,6 +238,7 @@ run_reply request_run(book& with, const run_request& request) {
   if (key.place != key_place::free) {
     auto reply = reply_for_held_key(with, request, run, key);
     if (reply.begun || !now) return reply;
+    offers.forget();
     if (key.place == key_place::runs) release_run(with, request.job, run);
     if (key.place == key_place::runs && request.now) continue_held_now(with, request.job, run);
     if (key.place == key_place::backlog) start_from_backlog_now(with, request.job, run);
@@ -246,8 +251,7 @@ run_reply request_run(book& with, const run_request& request) {
   evict_for_run(with, request.job, bytes_for_run(with, request.job) + parameter_bytes);
   require_quota(with, request.job);
   admit_due_runs(with, request.job);
-  auto wanted = backlog_request(with, request.job, run_source::manual, 0);
-  wanted.now = now;
+  admission_request wanted{run_source::manual, now};
   wanted.is_scheduled = request.delay > 0 || request.start_at > with.now();
   const bool may_join = wanted.is_scheduled || may_join_line(definition.overlap, request);
   if (!may_join && is_full(with, request.job)) {
@@ -257,7 +261,7 @@ run_reply request_run(book& with, const run_request& request) {
   }
   run_offer offer{wanted, run, with.now(), request.inputs, request.delay, request.start_at};
   if (!with.tree().has_level(troupe::feature_level::v0_8)) offer.inputs.start_id = no_start_id;
-  if (offer_run(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
+  if (offers.offer(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
   if (trigger_of(with, request.job).backlog.total() > 0)
     with.events.backlog_jobs.insert(request.job);
   settle(with);

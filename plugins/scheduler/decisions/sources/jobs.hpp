@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "decisions/nodes/book.hpp"
+#include "decisions/runs/admitting.hpp"
 
 namespace scheduler {
 
@@ -47,6 +48,8 @@ struct run_reply {
   bool is_certain = true;     ///< False if the key's run has no start id to compare with.
 };
 run_reply request_run(book& with, const run_request& request);
+/// For one of several consecutive requests of a job, which share `offers`.
+run_reply request_run(book& with, const run_request& request, manual_offers& offers);
 /// Returns the reply to a start that has taken effect, if a run holds its key. Changes nothing.
 std::optional<run_reply> recall_start(book& with, const run_request& request);
 

@@ -11,12 +11,15 @@ namespace {
 
 /// In units of `work_kind::listed_start`, beside the one that every new run costs.
 constexpr std::size_t units_per_created_task = 7;
+/// Of index chunks and of the job's own parameters. A run of a further tenant changes several
+/// chunks.
+constexpr std::size_t max_bytes_beside_list = 512 << 10;
 
-bool may_start_further_run(book& with, const std::string& job) {
+bool may_start_further_run(book& with, const std::string& job, std::size_t listed_bytes) {
   const auto tasks = tasks_at_first(newest_definition(with, job));
   const auto& budget = with.budget;
   return budget.allows(work_kind::listed_start) && budget.allows(work_kind::run_task, tasks) &&
-         budget.bytes() < work_budget::max_bytes / 2;
+         budget.bytes() < listed_bytes + max_bytes_beside_list;
 }
 
 }  // namespace
@@ -25,11 +28,14 @@ std::vector<run_reply> request_runs(book& with, std::span<const run_request> req
                                     list_attempt& attempt) {
   TROUPE_CHECK(attempt.max_runs() > 0, "an attempt has at least one run");
   std::vector<run_reply> replies;
+  manual_offers offers;
+  std::size_t listed_bytes = 0;
   for (const auto& request : requests.first(std::min(requests.size(), attempt.max_runs()))) {
-    if (!replies.empty() && !may_start_further_run(with, request.job)) break;
+    if (!replies.empty() && !may_start_further_run(with, request.job, listed_bytes)) break;
+    listed_bytes += request.inputs.parameters.size();
     attempt.begin_run(replies.size());
     const auto tasks_before = with.budget.spent(work_kind::run_task);
-    replies.push_back(request_run(with, request));
+    replies.push_back(request_run(with, request, offers));
     const auto tasks = with.budget.spent(work_kind::run_task) - tasks_before;
     with.budget.spend(work_kind::listed_start, 1 + units_per_created_task * tasks);
   }

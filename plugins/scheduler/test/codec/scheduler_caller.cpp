@@ -12,6 +12,17 @@ namespace scheduler_tests {
 
 using api = scheduler::wire::Scheduler;
 
+namespace {
+
+void put_inputs(const scheduler::run_request& request, auto to) {
+  to.setKey(request.inputs.key);
+  to.setPriority(request.inputs.priority);
+  to.setTenant(request.inputs.tenant);
+  to.setDelayMs(request.delay);
+}
+
+}  // namespace
+
 std::uint64_t scheduler_caller::send(std::uint32_t server, std::uint16_t method,
                                      troupe::blob params, troupe::session_id session) {
   return host_.begin(server,
@@ -39,10 +50,7 @@ std::uint64_t scheduler_caller::submit(std::uint32_t server,
                                        const scheduler::run_request& request) {
   return send(server, 1, scheduler::encoded<api::StartRunParams>([&](auto root) {
                 root.setJob(request.job);
-                root.setKey(request.inputs.key);
-                root.setPriority(request.inputs.priority);
-                root.setTenant(request.inputs.tenant);
-                root.setDelayMs(request.delay);
+                put_inputs(request, root);
               }));
 }
 
@@ -58,6 +66,32 @@ std::uint64_t scheduler_caller::start_as(std::uint32_t server, const call_origin
                               .params = std::move(params),
                               .session = origin.session,
                               .request_id = origin.http_id});
+}
+
+std::uint64_t scheduler_caller::start_list(std::uint32_t server, const list_params& params) {
+  const auto& origin = params.origin;
+  auto bytes = scheduler::encoded<api::StartRunsParams>([&](auto root) {
+    root.initCall().setRequestId(origin.native_id + origin.http_id);
+    root.setJob("j");
+    auto runs = root.initRuns(static_cast<unsigned>(params.requests.size()));
+    for (unsigned i = 0; i < runs.size(); ++i)
+      put_inputs(params.requests[i], runs[i]);
+  });
+  return host_.begin(server, {.mount = "/tasks",
+                              .method = {capnp::typeId<api>(), 25, ""},
+                              .params = std::move(bytes),
+                              .session = origin.session,
+                              .who = params.caller,
+                              .request_id = origin.http_id});
+}
+
+std::vector<bool> scheduler_caller::started_of(const troupe::blob& results) {
+  return troupe::sdk::read_params<api::StartRunsResults>(results, [](auto root) {
+    std::vector<bool> started;
+    for (const bool is_new : root.getStarted())
+      started.push_back(is_new);
+    return started;
+  });
 }
 
 bool scheduler_caller::has_started(const troupe::blob& results) {

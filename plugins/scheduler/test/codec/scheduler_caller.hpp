@@ -34,6 +34,13 @@ struct call_origin {
   std::uint64_t http_id = 0;    ///< The request id that the gateway derives from a key.
 };
 
+/// The parameters of `start_runs`, for the job "j".
+struct list_params {
+  std::vector<scheduler::run_request> requests;
+  call_origin origin = {};
+  troupe::identities caller = {};
+};
+
 /// Each request returns the number of its call, or zero if `server` has no scheduler now.
 class scheduler_caller {
 public:
@@ -44,6 +51,7 @@ public:
   std::uint64_t submit(std::uint32_t server, const scheduler::run_request& request);
   /// Starts a run of the job "j".
   std::uint64_t start_as(std::uint32_t server, const call_origin& origin, const std::string& key);
+  std::uint64_t start_list(std::uint32_t server, const list_params& params);
   std::uint64_t enlist(std::uint32_t server, troupe::session_id session, const std::string& worker,
                        const std::string& record);
   std::uint64_t poll(std::uint32_t server, troupe::session_id session, const std::string& worker,
@@ -61,6 +69,8 @@ public:
 
   /// Returns `started` from the results of `start_run`.
   [[nodiscard]] static bool has_started(const troupe::blob& results);
+  /// The same for `start_runs`.
+  [[nodiscard]] static std::vector<bool> started_of(const troupe::blob& results);
   /// Returns the assignments from an answered `poll`: their texts by name.
   [[nodiscard]] std::map<std::string, std::string> polled(std::uint64_t call) const;
   /// Returns the names of those that have details.

@@ -7,7 +7,7 @@
 
 #include "decisions/workers/preempting.hpp"
 #include "decisions/workers/rebalancing.hpp"
-#include "lockstep.hpp"
+#include "list_call.hpp"
 
 namespace scheduler_model {
 
@@ -173,17 +173,36 @@ private:
   }
 
   void submit_burst(const std::string& job) {
-    for (auto count = 1 + random_.below(4); count > 0; --count, both_.check()) {
-      run_request request{job, {new_key()}};
-      request.inputs.tenant = std::string(random_.below(3), 't');
-      request.inputs.priority = static_cast<std::int32_t>(random_.below(4)) - 1;
-      // Whole seconds make equal start times likely.
-      const auto time = static_cast<duration>(1'000 * random_.below(random_.chance(1, 8) ? 40 : 6));
-      const auto choice = random_.below(8);
-      if (choice == 0) request.delay = time;
-      if (choice == 1) request.start_at = both_.server.tree.now().ms / 1'000 * 1'000 + time;
-      both_.request(request);
+    if (random_.chance(1, 3)) return submit_list(job);
+    for (auto count = 1 + random_.below(4); count > 0; --count, both_.check())
+      both_.request(new_request(job));
+  }
+
+  /// Some keys occur twice, or have a run already. The answer may be lost.
+  void submit_list(const std::string& job) {
+    const bool now = random_.chance(1, 8);
+    list_call list{both_, job};
+    for (auto count = 1 + random_.below(8); count > 0; --count) {
+      auto request = now ? run_request{job, {new_key()}, true} : new_request(job);
+      if (random_.chance(1, 5)) request.inputs.key = std::to_string(last_key_ - random_.below(4));
+      list.add(std::move(request));
     }
+    while (list.send(random_.chance(1, 4) ? 1 + random_.below(20) : 0) && random_.chance(1, 3)) {
+      both_.check();
+      if (random_.chance(1, 2)) both_.change_leader();
+    }
+  }
+
+  run_request new_request(const std::string& job) {
+    run_request request{job, {new_key()}};
+    request.inputs.tenant = std::string(random_.below(3), 't');
+    request.inputs.priority = static_cast<std::int32_t>(random_.below(4)) - 1;
+    // Whole seconds make equal start times likely.
+    const auto time = static_cast<duration>(1'000 * random_.below(random_.chance(1, 8) ? 40 : 6));
+    const auto choice = random_.below(8);
+    if (choice == 0) request.delay = time;
+    if (choice == 1) request.start_at = both_.server.tree.now().ms / 1'000 * 1'000 + time;
+    return request;
   }
 
   void redefine(job_definition& job) {
@@ -249,6 +268,7 @@ private:
                                   random_.chance(1, 5) ? 2 : 1, now, force);
     }
     if (random_.chance(1, 3)) return both_.send_event(job.name, new_key(), origin::event);
+    if (both_.has_backlogs && random_.chance(1, 4)) return submit_list(job.name);
     const auto key = random_.chance(1, 5) ? std::to_string(last_key_) : new_key();
     both_.request({job.name, {key}, now});
   }

@@ -72,8 +72,11 @@ public:
   std::size_t batch_size = 0;    ///< If set, a batch is full after so many tasks.
   bool loses_decisions = false;  ///< Each decision runs twice, and only the second one commits.
   std::size_t runs_from_backlog = 0, continued_runs = 0;
+  std::size_t lists = 0, refused_lists = 0;  ///< A refused list has lost only its end.
 
 protected:
+  friend class list_call;
+
   void note(const std::string& line) { (state.trace += line) += '\n'; }
 
   stored_task& stored(const task_name& name) {

@@ -7,6 +7,7 @@
 #include "decisions/runs/nested_waits.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 #include "library_model.hpp"
+#include "list_attempts.hpp"
 
 namespace scheduler_model {
 
@@ -98,6 +99,34 @@ public:
     finish();
   }
 
+  /// Lists of three tenants overfill the backlog. Some answers are lost, and their calls repeated.
+  void run_lists() {
+    add_worker(8, [&](const std::string& run) { return succeed(run); });
+    std::deque<run_request> unsent;
+    for (auto count = server_.common.counts.backlog + many(); count > 0; --count) {
+      unsent.push_back({"j", {.key = new_key(), .tenant = std::string(below(3), 't')}});
+      if (random_.chance(1, 10)) unsent.back().delay = 1 + below(5'000);
+      unfinished_.insert(run_of_key(unsent.back().inputs.key));
+    }
+    for (std::uint64_t call = 1; !unsent.empty(); ++call) {
+      MODEL_EXPECT(call < 1'000, "a list is never accepted");
+      std::vector<run_request> list;
+      for (auto count = std::min<std::size_t>(4 * many(), unsent.size()); list.size() < count;) {
+        list.push_back(unsent[list.size()]);
+        list.back().inputs.start_id = start_id_in_list(call, list.size() - 1);
+      }
+      auto accepted = send_list(list);
+      while (random_.chance(1, 4)) {
+        step();
+        const auto lost = std::exchange(accepted, send_list(list));
+        MODEL_EXPECT(accepted >= lost, "a repeated list is accepted less far");
+      }
+      unsent.erase(unsent.begin(), unsent.begin() + static_cast<std::ptrdiff_t>(accepted));
+      if (accepted == 0) step();
+    }
+    finish();
+  }
+
 private:
   static constexpr duration keep_runs = 3'600'000;
 
@@ -127,6 +156,20 @@ private:
       throw std::logic_error(std::string{"a start is refused: "} + refusal.what());
     }
     return *unfinished_.insert(run_of_key(request.inputs.key)).first;
+  }
+
+  /// Returns the number of accepted runs.
+  std::size_t send_list(const std::vector<run_request>& list) {
+    const auto replies = attempt_list([&](list_attempt& attempt) {
+      std::vector<run_reply> accepted;
+      server_.commit([&](book& with) {
+        accepted = request_runs(with, list, attempt);
+        server_.assign_after_start(with);
+      });
+      return accepted;
+    });
+    MODEL_EXPECT(std::ranges::all_of(replies, &run_reply::begun), "a run of a list is not new");
+    return replies.size();
   }
 
   handler_outcome succeed(const std::string& run) {
