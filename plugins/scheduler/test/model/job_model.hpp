@@ -410,11 +410,7 @@ private:
   }
 
   void replace() {
-    // Followers see the order of these ends. An index lists the waiting runs first, and by name.
-    auto names = active_;
-    const auto place = [&](const auto& name) { return std::pair{!runs.at(name).waiting, name}; };
-    if (rules_.most_active > scheduler::max_listed_runs) std::ranges::sort(names, {}, place);
-    for (const auto& name : names) {
+    for (const auto& name : std::vector{active_}) {
       auto& run = runs.at(name);
       if (run.from > origin::event && (run.from != origin::manual || run.waiting)) continue;
       run.graph.cancel();

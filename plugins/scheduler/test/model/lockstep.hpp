@@ -431,7 +431,7 @@ private:
   }
 
   void pass_on_ended_runs(const job_definition& job) {
-    for (const auto& run : std::exchange(state.models.at(job.name).ended, {})) {
+    for (const auto& run : take_ended_runs(job)) {
       if (run.is_announced && !job.on_failure.job.empty()) ++state.expected_undelivered;
       for (const auto& other : jobs) {
         const auto& follower = other.definition;

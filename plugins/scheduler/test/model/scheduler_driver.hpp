@@ -154,6 +154,21 @@ protected:
     }
   }
 
+  /// `replace` ends several runs at once, in no promised order. The follower's list shows it.
+  std::vector<ended_run> take_ended_runs(const job_definition& job) {
+    auto ended = std::exchange(state.models.at(job.name).ended, {});
+    if (ended.size() < 2 || job.overlap.policy != overlap_policy::replace) return ended;
+    for (const auto& other : jobs) {
+      if (std::ranges::count(other.definition.follows, job.name) == 0) continue;
+      const auto pending =
+          server.decide([&](book& with) { return with.trigger(other.definition.name)->following; });
+      std::ranges::stable_sort(ended, {}, [&](const ended_run& run) {
+        return std::ranges::find(pending, run.name) - pending.begin();
+      });
+    }
+    return ended;
+  }
+
   void decide(const decision& body) {
     try {
       transact(body, !loses_decisions);
