@@ -162,5 +162,9 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:large_job volume/test_large_job.py 300 ARGUMENTS LargeJob.test_small)
   troupe_process_test(recipes:full_large_job volume/test_large_job.py 3600 TIER long
                       ARGUMENTS LargeJob.test_full_size)
+  troupe_process_test(recipes:bulk_parcels volume/test_bulk_parcels.py 300
+                      ARGUMENTS BulkParcels.test_small)
+  troupe_process_test(recipes:full_bulk_parcels volume/test_bulk_parcels.py 3600 TIER long
+                      ARGUMENTS BulkParcels.test_full_size)
   troupe_process_test(recipes:released_library volume/test_released_library.py 120)
 endif()
