@@ -75,16 +75,26 @@ class ThinLinks(ThinLinkCase):
             self.assertGreater(sizes[-1], 16)
         self.play(scenario)
 
+    def start_large_runs(self, driver, name, size=6000):
+        Api(self.http.port).call("tasks", "define_job",
+                                 job={"name": name, "tasks": [{"name": "main"}]}).ok()
+        runs = [{"key": data.strip(), "data": data} for data in numbered(100, size)]
+        driver.proxy.request_bytes_per_s = BYTES_PER_S
+        self.addCleanup(setattr, driver.proxy, "request_bytes_per_s", None)
+        self.assertEqual(driver.send("start_many", job=name, runs=runs).result(),
+                         [[run["key"], True] for run in runs])
+
     def test_a_bulk_start_makes_calls_that_arrive_in_time(self):
-        def scenario(driver, name):
-            Api(self.http.port).call("tasks", "define_job",
-                                     job={"name": name, "tasks": [{"name": "main"}]}).ok()
-            runs = [{"key": data.strip(), "data": data} for data in numbered(100, 6000)]
-            driver.proxy.request_bytes_per_s = BYTES_PER_S
-            self.addCleanup(setattr, driver.proxy, "request_bytes_per_s", None)
-            self.assertEqual(driver.send("start_many", job=name, runs=runs).result(),
-                             [[run["key"], True] for run in runs])
-        self.play(scenario)
+        self.play(self.start_large_runs)
+
+    def test_a_native_bulk_start_makes_calls_that_arrive_in_time(self):
+        self.start_large_runs(self.native_driver(), "native-bulk", 9800)
+
+    def native_driver(self):
+        driver = self.enterContext(Driver("cpp"))
+        driver.proxy = self.enterContext(contextlib.closing(CuttingProxy(self.native_port)))
+        driver.connect([driver.proxy.url.removeprefix("http://")], session_timeout_s=4).result()
+        return driver
 
     def start_large_tasks(self, driver, name, count):
         """Returns the worker, when each task has begun its first attempt."""
@@ -116,10 +126,7 @@ class ThinLinks(ThinLinkCase):
         self.play(scenario)
 
     def test_an_actor_pool_starts_its_large_tasks(self):
-        driver = self.enterContext(Driver("cpp"))
-        driver.proxy = self.enterContext(contextlib.closing(CuttingProxy(self.native_port)))
-        driver.connect([driver.proxy.url.removeprefix("http://")], session_timeout_s=4).result()
-        self.start_large_tasks(driver, "pool", 12)
+        self.start_large_tasks(self.native_driver(), "pool", 12)
 
 
 class ThinLinkFaults(ThinLinkCase):

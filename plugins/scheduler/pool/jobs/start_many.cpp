@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/client/batch_limit.hpp>
 #include <troupe/client/jobs.hpp>
 
 #include "pool/jobs/start_calls.hpp"
@@ -55,22 +56,27 @@ public:
 
 private:
   static constexpr std::size_t max_call_runs = 1000, max_call_bytes = 1'000'000;
+  static constexpr std::size_t unit_bytes = 2000;     ///< The unit in which `call_size_` counts.
   static constexpr std::size_t max_field_bytes = 96;  ///< The numbers and pointers of one run.
 
   [[nodiscard]] std::size_t next() const noexcept { return are_new_.size(); }
+
+  static std::size_t bytes_of(const run_inputs& run) {
+    return max_field_bytes + run.key.size() + run.tenant.size() + run.parameters.size();
+  }
 
   [[nodiscard]] start_runs next_request() const {
     start_runs request;
     request.job = runs_[next()].job();
     request.now = inputs_[next()].now;
     const auto end = std::min(inputs_.size(), next() + call_runs_);
+    const auto max_bytes = call_size_.clamp(max_call_bytes / unit_bytes) * unit_bytes;
     std::size_t bytes = 0;
     for (auto index = next(); index < end && index != first_empty_; ++index) {
-      const auto& input = inputs_[index];
-      const auto& key = runs_[index].key();
-      bytes += max_field_bytes + key.size() + input.tenant.size() + input.parameters.size();
-      if (bytes > max_call_bytes || input.now != request.now) break;
-      request.runs.push_back(detail::request_of<run_inputs>(input, key));
+      auto run = detail::request_of<run_inputs>(inputs_[index], runs_[index].key());
+      bytes += bytes_of(run);
+      if ((index > next() && bytes > max_bytes) || inputs_[index].now != request.now) break;
+      request.runs.push_back(std::move(run));
     }
     return request;
   }
@@ -78,6 +84,7 @@ private:
   /// If the server refuses the call, a single start tries the next run, and explains an error.
   std::optional<call_error> start_list(const start_runs& request) {
     const auto timeout = inputs_[next()].timeout.value_or(wait_forever);
+    const auto sent_at = detail::wait_clock::now();
     const auto outcome = detail::send_start(state_, request, detail::deadline_after(timeout));
     const auto sent = request.runs.size();
     if (outcome.is_in_doubt) doubt_end_ = next() + sent;
@@ -86,6 +93,10 @@ private:
       call_runs_ = outcome.reply.error().is(client::fault::unimplemented) ? 0 : (sent + 1) / 2;
       return start_next();
     }
+    std::size_t bytes = 0;
+    for (const auto& run : request.runs)
+      bytes += bytes_of(run);
+    call_size_.arrived(bytes / unit_bytes + 1, bytes, detail::wait_clock::now() - sent_at);
     const auto& started = outcome.reply->started;
     TROUPE_CHECK(started.size() <= sent, "the server accepts a prefix of the list");
     are_new_.insert(are_new_.end(), started.begin(), started.end());
@@ -111,6 +122,8 @@ private:
   std::vector<bool> are_new_;
   std::size_t doubt_end_ = 0;
   std::size_t call_runs_ = max_call_runs;  ///< The size of the next call. Zero: an older server.
+  /// On a thin link, a large call would delay the session's pings until the connection is dropped.
+  client::batch_limit call_size_{milliseconds{1000}};
 };
 
 }  // namespace
