@@ -104,10 +104,9 @@ TEST_CASE("recipe.scheduler") {
       {"define_job", adds, R"({"job": {"name": "later", "backlog": 9, "tasks": [{"name": "a"}]}})"},
       {"start_run", adds, R"({"job": "later", "key": "a:1", "tenant": "t", "delay_ms": 86400000})"},
       {"control", frees, R"({"action": "cancel_run", "job": "later", "run": "${start_run/run}"})"},
-      {"start_run", adds, R"({"job": "later", "key": "a:2", "tenant": "t", "delay_ms": 86400000})"},
       {"start_runs", adds, R"({"job": "later", "runs": [
-          {"key": "a:3", "tenant": "t", "delay_ms": 86400000},
-          {"key": "a4", "tenant": "t", "delay_ms": 86400000}]})"},
+          {"key": "a:2", "tenant": "t", "delay_ms": 86400000},
+          {"key": "a3", "tenant": "t", "delay_ms": 86400000}]})"},
       {"delete_backlog", frees, R"({"job": "later", "tenant": "t"})"},
       {"list_runs", reads},
       {"list_jobs", reads},
