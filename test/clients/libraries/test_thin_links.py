@@ -76,8 +76,8 @@ class ThinLinks(ThinLinkCase):
         self.play(scenario)
 
     def start_large_runs(self, driver, name, size=6000):
-        Api(self.http.port).call("tasks", "define_job",
-                                 job={"name": name, "tasks": [{"name": "main"}]}).ok()
+        task = {"name": "main", "labels": ["absent"]}  # The other cases' workers must not get it.
+        Api(self.http.port).call("tasks", "define_job", job={"name": name, "tasks": [task]}).ok()
         runs = [{"key": data.strip(), "data": data} for data in numbered(100, size)]
         driver.proxy.request_bytes_per_s = BYTES_PER_S
         self.addCleanup(setattr, driver.proxy, "request_bytes_per_s", None)
