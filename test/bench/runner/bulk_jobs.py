@@ -7,7 +7,6 @@ with 256 slots, and ends; for Troupe, pool_worker.cpp does that. `check` reads a
 
 import os
 import pathlib
-import shutil
 import time
 from collections.abc import Mapping, Sequence
 
@@ -75,7 +74,6 @@ def bullmq(folder: pathlib.Path, timing: Timing, kinds: list[str], count: int = 
         for name in names:
             with (QueueTroupe if name == "troupe" else Redis)(folder / name) as server:
                 readings[name].append(measure(server, count))
-            shutil.rmtree(folder / name)
     figures = [at_most(sampled("log bytes to start a run",
                                (each["log bytes"] for each in readings["troupe"]), "B"),
                        MAX_LOG_BYTES)]
