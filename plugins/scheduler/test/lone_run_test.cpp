@@ -1,4 +1,4 @@
-/// What one run costs a whole server whose worker is idle.
+/// These tests count the cost of one run in a whole server whose worker is idle.
 
 #include <catch2/catch.hpp>
 

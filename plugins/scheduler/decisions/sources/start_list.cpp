@@ -9,10 +9,10 @@
 namespace scheduler {
 namespace {
 
-/// In units of `work_kind::listed_start`, beside the one that every new run costs.
+/// A created task costs so many units of `work_kind::listed_start`. Its run costs one more.
 constexpr std::size_t units_per_created_task = 7;
-/// Of index chunks and of the job's own parameters. A run of a further tenant changes several
-/// chunks.
+/// This limit covers index chunks and copies of the job's own parameters. Each further tenant
+/// changes several chunks.
 constexpr std::size_t max_bytes_beside_list = 512 << 10;
 
 bool may_start_further_run(book& with, const std::string& job, std::size_t listed_bytes) {

@@ -11,7 +11,7 @@
 namespace scheduler {
 
 inline constexpr std::size_t max_runs_per_start = 1'000;
-/// Of the keys, tenants and parameters in one list.
+/// This limit covers the keys, tenants and parameters of one list.
 inline constexpr std::size_t max_bytes_per_start = 1 << 20;
 
 /// A refusal rolls back the whole decision, so no run is ever half made. The caller then repeats

@@ -1,4 +1,4 @@
-/// What the single start and the bulk start share.
+/// The single start and the bulk start share these requests and retries.
 #pragma once
 
 #include <algorithm>
