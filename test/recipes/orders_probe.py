@@ -7,6 +7,7 @@ import time
 from typing import Any
 
 from django.db import connection
+from shop.jobs import client
 
 SLOTS = 4
 ESTABLISHED = "01"
@@ -39,5 +40,8 @@ def work(task: Any) -> None:
     if task.key.startswith("hung:") and not os.path.exists("hung.pid"):
         _note("hung.pid", os.getpid())
         re.match("(a*)*b", "a" * 80)  # It never ends, and holds the interpreter's lock.
+    if task.key.startswith("locked:"):
+        with client.lock("ledger", timeout=0):
+            pass
     while os.path.exists(f"{task.key}.held"):
         time.sleep(0.02)  # polling

@@ -186,6 +186,7 @@ class Orders(ShopCase):
         old = self.deploy("old", {})
         self.assertEqual(self.parcel("acme:1"), "tea in a box")
         self.limit_a_tenant()
+        self.count_a_lock_timeout_as_a_failure()
         new = self.replace_worker(old)
         self.pass_an_outage_of_the_database()
         self.pass_an_outage_of_troupe()
@@ -216,6 +217,13 @@ class Orders(ShopCase):
         self.release("busy:1")
         self.release("busy:2")
         self.parcel("busy:3")
+
+    def count_a_lock_timeout_as_a_failure(self) -> None:
+        """The handler's own LockTimeout is not the tenant's limit."""
+        with self.client.lock("ledger"):
+            self.place("locked:1")
+            self.wait(lambda: "(key 'locked:1') failed" in self.output(), "a failed attempt")
+        self.parcel("locked:1")
 
     def replace_worker(self, old: subprocess.Popen[bytes]) -> subprocess.Popen[bytes]:
         self.hold("acme:old")

@@ -18,12 +18,13 @@ packing = client.job("packing").define(timeout=60, max_attempts=10, lazy=True)
 @contextlib.contextmanager
 def tenant_limit(task: troupe.Task) -> Iterator[None]:
     """All workers together pack at most two orders of a tenant at a time."""
-    try:
-        with client.semaphore(f"packing-{task.tenant}", permits=2, timeout=0):
-            yield
-    except troupe.LockTimeout:
-        # Waiting here would keep the slot from other tenants. RetryLater uses no attempt.
-        raise troupe.RetryLater(1, "the tenant is at its limit") from None
+    with contextlib.ExitStack() as held:
+        try:
+            held.enter_context(client.semaphore(f"packing-{task.tenant}", permits=2, timeout=0))
+        except troupe.LockTimeout:
+            # Waiting here would keep the slot from other tenants. RetryLater uses no attempt.
+            raise troupe.RetryLater(1, "the tenant is at its limit") from None
+        yield  # Outside `try`, so that the handler's own LockTimeout fails its attempt.
 
 
 @packing.worker(slots=4, processes=True, max_tasks_per_child=1000, around=tenant_limit)
