@@ -58,7 +58,7 @@ public:
   }
   /// The same for any run with a time.
   [[nodiscard]] bool has_missed(instant time) const {
-    return has_overslept(time) || std::ranges::any_of(runs, [&](const auto& run) {
+    return has_overslept(time) || std::ranges::any_of(runs, [&](const waiting_run& run) {
              return run.state == scheduled && run.since <= time;
            });
   }
