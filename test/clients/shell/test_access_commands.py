@@ -137,7 +137,7 @@ class Commands(ClosedCase):
                       run_troupe("whoami", variables=variables, code=EXIT_USAGE).stderr)
 
     def test_a_worker_with_a_name_outside_its_grant_is_told_of_the_option(self):
-        token = self.access.add_user("kim", "read,write /troupe/tasks/workers/kim-*")
+        token = self.access.add_user("kim", "read,write /troupe/tasks/workers/build-7")
         self.assertIn("--name", self.refusal("worker", "--shell", token=token))
 
     def test_the_shell_has_the_commands(self):
