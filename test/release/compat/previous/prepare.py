@@ -74,9 +74,10 @@ def registered_suites(build: Path, checkout: Path) -> Iterator[Suite]:
 @functools.cache
 def pages(checkout: Path) -> list[Path]:
     """Returns the pages with examples, except those that have a script of their own."""
+    scripts = checkout / "test/release/docs"
     return [page for page in (checkout / "README.md", *sorted(checkout.glob("docs/*/*.md")))
             if re.search(r"^ *<!-- *test:", page.read_text("utf-8"), re.MULTILINE)
-            and not (checkout / f"test/release/docs/test_{page.stem}.py").exists()]
+            and not (scripts / f"test_{page.stem.replace('-', '_')}.py").exists()]
 
 
 def scripts_of(suite: Suite) -> list[Path]:
