@@ -341,7 +341,7 @@ TEST_CASE("doctor words a finding of several members in the singular", "[doctor]
   state.members[1].report.reset();
   state.members[2].report.reset();
   state.members[1].sends_reports = state.members[2].sends_reports = true;
-  CHECK_THAT(diagnose(state).summary, StartsWith("each of members 2, 3: has sent no current"));
+  CHECK_THAT(diagnose(state).summary, StartsWith("members 2, 3 (each): has sent no current"));
 }
 
 TEST_CASE("doctor does not blame TLS if the server closes the connection", "[doctor]") {

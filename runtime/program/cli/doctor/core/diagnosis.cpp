@@ -226,7 +226,7 @@ int exit_code_of(severity level) {
 std::string headline_of(const finding& problem) {
   if (problem.members.empty()) return problem.message;
   // A message has one member as its subject.
-  return (problem.members.size() > 1 ? "each of " : "") + members_text(problem.members) + ": " +
+  return members_text(problem.members) + (problem.members.size() > 1 ? " (each): " : ": ") +
          problem.message;
 }
 
