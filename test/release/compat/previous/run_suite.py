@@ -71,6 +71,9 @@ class ListedCase:
             self.outer_frames = len(traceback.extract_stack())
             with self.continuing(case), self.collecting():
                 method()
+            optional = self.difference.optional_places
+            if not self.places and optional and optional == self.difference.places:
+                return
             case.assertTrue(self.places, "this case passes; remove it from the differences")
             case.assertEqual(sorted(self.places | self.difference.optional_places),
                              sorted(self.difference.places),

@@ -53,6 +53,9 @@ class Verdicts(unittest.TestCase):
     def test_a_listed_case_must_not_pass(self) -> None:
         self.expect(1, "this case passes", differs="6>4 8 9 10", passes="12>4")
 
+    def test_a_case_whose_places_all_depend_on_timing_may_pass(self) -> None:
+        self.expect(0, "OK", differs="6>4 8 9 10", passes="12>4?")
+
     def test_a_listed_place_must_not_pass(self) -> None:
         self.expect(1, "differ from the listed ones", differs="6>4 7 8 9 10")
 
