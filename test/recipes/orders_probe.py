@@ -1,5 +1,6 @@
 """Replaces the work of configs/orders in test_orders.py. It runs in the worker's tasks."""
 
+import importlib
 import os
 import pathlib
 import re
@@ -7,7 +8,6 @@ import time
 from typing import Any
 
 from django.db import connection
-from shop.jobs import client
 
 SLOTS = 4
 ESTABLISHED = "01"
@@ -41,7 +41,7 @@ def work(task: Any) -> None:
         _note("hung.pid", os.getpid())
         re.match("(a*)*b", "a" * 80)  # It never ends, and holds the interpreter's lock.
     if task.key.startswith("locked:"):
-        with client.lock("ledger", timeout=0):
+        with importlib.import_module("shop.jobs").client.lock("ledger", timeout=0):
             pass
     while os.path.exists(f"{task.key}.held"):
         time.sleep(0.02)  # polling
