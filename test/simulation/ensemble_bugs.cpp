@@ -426,7 +426,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
        {"is lost", "two histories", "contradicts", "left out"},
        only("storage.wal",
             behind_member<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
-       558},
+       764},
       in_the_proof("leader_needs_no_proof",
                    behind_member<spoilt_broadcast>(leader_needs_no_proof, true)),
       in_the_proof("learner_needs_no_proof",
