@@ -382,8 +382,8 @@ bool is_some_set(const tree::request& one) {
 }
 
 template <class Make>
-ensemble_bug in_the_proof(const char* name, Make make) {
-  return {name, {"two clients hold"}, only("broadcast.zab", make), 1, true};
+ensemble_bug in_the_proof(const char* name, Make make, std::uint64_t first_seed = 1) {
+  return {name, {"two clients hold"}, only("broadcast.zab", make), first_seed, true};
 }
 
 }  // namespace
@@ -428,7 +428,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
             behind_member<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
        764},
       in_the_proof("leader_needs_no_proof",
-                   behind_member<spoilt_broadcast>(leader_needs_no_proof, true)),
+                   behind_member<spoilt_broadcast>(leader_needs_no_proof, true), 267),
       in_the_proof("learner_needs_no_proof",
                    behind_member<spoilt_broadcast>(learner_needs_no_proof, true)),
       in_the_proof("heartbeats_known_at_arrival",
