@@ -432,7 +432,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
       in_the_proof("learner_needs_no_proof",
                    behind_member<spoilt_broadcast>(learner_needs_no_proof, true)),
       in_the_proof("heartbeats_known_at_arrival",
-                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival)),
+                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival), 155),
       in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
       in_the_proof("restarts_forget_nothing",
                    behind_member<misleading_broadcast>(restarts_forget_nothing)),
