@@ -104,9 +104,11 @@ class Scripts(PythonCase):
                     def work(task):
                         if task.key == "child":
                             return 7
+                        # A worker that starts is also listed as draining for a moment.
+                        (old,) = client.recipe("tasks").list_workers()["workers"]
                         task.progress("began")
-                        while not any(worker["draining"] for worker
-                                      in client.recipe("tasks").list_workers()["workers"]):
+                        while not any(each["draining"] and each["worker"] == old["worker"]
+                                      for each in client.recipe("tasks").list_workers()["workers"]):
                             task.cancelled.wait(0.05)
                         return job.start(key="child").json(timeout={DEADLINE_S})
 
@@ -171,6 +173,19 @@ class Scripts(PythonCase):
         self.assertEqual(output, "2\n")
         self.assertRegex(errors, r"^this script executes run k-(first|second) of job \S+, which it "
                                  r"has not started.*\n$")
+
+    def test_a_run_that_the_scripts_own_task_starts_is_not_reported(self) -> None:
+        for processes in (False, True):
+            with self.subTest(processes=processes):
+                self.assertEqual(self.execute(f"""
+                    job = client.job("own-{processes}".lower()).define(max_attempts=1)
+
+                    @job.worker(slots=2, processes={processes})
+                    def work(task):
+                        return 7 if task.key == "child" else job.start(key="child").json()
+
+                    print(job.start(key="parent").json(timeout={DEADLINE_S}))
+                    """), ("7\n", ""))
 
     def test_a_child_logs_through_the_workers_queue_handlers(self) -> None:
         for make_queue in ("queue.SimpleQueue", "multiprocessing.Queue"):

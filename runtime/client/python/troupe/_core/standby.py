@@ -5,6 +5,7 @@ all that the function uses. A module that is only imported never starts its work
 """
 
 import dataclasses
+import mmap
 import sys
 import threading
 from collections.abc import Callable
@@ -19,6 +20,25 @@ from .worker import Task, Worker
 QUIET_DRAIN_S = 2.0  # A longer wait for the worker's tasks is logged.
 # How many runs a process remembers as its own, with and without a worker in its main script.
 MAX_OWN_RUNS, MAX_EARLY_RUNS = 1_000_000, 1000
+
+
+class _RunsOfChildren:
+    """Whether a task in a forked child has used a run. The parent cannot know which run."""
+
+    def __init__(self) -> None:
+        self._origin = Origin()
+        self._shared = mmap.mmap(-1, 1)
+
+    def note_run(self) -> None:
+        if current_task() is not None and self._origin.is_inherited:
+            self._shared[0] = 1
+
+    @property
+    def exist(self) -> bool:
+        return self._shared[0] == 1
+
+
+_runs_of_children = _RunsOfChildren()
 
 
 @dataclasses.dataclass
@@ -92,6 +112,7 @@ class Standbys:
 
     def note_run(self, job: str, run: str) -> None:
         self._has_used_runs = True
+        _runs_of_children.note_run()
         if (own := self._own_runs) is not None:
             own.add(hash((job, run)))
             if len(own) > (MAX_OWN_RUNS if self._by_job else MAX_EARLY_RUNS):
@@ -99,7 +120,8 @@ class Standbys:
 
     def _warn_if_foreign(self, task: Task) -> None:
         with self._mutex:
-            if (own := self._own_runs) is None or hash((task.job, task.run)) in own:
+            own = self._own_runs
+            if own is None or hash((task.job, task.run)) in own or _runs_of_children.exist:
                 return
             self._own_runs = None
         log.warning("this script executes run %s of job %s, which it has not started: while the "
