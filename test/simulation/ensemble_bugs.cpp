@@ -435,7 +435,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
                    behind_member<misleading_broadcast>(heartbeats_known_at_arrival), 155),
       in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
       in_the_proof("restarts_forget_nothing",
-                   behind_member<misleading_broadcast>(restarts_forget_nothing)),
+                   behind_member<misleading_broadcast>(restarts_forget_nothing), 604),
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},
        only("tree.znode", behind_member<different_tree>())}};
