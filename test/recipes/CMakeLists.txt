@@ -38,7 +38,9 @@ if(TARGET plugin_scheduler)
   if(NOT TROUPE_TEST_OBJECTS)
     add_dependencies(growth_tests program_and_plugins)
   endif()
-  troupe_process_test(recipes:growth growth/test_real_members.py 1200 TIER long)
+  # The variable is for the previous release's copy of the script, whose default is too short.
+  troupe_process_test(recipes:growth growth/test_real_members.py 1800 TIER long
+                      ENVIRONMENT TROUPE_GROWTH_MINUTES=20)
   troupe_process_test(recipes:heap growth/test_heap.py 900 TIER long)
   troupe_process_test(recipes:room growth/test_room.py 400)
 endif()

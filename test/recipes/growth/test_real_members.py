@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Three real members run mix.txt. Their memory, descriptors and disk must level off.
 
-TROUPE_GROWTH_MINUTES sets the duration; the default is 10.
+TROUPE_GROWTH_MINUTES sets the duration; the default is 20. Memory rises during the first 400
+rounds, which take up to 14 minutes on a busy machine.
 """
 
 import itertools
@@ -18,7 +19,7 @@ from support.access import closed_ensemble
 from support.case import main
 from support.servers import wait_until
 
-DURATION_S = 60 * float(os.environ.get("TROUPE_GROWTH_MINUTES", "10"))
+DURATION_S = 60 * float(os.environ.get("TROUPE_GROWTH_MINUTES", "20"))
 # The rounds are ten times as frequent as in the simulation, so more objects await their expiry.
 OWN_OPTIONS = ("log retain=30s snapshot_log_bytes=1MiB first_segment_bytes=256KiB",
                "log segment_bytes=256KiB", "groups max_groups=80", "queues max_queues=60",
