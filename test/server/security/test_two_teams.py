@@ -126,7 +126,9 @@ class TwoTeams(unittest.TestCase):
             "locks.token_key_file=./lock.key", f"clients.super_digest={SUPER_ID}",
             f"native.super_digest={SUPER_ID}", "tree.extended_types=true",
             "tree.enforce_quota=true", "http.idle_timeout=10m",
-            "clients.keeper_extensions=true"])
+            "clients.keeper_extensions=true",
+            # The clients keep their connections for minutes, also if a busy machine stalls.
+            "broadcast.sync_limit=10s", "peers.silence=10s"])
         cleanup.callback(ensemble.remove)
         pathlib.Path(ensemble.folder, "lock.key").write_text("k" * 64)
         file = ensemble.files[1]
