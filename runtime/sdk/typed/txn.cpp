@@ -28,6 +28,9 @@ std::string path_below(std::string_view parent, std::string_view name) {
 
 }  // namespace
 
+const identities as_server =
+    std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
+
 std::string sortable_name(std::uint64_t number, std::size_t digits) {
   const auto text = std::to_string(number);
   return std::string(digits - std::min(digits, text.size()), '0') + text;

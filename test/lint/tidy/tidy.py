@@ -8,6 +8,7 @@ from caf_adapter import check_caf_internals
 from decision_layers import check_decision_layers
 from essential_suites import check_essential_suites
 from include_cycles import check_include_cycles
+from inline_objects import check_inline_objects
 from layering import check_layering
 from links import check_links
 from locales import check_locale
@@ -119,6 +120,7 @@ FILE_RULES = {
     "runtime-layers": check_runtime_layers,
     "decision-layers": check_decision_layers,
     "private-names": check_private_names,
+    "inline-objects": check_inline_objects,
     "caf-adapter": check_caf_internals,
     "locale": check_locale,
     "length": check_length,

@@ -55,8 +55,7 @@ private:
 
 /// The identity of the server, which has every grant and passes every ACL. Use it as the sender of
 /// a message only if no caller chooses the target.
-inline const identities as_server =
-    std::make_shared<const std::vector<identity>>(1, identity{"super", ""});
+extern const identities as_server;
 
 /// A refusal that tells the caller which limit it has exceeded.
 class limit_refusal : public decision_refused {
