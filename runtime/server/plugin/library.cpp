@@ -35,7 +35,9 @@ std::optional<refusal> look_for_sanitizers(std::istream& file, const std::string
   for (const auto& library : needed_libraries(file)) {
     const bool address = library.starts_with("libasan.") && ours != "address";
     const bool thread = library.starts_with("libtsan.") && ours != "thread";
-    if (address || thread) return sanitizers_differ(address ? "address" : "thread", shown);
+    // A runtime that is loaded already does no harm, and the fingerprint then decides.
+    if ((address || thread) && ::dlopen(library.c_str(), RTLD_LAZY | RTLD_NOLOAD) == nullptr)
+      return sanitizers_differ(address ? "address" : "thread", shown);
   }
   return std::nullopt;
 }
