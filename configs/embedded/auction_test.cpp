@@ -20,7 +20,8 @@ CAF_TEST(a_lot_closes_a_minute_after_its_last_saved_bid) {
 
   lots.fail_next_save("vase");
   CAF_CHECK(!lots.request("vase", "eve", std::int64_t{30}));
-  CAF_CHECK_EQUAL(*lots.request<std::int64_t>("vase", caf::get_atom::value), 20);
+  const auto price = lots.request<std::int64_t>("vase", caf::get_atom::value);
+  CAF_CHECK_EQUAL(*price, 20);
 
   lots.advance(1s);
   CAF_CHECK_EQUAL(lots.state("vase"), R"({"is_closed":true,"leader":"bob","price":20})");
