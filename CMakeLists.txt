@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR AND NOT CMAKE_PROJECT_VERSION)
   # Otherwise project() would give Troupe's version to a parent project that has none.
   foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)

@@ -65,7 +65,8 @@ list(TRANSFORM package_modules PREPEND tooling/cmake/)
 install(FILES ${package_modules} "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)
-install(DIRECTORY tooling/cmake/catch2_v3 DESTINATION "${package_folder}" COMPONENT development)
+install(DIRECTORY tooling/cmake/capnp_0_9 tooling/cmake/catch2_v3 DESTINATION "${package_folder}"
+        COMPONENT development)
 
 if(NOT TROUPE_WITH_SERVER)
   return()
@@ -96,6 +97,9 @@ sources_below(sources base/adapter server/embed base/observe server/reactor sdk)
 add_library(troupe SHARED ${sources})
 troupe_public_library(troupe server)
 target_include_directories(troupe PRIVATE "${PROJECT_SOURCE_DIR}")
+# libstdc++ turns its assertions on in unoptimised code. CAF 0.17 fails them, and a server refuses a
+# plugin whose checks differ from its own.
+target_compile_definitions(troupe INTERFACE _GLIBCXX_NO_ASSERTIONS)
 # The public headers need only these; our own tests look inside and need all.
 target_link_libraries(troupe PUBLIC troupe_client CAF::core $<BUILD_INTERFACE:troupe_dependencies>
                       PRIVATE troupe_schemas simdjson::simdjson)
@@ -217,7 +221,6 @@ if(NOT TROUPE_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=")
   _troupe_require_package(program mimalloc libmimalloc-dev)
   add_library(troupe_allocator OBJECT ${allocator_source})
   target_include_directories(troupe_allocator PRIVATE "${PROJECT_SOURCE_DIR}")
-  target_compile_features(troupe_allocator PRIVATE cxx_std_20)
   target_link_libraries(troupe_allocator PUBLIC mimalloc)
   target_compile_options(troupe_allocator PRIVATE -fno-plt)
   target_link_libraries(troupe_program PRIVATE troupe_allocator)
@@ -226,6 +229,7 @@ set_target_properties(
   troupe_program
   PROPERTIES OUTPUT_NAME troupe
              BUILD_WITH_INSTALL_RPATH ON
-             INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
+             # The Debian package has its libstdc++ in the second folder.
+             INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR};$ORIGIN/../${CMAKE_INSTALL_LIBDIR}/troupe")
 add_dependencies(program_and_plugins troupe_program)
 install(TARGETS troupe_program RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")

@@ -28,7 +28,7 @@ jobs:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 2G
     steps:
-      # Without git, the checkout would have no history. .ci/run installs everything else.
+      # Without git, the checkout would have no history. .ci/run installs the other packages.
       - name: Install git and ccache
         run: |
           apt-get update -q
@@ -39,6 +39,12 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+
+      - run: ./dev toolchain
 
       - name: Restore the compiler cache
         id: cache

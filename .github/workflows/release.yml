@@ -31,6 +31,12 @@ jobs:
         with:
           persist-credentials: false
 
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+
+      - run: ./dev toolchain
+
       - run: ./dev package all "$GITHUB_REF_NAME"
 
       - uses: actions/upload-artifact@v7

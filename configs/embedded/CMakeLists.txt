@@ -1,6 +1,6 @@
 # Applications with a deployment inside. Builds here as part of the tests, and anywhere else
 # against an installed Troupe: cmake -B build && cmake --build build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(embedded VERSION 0.8.0 LANGUAGES CXX)
 
 if(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree

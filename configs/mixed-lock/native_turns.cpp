@@ -89,10 +89,12 @@ public:
   std::optional<troupe::zxid> acquire(const std::string& kind, const std::string& path) {
     // A new owner makes this call exclude the session's other calls. The same owner would re-enter.
     const client::lock_terms terms{.owner = "turn-" + std::to_string(++turns_)};
+    const auto request = [&] {
+      if (kind == "permit") return locks_->acquire_permits(path, 1, permits, terms);
+      return locks_->acquire({{path, kind_of(kind)}}, terms);
+    };
     const auto why = session_.call([&](client::session&) {
-      auto got = kind == "permit" ? locks_->acquire_permits(path, 1, permits, terms)
-                                  : locks_->acquire({{path, kind_of(kind)}}, terms);
-      return got.then([this](client::acquired&& what) {
+      return request().then([this](client::acquired&& what) {
         held_ = std::move(what.got);
         return std::move(what.why);
       });

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(config VERSION 0.8.0 LANGUAGES CXX)
 
 if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree

@@ -42,7 +42,8 @@ void lock_actor::serve_all() {
 }
 
 bool lock_actor::check_grant(std::uint64_t call, const std::string& path, std::int32_t wanted) {
-  return require_grants(call, {{path, wanted}}) && require_grants(call, {});
+  if (!require_grants(call, {{path, wanted}})) return false;
+  return require_grants(call, {});
 }
 
 void lock_actor::on_released(std::uint64_t capability) {

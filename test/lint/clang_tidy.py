@@ -5,12 +5,10 @@ unit are therefore checked in one run, through a temporary file that includes th
 """
 
 import ctypes.util
-import functools
 import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import tempfile
 from collections import defaultdict
@@ -20,10 +18,7 @@ from pathlib import Path
 
 from lint_files import LintError
 
-# Older versions also run their checks on the system headers, which takes twice as long.
-PROGRAMS = [f"clang-tidy-{version}" for version in (22, 21, 20, 19)]
-PROGRAM = next(filter(shutil.which, PROGRAMS), PROGRAMS[0])
-PRELUDE = Path(__file__).resolve().parents[2] / "runtime/tooling/cmake/capnp_prelude.hpp"
+PROGRAM = "clang-tidy-22"
 FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-include"}
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
@@ -104,16 +99,9 @@ def _unit_for_header(header: Path, units: dict[Path, Unit]) -> Unit:
     return units[max(units, key=rank)]
 
 
-@functools.cache
-def _prelude() -> tuple[str, ...]:
-    """Only Cap'n Proto 0.9 needs the prelude."""
-    done = subprocess.run(["pkg-config", "--atleast-version=1", "capnp"], check=False)
-    return ("-include", str(PRELUDE)) if done.returncode != 0 else ()
-
-
 def parser_flags(unit: Unit) -> tuple[str, ...]:
     """Returns all flags with which clang's tools read a source of the unit."""
-    return (*_prelude(), *unit.flags, "-fsized-deallocation")
+    return (*unit.flags, "-fsized-deallocation")
 
 
 def _configuration(root: Path, reported: list[Path]) -> str:

@@ -45,7 +45,7 @@ class Tree(unittest.TestCase):
         """Writes a compilation database with flags that clang rejects."""
         self.write("build/forced.hxx", "#error the precompiled header must be dropped\n")
         self.write("build/forced.hxx.gch", "not for clang")
-        flags = (f"-I{self.root} -DFROM_BUILD=1 -std=c++20 -Werror -Wlogical-op -fno-gnu-unique "
+        flags = (f"-I{self.root} -DFROM_BUILD=1 -std=c++23 -Werror -Wlogical-op -fno-gnu-unique "
                  f"-fpch-preprocess -include {self.root}/build/forced.hxx")
         self.write("build/compile_commands.json", json.dumps([
             {"directory": f"{self.root}/build", "file": f"{self.root}/{path}",

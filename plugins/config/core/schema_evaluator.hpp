@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include <valijson/adapters/nlohmann_json_adapter.hpp>
 #include <valijson/constraints/concrete_constraints.hpp>
 #include <valijson/schema.hpp>
 
+#include "json_adapter.hpp"
 #include "validation_limits.hpp"
 
 namespace configuration {

@@ -39,9 +39,11 @@ std::string versioned_cxx_name(const std::filesystem::path& directory) {
 /// Returns the libstdc++ beside the C library, if an older bundled one is loaded instead.
 std::optional<std::string> shadowed_cxx_library() {
   const auto libraries = plugin::mapped_libraries();
-  const auto bundle = loaded_from(libraries, "/libtroupe.so");
+  const auto own = loaded_from(libraries, "/libtroupe.so");
   const auto host = loaded_from(libraries, "/libc.so.6");
-  if (bundle.empty() || host.empty() || loaded_from(libraries, cxx_soname) != bundle)
+  const auto bundle = loaded_from(libraries, cxx_soname);
+  // The archive has it beside Troupe's libraries. The package shares that directory with others.
+  if (own.empty() || host.empty() || (bundle != own && bundle != own / "troupe"))
     return std::nullopt;
   const auto bundled = versioned_cxx_name(bundle);
   // A copy of the archive may have lost the link, and with it the version.

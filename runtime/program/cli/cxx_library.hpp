@@ -1,6 +1,6 @@
-/// Chooses between the archive's libstdc++ and the host's.
+/// Chooses between the libstdc++ of the archive or package and the host's.
 ///
-/// A process has one libstdc++, and the dynamic linker finds the archive's first. The host's
+/// A process has one libstdc++, and the dynamic linker finds the bundled one first. The host's
 /// libraries, which plugins and NSS modules load later, may need the host's newer one.
 #pragma once
 

@@ -6,7 +6,7 @@
 # Catch2's own script keeps the names in a CMake list, which splits a name at a semicolon and joins
 # names after an open bracket. This script treats them as text.
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # With the option `strict`, a filter that matches no case fails.
 if(CATCH2_VERSION VERSION_LESS 3)

@@ -3,12 +3,14 @@
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 get_filename_component(CMAKE_SYSROOT "${CMAKE_CURRENT_LIST_DIR}/../../../build/arm64-root" ABSOLUTE)
-set(CMAKE_CXX_COMPILER clang++-19)
+set(CMAKE_CXX_COMPILER clang++-22)
 set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
+file(GLOB gcc_folder "${CMAKE_SYSROOT}/opt/gcc/lib/gcc/aarch64-*/*")
+set(CMAKE_CXX_FLAGS_INIT "--gcc-install-dir=${gcc_folder}")
 set(CMAKE_STRIP aarch64-linux-gnu-strip CACHE FILEPATH "Strips the installed files")
 # Debian 12's mold aborts on libtroupe.so for arm64.
 foreach(kind EXE SHARED MODULE)
-  set(CMAKE_${kind}_LINKER_FLAGS_INIT --ld-path=ld.lld-19)
+  set(CMAKE_${kind}_LINKER_FLAGS_INIT --ld-path=ld.lld-22)
 endforeach()
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)

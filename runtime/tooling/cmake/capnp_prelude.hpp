@@ -1,6 +1,5 @@
-/// Lets a recent clang compile Cap'n Proto 0.9. `capnp/blob.h` relies on the reversed form of a
-/// member `operator==`, which C++20 no longer considers when a matching `operator!=` exists
-/// (P2468). clang and clang-tidy read this file before each source, so it includes no header.
+/// Lets GCC and clang compile Cap'n Proto 0.9. `capnp/blob.h` relies on the reversed form of a
+/// member `operator==`, which C++ no longer considers when a matching `operator!=` exists (P2468).
 #pragma once
 
 namespace kj {

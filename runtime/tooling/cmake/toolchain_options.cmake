@@ -1,6 +1,19 @@
 # How everything is compiled: language, optimisation, warnings, sanitizers, linker.
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(min_compiler_version 16)
+else()
+  set(min_compiler_version 22)
+endif()
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS min_compiler_version)
+  message(FATAL_ERROR "Troupe needs GCC 16 or clang 22, but ${CMAKE_CXX_COMPILER} has version "
+                      "${CMAKE_CXX_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and name a newer "
+                      "compiler in the environment variable CXX.")
+endif()
+
+# The installed headers stay C++20, so that plugins and applications can keep their standard.
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -16,9 +29,8 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   # -g1 keeps function names and lines in backtraces at a fraction of the build's size.
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
-  if(TROUPE_QUICK_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-    # Unlike GCC, clang inlines well at this level, which compiles a quarter faster. Less inlining
-    # would save a tenth more, but costs pipelined requests a third of their rate.
+  if(TROUPE_QUICK_BUILD)
+    # This level compiles a quarter faster.
     set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g0 -DNDEBUG")
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # Debian 12's valgrind, which counts the benchmark's instructions, cannot read clang's DWARF 5.
@@ -31,6 +43,9 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -fno-omit-frame-pointer")
 endif()
 
+# libstdc++ would otherwise turn its assertions on in unoptimised code; see above.
+add_compile_definitions(_GLIBCXX_NO_ASSERTIONS)
+
 # Members on different processors must compute the same results. Unlike x86-64, the others have an
 # unsigned char, and fuse a multiplication and an addition, which rounds differently.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
@@ -40,25 +55,22 @@ endif()
 # Not -Wnon-virtual-dtor and -Woverloaded-virtual: every implementation of a KJ or Cap'n Proto
 # interface trips over them. (-Wall has -Wdelete-non-virtual-dtor, which finds the real mistake.)
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wcast-qual -Wvla -Wformat=2
-                    $<$<COMPILE_LANGUAGE:CXX>:-Wextra-semi>)
+                    "$<$<COMPILE_LANGUAGE:CXX>:-Wextra-semi;-Wno-overloaded-virtual>")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wduplicated-cond -Wduplicated-branches -Wlogical-op)
-  # GCC 12 reports these wrongly inside what it inlines: -Wrestrict in its own strings (bug 105651),
-  # -Warray-bounds in every kj::Promise::then, the others in variants and under sanitizers.
-  add_compile_options(-Wno-restrict -Wno-array-bounds -Wno-maybe-uninitialized
-                      -Wno-error=stringop-overflow -Wno-error=stringop-overread
-                      -Wno-error=free-nonheap-object)
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-    # GCC reports loops over Cap'n Proto's lists, which hold their parent by value.
-    add_compile_options(-Wno-dangling-reference)
-  endif()
+  # GCC reports these wrongly inside what it inlines: -Warray-bounds in every kj::Promise::then, the
+  # others in variants and under sanitizers.
+  add_compile_options(-Wno-array-bounds -Wno-maybe-uninitialized -Wno-error=stringop-overflow
+                      -Wno-error=stringop-overread -Wno-error=free-nonheap-object)
+  # GCC reports loops over Cap'n Proto's lists, which hold their parent by value.
+  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-dangling-reference>)
+  # Debian's abseil includes <ciso646>, which has a #warning.
+  add_compile_options(-Wno-cpp)
 else()
   # KJ's logging macros rely on it.
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-gnu-zero-variadic-macro-arguments>)
-  # clang's -Wall includes this warning.
-  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-overloaded-virtual>)
-  # clang 19 reports a call inside GCC 12's std::stable_sort.
-  add_compile_options(-Wno-deprecated-declarations)
+  # Debian's abseil includes <ciso646>, which has a #warning.
+  add_compile_options("-Wno-#warnings")
   # Otherwise ccache cannot reuse a precompiled header.
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
@@ -90,7 +102,7 @@ if(PROJECT_IS_TOP_LEVEL AND NOT TROUPE_SANITIZE)
 endif()
 if(TROUPE_TEST_OBJECTS)
   # Inline code of abseil and KJ, and the fingerprint of plugins, must be those of the other build.
-  add_compile_options(-U__SANITIZE_ADDRESS__ -DNDEBUG)
+  add_compile_options(-U__SANITIZE_ADDRESS__ -U__has_feature -Wno-builtin-macro-redefined -DNDEBUG)
 endif()
 
 # For code whose speed does not matter. GCC is quicker with -Og than with -O0, which emits every
@@ -137,7 +149,7 @@ find_program(TROUPE_LLD ld.lld)
 if(CMAKE_CROSSCOMPILING)
   # The toolchain file chooses the linker.
 elseif(TROUPE_MOLD)
-  add_link_options(-fuse-ld=mold)
+  set(CMAKE_LINKER_TYPE MOLD)
 elseif(TROUPE_LLD)
-  add_link_options(-fuse-ld=lld)
+  set(CMAKE_LINKER_TYPE LLD)
 endif()

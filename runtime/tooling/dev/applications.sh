@@ -5,9 +5,9 @@
 # Sets TROUPE_CHDB to the npm package of embedded ClickHouse, unless it names one.
 provide_chdb() {
   local prefix=$root/build/applications/chdb
+  require_tools node
   export TROUPE_CHDB=${TROUPE_CHDB:-$prefix/node_modules/chdb}
   if [[ $TROUPE_CHDB == "$prefix"/* && ! -d $TROUPE_CHDB ]]; then
-    command -v npm >/dev/null || install_missing npm
     say "setup: installing chdb into $prefix"
     npm install --prefix "$prefix" --ignore-scripts --no-audit --no-fund chdb@3.4.0 >&2
   fi

@@ -2,15 +2,15 @@
 # Part of ./dev: the relocatable archives, for this processor and for arm64, and their checks.
 : "${root:?}" "${with_harness:?}" "${build_packages[@]:?}"
 
-# Debian's libstdc++ needs a newer glibc than the rest of the archive; conda-forge's does not.
-bundled_cxx=libstdcxx=15.2.0
-# The check gives a host this one, which must be newer.
-newer_cxx=libstdcxx=16
+# A compiler's libstdc++ may need a newer glibc than the rest of the archive. This one does not.
+bundled_cxx=libstdcxx=16
+# With these, clang compiles for arm64 against GCC's library.
+arm64_cxx=("$bundled_cxx" libstdcxx-devel_linux-aarch64=16 libgcc-devel_linux-aarch64=16 libgcc=16)
 el9_libraries=(
   sysroot_linux-64=2.34 libstdcxx-ng=11 libgcc-ng=11 openssl=3.0 libzlib=1.2.11 zstd=1.5.1
 )
 el9_sasl=(cyrus-sasl=2.1.27 krb5=1.21 keyutils)
-cross_packages=(clang-19 lld-19 binutils-aarch64-linux-gnu qemu-user-static patchelf)
+cross_packages=(clang-22 lld-22 binutils-aarch64-linux-gnu qemu-user-static patchelf)
 
 # conda_prefix ARCHITECTURE PACKAGE...: prints a directory with these packages of conda-forge, and
 # without their dependencies. Only the first call downloads them.
@@ -34,7 +34,7 @@ make_archive() {
   name=troupe-$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$1/CMakeCache.txt")
   say "package: making the archive"
   if [[ $(debian_release) != 12 ]] || ! cxx=$(conda_prefix "$architecture" "$bundled_cxx"); then
-    say "package: this archive includes no libstdc++, and will not run on RHEL 9;" \
+    say "package: this archive has the compiler's libstdc++, and may not run on RHEL 9;" \
       "for that, make it on Debian 12 with micromamba and access to conda-forge"
   fi
   "$root/runtime/tooling/packaging/archive_tree.sh" "$1" "$2/work/$name" "$architecture" "${4:-}" "$cxx"
@@ -69,9 +69,9 @@ unpack_package() {
 
 # make_arm64_root DIRECTORY: does nothing if the directory has the build's libraries already.
 make_arm64_root() {
-  local libraries package link
+  local libraries package link cxx
   mapfile -t libraries < <(printf '%s\n' "${build_packages[@]}" | grep -e '-dev$' | LC_ALL=C sort -u)
-  libraries+=("libstdc++-$(g++ -dumpversion)-dev")
+  cxx=$(conda_prefix aarch64 "${arm64_cxx[@]}") || die "the build for arm64 needs micromamba"
   [[ ! -f $1/complete || $(<"$1/complete") != "${libraries[*]}" ]] || return 0
   say "setup: unpacking Debian's libraries for arm64 into $1"
   rm -rf "$1"
@@ -85,6 +85,9 @@ make_arm64_root() {
   find "$1" -lname '/*' | while read -r link; do
     ln -sfnr "$1$(readlink "$link")" "$link"
   done
+  mkdir -p "$1/opt"
+  cp -a "$cxx" "$1/opt/gcc"
+  cp -a "$cxx"/lib/libstdc++.so.* "$1/usr/lib/aarch64-linux-gnu/"
   printf '%s\n' "${libraries[*]}" >"$1/complete"
 }
 
@@ -103,7 +106,7 @@ build_arm64_archive() {
   (cd "$output" && sha256sum -- *.tar.gz >SHA256SUMS)
 }
 
-# require_archive_builder CHECK: the checks cover the archives that include libstdc++.
+# require_archive_builder CHECK: the checks cover the archives with conda-forge's libstdc++.
 require_archive_builder() {
   if [[ $(debian_release) != 12 || $(uname -m) != x86_64 ]] || ! command -v micromamba >/dev/null
   then
@@ -113,16 +116,15 @@ require_archive_builder() {
 
 # test_archive ARCHIVE [CASE...]: the test changes only overlays, so the roots stay minimal.
 test_archive() {
-  local release newer el9 sasl
+  local release el9 sasl
   for release in 12 13; do
     make_debian_root "$release" "$root/build/minimal-$release"
   done
-  newer=$(conda_prefix x86_64 "$newer_cxx")
   el9=$(conda_prefix x86_64 "${el9_libraries[@]}")
   sasl=$(conda_prefix x86_64 "${el9_sasl[@]}")
   as_root unshare --mount "${with_harness[@]}" -W ignore \
     "$root/test/release/package/test_archive.py" "$1" "$root"/build/minimal-{12,13} \
-    "$el9" "$sasl" "$newer" "${@:2}"
+    "$el9" "$sasl" "${@:2}"
 }
 
 command_archive_test() {

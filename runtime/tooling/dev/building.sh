@@ -6,6 +6,8 @@
 configure() {
   local preset=$1 log=$root/build/$1.log
   shift
+  require_tools cmake
+  [[ -n ${CXX:-} ]] || require_tools g++
   # Without CI, the option keeps its value, because a change compiles everything again.
   # The presets with sanitizers would only repeat the warnings of these two.
   if [[ ${CI:-false} != false && ($preset == release || $preset == gcc) ]]; then
@@ -14,9 +16,6 @@ configure() {
   # A first build is a quick one. Commands that ship or measure the program turn that off for good.
   if [[ $preset == release && ! -f $root/build/release/CMakeCache.txt ]]; then
     set -- -DTROUPE_QUICK_BUILD=ON "$@"
-    if [[ -z ${CXX:-} ]] && command -v clang++-19 >/dev/null; then
-      set -- -DCMAKE_CXX_COMPILER=clang++-19 "$@"
-    fi
   elif [[ $preset == release && -d $root/build/release/groups ]]; then
     say "build: build/release is from release 0.4.0 or earlier; delete it for a faster build"
   fi

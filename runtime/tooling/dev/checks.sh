@@ -21,7 +21,7 @@ usage: ./dev check NAME [ARGUMENT...]
   sanitizers [PATTERN]   the C++ tests under AddressSanitizer and UndefinedBehaviorSanitizer
   threads [PATTERN]      the tests that cross threads, under ThreadSanitizer
   io-threads [PATTERN]   the suites of protocols, TLS and limits, with four I/O threads per server
-  gcc [PATTERN]          a full build with GCC in build/gcc, and its C++ tests
+  gcc [PATTERN]          a fully optimised build in build/gcc, and its C++ tests
   subproject             build Troupe again inside a parent CMake project, in build/subproject;
                          also only its locks and only its client, with the other libraries hidden
   seeds [PATTERN]        the simulations with many seeds (TROUPE_SEEDS, default 10000)
@@ -67,9 +67,6 @@ command_sanitize() {
   if must "the release build" "$root/build/release.log" build_tests release cpp_tests &&
     must "the sanitizer build" "$root/build/sanitized-tests.log" \
       build_tests sanitized-tests cpp_tests; then
-    # GCC compiles the product here, and clang the tests. Only clang pads nlohmann::ordered_map with
-    # eight unused bytes, so the two pass different sizes to operator delete.
-    export ASAN_OPTIONS=new_delete_type_mismatch=0${ASAN_OPTIONS:+:$ASAN_OPTIONS}
     # Planted bugs test the checkers, which the release build does.
     run_ctest sanitized-tests 30 -L '^(unit|simulation|fuzz)$' -E '^simulation:.*planted' \
       -R "${1:-.}"

@@ -45,12 +45,14 @@ in_debian_root() {
     mount --bind "$system/build" "$system/src/build"
     cp --dereference /etc/resolv.conf /etc/hosts "$system/etc/"
     exec chroot "$system" env --chdir=/src --ignore-environment HOME=/root LANG=C.UTF-8 \
-      PATH=/usr/sbin:/usr/bin "$@"' in-debian "$1" "$root" "TERM=${TERM:-dumb}" "CI=${CI:-false}" \
-    "TROUPE_JOBS=${TROUPE_JOBS:-}" "TROUPE_SEEDS=${TROUPE_SEEDS:-}" "${@:2}"
+      PATH=/usr/local/bin:/usr/sbin:/usr/bin "$@"' in-debian "$1" "$root" "TERM=${TERM:-dumb}" \
+    "CI=${CI:-false}" "TROUPE_JOBS=${TROUPE_JOBS:-}" "TROUPE_SEEDS=${TROUPE_SEEDS:-}" "${@:2}"
 }
 
 command_in_debian() {
   (($# >= 2)) || die "usage: ./dev in-debian RELEASE COMMAND..., such as: ./dev in-debian 13 ./dev build"
-  make_debian_root "$1" "$root/build/debian-$1"
-  in_debian_root "$root/build/debian-$1" "${@:2}"
+  local system=$root/build/debian-$1
+  make_debian_root "$1" "$system"
+  [[ -L $system/usr/local/bin/npm ]] || install_toolchain "$system"
+  in_debian_root "$system" "${@:2}"
 }

@@ -6,8 +6,8 @@
 
 # The Debian packages that the build needs, each with a program or a header that it provides.
 declare -A build_needs=(
-  [g++]=c++ [cmake]=cmake [ninja-build]=ninja [mold]='' [pkg-config]=pkg-config [python3]=python3
-  [tzdata]='' [esbuild]=esbuild [capnproto]=capnp
+  [binutils]=ar [ninja-build]=ninja [mold]='' [pkg-config]=pkg-config [python3]=python3
+  [tzdata]='' [esbuild]=esbuild [capnproto]=capnp [libc6-dev]='<features.h>'
   [libcapnp-dev]='<capnp/rpc.h>' [libcaf-dev]='<caf/config.hpp>'
   [libyaml-cpp-dev]='<yaml-cpp/yaml.h>' [libspdlog-dev]='<spdlog/spdlog.h>'
   [libcli11-dev]='<CLI/CLI.hpp>' [libzstd-dev]='<zstd.h>' [libxxhash-dev]='<xxhash.h>'
@@ -22,22 +22,22 @@ declare -A build_needs=(
 )
 # The oldest versions that build Troupe, each with the command that prints the installed version.
 declare -A min_versions=(
-  [cmake]='3.25 cmake --version' [libcapnp-dev]='0.9 pkg-config --modversion capnp-rpc'
+  [libcapnp-dev]='0.9 pkg-config --modversion capnp-rpc'
   [liburing-dev]='2.3 pkg-config --modversion liburing'
 )
 other_ways="Troupe is tested on Debian 12 and 13. Do one of these:
-  - work in a minimal Debian below build/, which needs only debootstrap and root or sudo:
+  - work in a minimal Debian below build/, which needs debootstrap, micromamba and root or sudo:
       ./dev in-debian 12 ./dev run
   - install what is missing, from another repository or from source into /usr/local, and repeat
     the command;
   - build only some parts, which need fewer libraries: docs/operate/partial-builds.md"
-# Without clang-19, g++ builds. Newer systems have zones such as US/Eastern in tzdata-legacy.
-build_packages=("${!build_needs[@]}" 'clang-19|' 'tzdata-legacy|')
+# Newer systems have zones such as US/Eastern in tzdata-legacy.
+build_packages=("${!build_needs[@]}" 'tzdata-legacy|')
 cpp_test_packages=(catch2 librapidcheck-dev)
 quick_test_packages=("${cpp_test_packages[@]}" git libsasl2-modules)
 test_packages=(
   "${quick_test_packages[@]}" python3-{kazoo,pure-sasl,cryptography,yaml}
-  curl groff-base iproute2 openssl procps rclone strace
+  'clang-22|' curl groff-base iproute2 make openssl procps rclone strace
 )
 java_packages=(
   default-jdk-headless libzookeeper-java libcurator-{recipes,discovery}-java
@@ -58,16 +58,15 @@ integration_packages=(
 )
 lint_packages=(
   "${cpp_test_packages[@]}" "${java_packages[@]}" git golang-go shellcheck
-  clang-format-19 'clang-tidy-22|clang-tidy-21|clang-tidy-20|clang-tidy-19'
-  flake8 mypy python3-{pytest,kazoo} nodejs node-typescript eslint
+  clang-format-19 clang-tidy-22
+  flake8 mypy python3-{pytest,kazoo} node-typescript eslint
 )
 package_packages=(dpkg-dev file patchelf "${pip_packages[@]}")
 long_test_packages=(
   "${integration_packages[@]}" "${lint_packages[@]}" "${package_packages[@]}" lintian patch systemd
   cron locales
 )
-# Debian 12's default clang, 14, lacks parts of C++20 that Troupe uses.
-fuzz_packages=(clang-19 libclang-rt-19-dev)
+fuzz_packages=(clang-22 libclang-rt-22-dev)
 
 # Debian enables these services when it installs their packages. Tests start their own servers.
 declare -A package_services=(

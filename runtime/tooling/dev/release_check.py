@@ -54,7 +54,7 @@ PARTS = {
     "subproject": Part(("check", "subproject")),
     "arm64": Part(("check", "arm64")),
     "fuzz": Part(("check", "fuzz", "20")),
-    "gcc": Part(("check", "gcc"), repeat=("check", "gcc")),  # The next two parts need GCC too.
+    "gcc": Part(("check", "gcc"), repeat=("check", "gcc")),
     "sanitizers": Part(("check", "sanitizers"), repeat=("check", "sanitizers")),
     "threads": Part(("check", "threads"), repeat=("check", "threads")),
     "debian-13": Part((*IN_DEBIAN_13, "test", "--all"), repeat=(*IN_DEBIAN_13, "check", "long"),

@@ -228,6 +228,7 @@ command_long_test() {
 
 command_lint() {
   local clean=true headers
+  require_tools node
   if [[ ${1:-} == --no-build ]]; then
     shift
   else

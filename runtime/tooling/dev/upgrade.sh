@@ -22,7 +22,8 @@ install_release() {
   say "dev: building release commit $commit once, into $prefix"
   mkdir -p "$source"
   git -C "$root" archive "$commit" | tar -x -C "$source"
-  CI=false "$source/dev" install "$source/build/prefix"
+  # Earlier releases are written for Debian's own compilers.
+  CI=false PATH=/usr/bin:$PATH "$source/dev" install "$source/build/prefix"
   mv -T "$source/build/prefix" "$prefix"
   rm -rf "$source"
 }

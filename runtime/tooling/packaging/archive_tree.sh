@@ -2,7 +2,8 @@
 # usage: archive_tree.sh BUILD DIRECTORY ARCHITECTURE SYSROOT CXX_PREFIX
 # Creates DIRECTORY with the content of the relocatable archive: the server package's files below
 # /usr, the libraries that they need, the licences of those libraries, and checksums.
-# SYSROOT is empty except in a cross build. CXX_PREFIX has conda-forge's libstdc++, or is empty.
+# SYSROOT is empty except in a cross build. CXX_PREFIX has conda-forge's libstdc++, which
+# replaces the compiler's, or is empty.
 set -euo pipefail
 shopt -s inherit_errexit
 umask 022
@@ -23,6 +24,7 @@ install_product() {
   done
   mv -T "$tree.staging/usr" "$tree"
   rm -rf "$tree.staging" "$tree/lib/systemd" "$tree/share/doc/troupe/changelog.Debian.gz"
+  mv "$tree"/lib/troupe/libstdc++.so.* "$tree/lib/"
   install -m 644 "$(dirname "$0")/../../../LICENSE" "$tree/"
   install -m 644 "$(dirname "$0")/archive_readme.md" "$tree/README.md"
 }
@@ -63,9 +65,9 @@ add_licences() {
   query_packages --show "$@" | sort -u >"$licences/VERSIONS"
 }
 
-# The file keeps its full name, from which the program learns whether the host's is newer.
-add_cxx_library() {
+replace_cxx_library() {
   local file package
+  rm "$tree"/lib/libstdc++.so.*
   file=$(readlink "$cxx/lib/libstdc++.so.6")
   install -m 644 --strip --strip-program="$triplet-strip" "$cxx/lib/$file" "$tree/lib/"
   ln -s "$file" "$tree/lib/libstdc++.so.6"
@@ -88,7 +90,7 @@ boost=$(query_packages --search /usr/include/boost/version.hpp)
 # shellcheck disable=SC2086
 add_licences $packages "${boost%%:*}" "${compiled_in[@]}"
 if [[ -n $cxx ]]; then
-  add_cxx_library
+  replace_cxx_library
   host_needs check
 fi
 

@@ -64,6 +64,20 @@ install(FILES ${debian_documents} DESTINATION share/doc/libtroupe-dev
 install(FILES ${debian_documents} DESTINATION share/doc/python3-troupe
         COMPONENT python EXCLUDE_FROM_ALL)
 
+# Debian's libstdc++ is older than the compiler's. The file keeps its full name, from which the
+# program learns whether the host's is newer.
+separate_arguments(compiler_flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
+execute_process(COMMAND "${CMAKE_CXX_COMPILER}" ${compiler_flags} -print-file-name=libstdc++.so.6
+                OUTPUT_VARIABLE cxx_library OUTPUT_STRIP_TRAILING_WHITESPACE)
+file(REAL_PATH "${cxx_library}" cxx_library)
+cmake_path(GET cxx_library FILENAME cxx_name)
+install(CODE "set(folder \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/troupe\")
+              file(INSTALL \"${cxx_library}\" DESTINATION \"\${folder}\")
+              execute_process(COMMAND \"${CMAKE_STRIP}\" \"\${folder}/${cxx_name}\"
+                              COMMAND_ERROR_IS_FATAL ANY)
+              file(CREATE_LINK ${cxx_name} \"\${folder}/libstdc++.so.6\" SYMBOLIC)"
+        COMPONENT service EXCLUDE_FROM_ALL)
+
 if(NOT TROUPE_COMPLETE) # The packaged deployment loads all recipes.
   return()
 endif()
@@ -122,7 +136,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_CONTROL_EXTRA "${package_files}/trigg
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_DEPENDS
     "troupe (= ${PROJECT_VERSION}-1), libcaf-dev, libcapnp-dev, capnproto, pkg-config, nlohmann-json3-dev")
 # What the project of `troupe new-plugin` needs too.
-set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_RECOMMENDS "g++, make, cmake, catch2")
+set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_RECOMMENDS "make, catch2")
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SUGGESTS "esbuild")
 set(CPACK_COMPONENT_DEVELOPMENT_FILES_DESCRIPTION
     "Headers and CMake package of the Troupe coordination service\n\

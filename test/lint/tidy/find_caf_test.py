@@ -9,7 +9,7 @@ from pathlib import Path
 MODULES = Path(__file__).resolve().parents[3] / "runtime" / "tooling" / "cmake"
 
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(probe LANGUAGES NONE)
 list(PREPEND CMAKE_MODULE_PATH "{modules}")
 {commands}

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 PROJECT = f"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sample CXX)
 file(GLOB_RECURSE sources actors/*.cpp)
 add_library(sample SHARED ${{sources}})

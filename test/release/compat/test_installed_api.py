@@ -20,7 +20,7 @@ from support.release import (DEADLINE_S, FROZEN, FROZEN_0_2, FROZEN_0_4, FROZEN_
 from support.servers import wait_until
 
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
-OTHER_COMPILER = "clang++-19" if os.environ["TROUPE_COMPILER_ID"] == "GNU" else "g++"
+OTHER_COMPILER = "clang++-22" if os.environ["TROUPE_COMPILER_ID"] == "GNU" else "g++"
 
 
 def run(*command, timeout_s=240):

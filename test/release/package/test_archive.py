@@ -1,7 +1,7 @@
 """Runs the relocatable archive on minimal systems.
 
-usage: test_archive.py ARCHIVE DEBIAN_12 DEBIAN_13 EL9 EL9_SASL NEWER_CXX
-The last three are directories with packages of conda-forge, which
+usage: test_archive.py ARCHIVE DEBIAN_12 DEBIAN_13 EL9 EL9_SASL
+The last two are directories with packages of conda-forge, which
 runtime/tooling/dev/archive.sh lists.
 
 `./dev check archive` runs this script as root, in a private mount namespace. An overlay over a
@@ -11,7 +11,6 @@ Debian takes all changes. The server runs in that overlay, and the KDC and kazoo
 import contextlib
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -28,20 +27,14 @@ from support.case import main
 from support.ports import free_port
 from support.servers import wait_until
 
-ARCHIVE, DEBIAN_12, DEBIAN_13, EL9, EL9_SASL, NEWER_CXX = (
-    pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(6))
+ARCHIVE, DEBIAN_12, DEBIAN_13, EL9, EL9_SASL = (
+    pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(5))
 PREFIX = "/opt/with a space"
 TROUPE = f"{PREFIX}/bin/troupe"
 NOBODY = 65534
 # The packages that docs/operate/install.md names.
 REQUIRED = ("libssl3", "tzdata")
 FOR_SASL = ("libsasl2-2", "libsasl2-modules", "libsasl2-modules-gssapi-mit")
-
-
-def newest_function(library):
-    """Returns the symbol of a function that older releases of this libstdc++ lack."""
-    symbols = subprocess.check_output(["nm", "--dynamic", library], text=True)
-    return max(re.findall(r" T (\w+)@@GLIBCXX_3\.4\.(\d+)", symbols), key=lambda f: int(f[1]))[0]
 
 
 class Debian12(unittest.TestCase):
@@ -197,18 +190,22 @@ class Debian12(unittest.TestCase):
             self.assertEqual(self.identity(sasl_options={"mechanism": "GSSAPI"}),
                              [f"sasl:bob@{kerberos.REALM}"])
 
-    def test_a_plugin_needs_the_hosts_newer_libstdcxx(self):
-        newer, library = NEWER_CXX / "lib/libstdc++.so.6", self.home / "libmodern.so"
-        source = "void {0}(void); void (*used)(void) = {0};".format(newest_function(newer))
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-xc", "-", "-xnone", newer],
-                       input=source, text=True, check=True)
-        plugin = self.root / PREFIX[1:] / "lib/troupe/plugins/libtroupe_lock.so"
-        subprocess.run(["patchelf", "--add-needed", library, plugin], check=True)
-        self.assertRegex(self.check_deployment(expect=2), r"GLIBCXX\S+ not found")
+    def test_the_hosts_libstdcxx_is_used_once_it_is_newer(self):
+        def loaded():
+            with self.server():
+                self.assertNotRegex(self.execute(TROUPE, "lock", "a", "--", "env"), "LD_|PRELOAD")
+                return self.execute(TROUPE, "lock", "a", "--", "sh", "-c",
+                                    "grep -F libstdc++ /proc/$PPID/maps")
 
-        self.copy_libraries(newer.parent)
-        with self.server():
-            self.assertNotRegex(self.execute(TROUPE, "lock", "a", "--", "env"), "LD_|PRELOAD")
+        self.assertIn(PREFIX, loaded())
+        # No GCC is newer than the archive's, so the host gets a copy under a later version.
+        newer = self.root / self.library_dir / "libstdc++.so.6.0.100"
+        shutil.copy(self.root / PREFIX[1:] / "lib/libstdc++.so.6", newer)
+        newer.with_name("libstdc++.so.6").unlink(missing_ok=True)
+        newer.with_name("libstdc++.so.6").symlink_to(newer.name)
+        maps = loaded()
+        self.assertIn(newer.name, maps)
+        self.assertNotIn(PREFIX, maps)
 
 
 class Debian13(Debian12):
@@ -233,7 +230,7 @@ class Rhel9Libraries(Debian12):
 
     def test_the_hosts_libstdcxx_is_too_old(self):
         (self.root / PREFIX[1:] / "lib/libstdc++.so.6").unlink()
-        self.assertIn("GLIBCXX_3.4.30", self.execute(TROUPE, "version", expect=1))
+        self.assertIn("GLIBCXX_3.4.3", self.execute(TROUPE, "version", expect=1))
 
 
 if __name__ == "__main__":

@@ -81,17 +81,24 @@ class SymbolVersions(unittest.TestCase):
 class BundledLibrary(CommandCase):
     """A copy of the program has the host's libstdc++ in its lib, under another version."""
 
+    folder = "lib"
+
     def bundle(self, version: str) -> Path:
         program = Path(servers.troupe_program())
-        for name in ("bin", "lib"):
-            (self.home / name).mkdir()
+        for name in ("bin", "lib/troupe"):
+            (self.home / name).mkdir(parents=True)
         shutil.copy(program, self.home / "bin")
-        for path in program.parents[1].glob("lib/*troupe*"):
-            (self.home / "lib" / path.name).symlink_to(path)
-        [self.hosts_library] = self.cxx_libraries(Path(f"/proc/{self.server.pid}/maps").read_text())
-        bundled = self.home.resolve() / f"lib/libstdc++.so.{version}"
-        shutil.copy(self.hosts_library, bundled)
-        (self.home / "lib/libstdc++.so.6").symlink_to(bundled.name)
+        build = program.parents[1]
+        for path in (*build.glob("lib/libtroupe*"), build / "lib/troupe/plugins"):
+            (self.home / path.relative_to(build)).symlink_to(path)
+        maps = Path(f"/proc/{self.server.pid}/maps").read_text()
+        c_library = Path(re.findall(r"/.*/libc\.so\.6", maps)[0])
+        self.hosts_library = c_library.with_name("libstdc++.so.6").resolve()
+        [in_use] = self.cxx_libraries(maps)
+        self.is_hosts_usable = self.hosts_library.name == in_use.name
+        bundled = self.home.resolve() / self.folder / f"libstdc++.so.{version}"
+        shutil.copy(in_use, bundled)
+        bundled.with_name("libstdc++.so.6").symlink_to(bundled.name)
         return bundled
 
     @staticmethod
@@ -113,6 +120,8 @@ class BundledLibrary(CommandCase):
 
     def test_the_hosts_newer_library_wins_and_children_do_not_notice(self) -> None:
         self.bundle("6.0.9")
+        if not self.is_hosts_usable:
+            self.skipTest(f"{self.hosts_library} is older than the compiler's libstdc++")
         self.assertEqual(self.loaded(), {self.hosts_library})
         self.assertNotRegex(self.under_lock("env"), "LD_|PRELOAD")
         for own in ("", "libm.so.6:libdl.so.2"):
@@ -124,6 +133,10 @@ class BundledLibrary(CommandCase):
         chosen = Path(shutil.copy(bundled, self.home)).resolve()
         (self.home / "libstdc++.so.6").symlink_to(chosen)
         self.assertEqual(self.loaded(LD_LIBRARY_PATH=str(self.home)), {chosen})
+
+
+class PackagedLibrary(BundledLibrary):
+    folder = "lib/troupe"
 
 
 if __name__ == "__main__":

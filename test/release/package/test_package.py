@@ -41,6 +41,7 @@ UNITS = ("./lib/systemd/system" if platform.freedesktop_os_release().get("VERSIO
          else "./usr/lib/systemd/system")
 SERVER_FILES = {
     "./usr/bin/troupe", "./usr/lib/libtroupe.so", "./usr/share/troupe/default.yaml",
+    "./usr/lib/troupe/libstdc++.so.6",
     f"{UNITS}/troupe.service", "./usr/share/troupe/configs/single.yaml",
     f"{UNITS}/troupe-zookeeper.service", f"{UNITS}/troupe-worker.service",
     f"{UNITS}/troupe-worker@.service",
@@ -57,8 +58,8 @@ DEVELOPMENT_FILES = {
     "./usr/include/troupe/embed/deployment.hpp", "./usr/include/troupe/sdk/plugin.h",
     "./usr/lib/cmake/Troupe/TroupeConfig.cmake", "./usr/share/troupe/schemas/txn.capnp",
 }
-HOST_LIBRARIES = {"libc", "libm", "libpthread", "libgcc_s", "libstdc++", "libssl", "libcrypto",
-                  "libz", "libzstd"}
+HOST_LIBRARIES = {"libc", "libm", "libpthread", "libgcc_s", "libssl", "libcrypto", "libz",
+                  "libzstd", "libdl"}
 
 
 def run(*command, **options):

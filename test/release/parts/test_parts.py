@@ -76,7 +76,7 @@ class Configure(unittest.TestCase):
                 self.assertRegex("\n".join(errors), f"{part} needs .*{package}.* -DTROUPE_{option}")
         self.assertEqual([error for error in errors if "did not find. Install" not in error], [])
 
-    @unittest.skipUnless(shutil.which("clang++-19"), "clang-19 is not installed")
+    @unittest.skipUnless(shutil.which("clang++-22"), "clang-22 is not installed")
     def test_the_fuzz_preset_finds_its_libraries(self) -> None:
         self.configure("--preset", "fuzz")
         self.assertIn("fuzz_zookeeper_files", self.products())

@@ -17,7 +17,7 @@ NAMES = ["one; two", "ends with;", "range [0, 9)", "after it", "range (0, 9]", "
 
 # The function that troupe_add_plugin calls for TESTS. A whole plugin would take longer to compile.
 PROJECT = f"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(names LANGUAGES CXX)
 enable_testing()
 include("{ROOT}/runtime/tooling/cmake/TroupePlugin.cmake")

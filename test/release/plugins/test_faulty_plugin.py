@@ -36,7 +36,7 @@ FAULTS = ((STALL, "recipe_slow"), ("divide", "recipe_crashed"), ("loop", "decisi
 
 # Only faults.cpp depends on the version.
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(unstable LANGUAGES CXX)
 find_package(Troupe REQUIRED)
 set(folder test/recipes/unstable)

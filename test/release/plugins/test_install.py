@@ -32,7 +32,7 @@ TRANSACTIONS = 6
 ITEMS_EACH = 500
 
 HEADERS_PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(headers VERSION 3.2.1 LANGUAGES C CXX)
 set(CMAKE_CXX_EXTENSIONS OFF)
 find_package(Troupe 0.1 REQUIRED)

@@ -7,7 +7,6 @@
 #include <sstream>
 
 #include <nlohmann/json.hpp>
-#include <valijson/adapters/nlohmann_json_adapter.hpp>
 #include <valijson/schema.hpp>
 #include <valijson/schema_parser.hpp>
 #include <valijson/validator.hpp>
@@ -16,6 +15,7 @@
 #include <troupe/config/yaml_reader.hpp>
 #include <troupe/embed/deployment.hpp>
 
+#include "plugins/config/core/json_adapter.hpp"
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/server/compose/plan_load.hpp"
 

@@ -1,6 +1,6 @@
 # An application with linked recipes. Outside of Troupe's tree, the folder `shows` beside this file
 # is one release of configs/shows.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(box_office LANGUAGES CXX)
 
 if(TARGET Troupe::troupe)

@@ -1,5 +1,5 @@
 # An application that needs only locks. It builds TROUPE_SOURCES, or else finds an installed Troupe.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(application LANGUAGES CXX)
 
 if(TROUPE_SOURCES)

@@ -1,6 +1,6 @@
 # A project that builds Troupe from a git URL, for test_subproject.py. The test copies
 # plugins/example and test/release/embedded/released beside this file.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(parent LANGUAGES CXX)
 enable_testing()
 

@@ -312,10 +312,11 @@ private:
   kj::Promise<native::acquired> acquire_lease(native::locks& locks) {
     if (is_cancelled_) return native::acquired{cancelled(), {}};
     const native::lock_terms terms{.owner = optional_text("data"), .data = optional_text("data")};
-    auto acquiring =
-        text("op") == "permits"
-            ? locks.acquire_permits(text("path"), number("count"), number("permits"), terms)
-            : locks.acquire({native::wanted_lock{text("path"), kind<native::lock_kind>()}}, terms);
+    auto acquiring = [&] {
+      if (text("op") == "permits")
+        return locks.acquire_permits(text("path"), number("count"), number("permits"), terms);
+      return locks.acquire({native::wanted_lock{text("path"), kind<native::lock_kind>()}}, terms);
+    }();
     auto cancellation = kj::newPromiseAndFulfiller<native::acquired>();
     cancel_ = kj::mv(cancellation.fulfiller);
     return acquiring.exclusiveJoin(kj::mv(cancellation.promise));
