@@ -75,7 +75,7 @@ class Result:
 
 def ctest_summary(log: str) -> tuple[int, list[str]]:
     """Returns how many tests ran, and the names of those that failed."""
-    total = re.findall(r"^\d+% tests passed, \d+ tests? failed out of (\d+)$", log, re.MULTILINE)
+    total = re.findall(r"^\d+% tests passed\b.* out of (\d+)$", log, re.MULTILINE)
     failures = log.partition("\nThe following tests FAILED:\n")[2]
     return (int(total[-1]) if total else 0,
             re.findall(r"^\t *\d+ - (.*) \([\w ]+\)[\w ]*$", failures, re.MULTILINE))

@@ -16,13 +16,13 @@ record_failure() {
 # Adds the numbers of ctest's summary in file LOG. Skipped tests are neither passed nor failed.
 count_results() {
   local log=$1 summary bad total left_out
-  summary=$(grep -E '^[0-9]+% tests passed, ' "$log" | tail -n 1) || summary=
-  if [[ ! $summary =~ ([0-9]+)\ tests?\ failed\ out\ of\ ([0-9]+) ]]; then
+  summary=$(grep -E '^[0-9]+% tests passed[, ]' "$log" | tail -n 1) || summary=
+  if [[ ! $summary =~ passed(,\ ([0-9]+)\ tests?\ failed)?\ out\ of\ ([0-9]+) ]]; then
     record_failure ctest "$log"
     return
   fi
-  bad=${BASH_REMATCH[1]}
-  total=${BASH_REMATCH[2]}
+  bad=${BASH_REMATCH[2]:-0}
+  total=${BASH_REMATCH[3]}
   left_out=$(grep -cE '^[[:space:]]+[0-9]+ - .* \((Skipped|Disabled)\)$' "$log") || true
   passed=$((passed + total - bad - left_out))
   failed=$((failed + bad))
