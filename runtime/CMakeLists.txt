@@ -65,8 +65,8 @@ list(TRANSFORM package_modules PREPEND tooling/cmake/)
 install(FILES ${package_modules} "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
         DESTINATION "${package_folder}" COMPONENT development)
-install(DIRECTORY tooling/cmake/capnp_0_9 tooling/cmake/catch2_v3 DESTINATION "${package_folder}"
-        COMPONENT development)
+install(DIRECTORY tooling/cmake/caf_0_17 tooling/cmake/capnp_0_9 tooling/cmake/catch2_v3
+        DESTINATION "${package_folder}" COMPONENT development)
 
 if(NOT TROUPE_WITH_SERVER)
   return()

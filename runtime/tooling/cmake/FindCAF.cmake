@@ -40,4 +40,7 @@ if(CAF_FOUND AND NOT TARGET CAF::core)
   add_library(CAF::core UNKNOWN IMPORTED)
   set_target_properties(CAF::core PROPERTIES IMPORTED_LOCATION "${CAF_CORE_LIBRARY}"
                                              INTERFACE_INCLUDE_DIRECTORIES "${CAF_INCLUDE_DIR}")
+  if(CAF_VERSION VERSION_LESS 0.18)
+    target_include_directories(CAF::core BEFORE INTERFACE "${CMAKE_CURRENT_LIST_DIR}/caf_0_17")
+  endif()
 endif()

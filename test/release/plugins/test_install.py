@@ -35,6 +35,7 @@ HEADERS_PROJECT = """
 cmake_minimum_required(VERSION 4.4)
 project(headers VERSION 3.2.1 LANGUAGES C CXX)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 find_package(Troupe 0.1 REQUIRED)
 file(GLOB alone "${CMAKE_CURRENT_SOURCE_DIR}/alone/*.cpp")
 add_library(alone OBJECT ${alone})
