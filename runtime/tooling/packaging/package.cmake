@@ -71,8 +71,9 @@ execute_process(COMMAND "${CMAKE_CXX_COMPILER}" ${compiler_flags} -print-file-na
                 OUTPUT_VARIABLE cxx_library OUTPUT_STRIP_TRAILING_WHITESPACE)
 file(REAL_PATH "${cxx_library}" cxx_library)
 cmake_path(GET cxx_library FILENAME cxx_name)
+install(FILES "${cxx_library}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/troupe"
+        COMPONENT service EXCLUDE_FROM_ALL)
 install(CODE "set(folder \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/troupe\")
-              file(INSTALL \"${cxx_library}\" DESTINATION \"\${folder}\")
               execute_process(COMMAND \"${CMAKE_STRIP}\" \"\${folder}/${cxx_name}\"
                               COMMAND_ERROR_IS_FATAL ANY)
               file(CREATE_LINK ${cxx_name} \"\${folder}/libstdc++.so.6\" SYMBOLIC)"
