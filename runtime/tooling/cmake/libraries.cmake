@@ -3,6 +3,8 @@
 add_library(troupe_all INTERFACE)
 add_library(Troupe::troupe ALIAS troupe_all)
 set_target_properties(troupe_all PROPERTIES EXPORT_NAME troupe)
+# Otherwise a plugin would need the testing library on its server.
+target_link_options(troupe_all INTERFACE LINKER:--as-needed)
 install(TARGETS troupe_all EXPORT TroupeTargets)
 
 # Troupe::recipes: the client, and the request structs of every shipped recipe.

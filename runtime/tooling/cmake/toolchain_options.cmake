@@ -96,7 +96,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU"
    OR (PROJECT_IS_TOP_LEVEL AND NOT TROUPE_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize="))
   set(TROUPE_REQUIRE_SYMBOLS LINKER:-z,defs)
 endif()
-# Every linked library slows the start of a command. Debian's GCC omits the unused ones by default.
+# Every linked library slows the start of a command.
 if(PROJECT_IS_TOP_LEVEL AND NOT TROUPE_SANITIZE)
   add_link_options(LINKER:--as-needed)
 endif()
