@@ -194,8 +194,8 @@ class Debian12(unittest.TestCase):
         def loaded():
             with self.server():
                 self.assertNotRegex(self.execute(TROUPE, "lock", "a", "--", "env"), "LD_|PRELOAD")
-                return self.execute(TROUPE, "lock", "a", "--", "sh", "-c",
-                                    "grep -F libstdc++ /proc/$PPID/maps")
+                maps = self.execute(TROUPE, "lock", "a", "--", "sh", "-c", "cat /proc/$PPID/maps")
+            return "\n".join(line for line in maps.splitlines() if "libstdc++" in line)
 
         self.assertIn(PREFIX, loaded())
         # No GCC is newer than the archive's, so the host gets a copy under a later version.
