@@ -107,7 +107,14 @@ set(CPACK_COMPONENT_DEVELOPMENT_SERVICE_GROUP development_files)
 
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_RELEASE 1)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+# CPack's strict permissions would make `triggers` executable, which Debian's policy forbids.
+set(control "${PROJECT_BINARY_DIR}/package_files/control")
+configure_file("${package_files}/triggers" "${control}/triggers" COPYONLY NO_SOURCE_PERMISSIONS)
+foreach(script preinst postinst prerm postrm python/postinst python/prerm)
+  configure_file("${package_files}/${script}" "${control}/${script}" COPYONLY
+                 FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
+                                  WORLD_READ WORLD_EXECUTE)
+endforeach()
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME troupe)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
@@ -128,12 +135,12 @@ set(CPACK_COMPONENT_SERVER_DESCRIPTION
  protocol and is composed from actors by a YAML file.")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
     triggers preinst postinst prerm postrm)
-list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND "${package_files}/")
+list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND "${control}/")
 
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_NAME libtroupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_CONTROL_EXTRA "${package_files}/triggers")
+set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_CONTROL_EXTRA "${control}/triggers")
 set(CPACK_DEBIAN_DEVELOPMENT_FILES_PACKAGE_DEPENDS
     "troupe (= ${PROJECT_VERSION}-1), libcaf-dev, libcapnp-dev, capnproto, pkg-config, nlohmann-json3-dev")
 # What the project of `troupe new-plugin` needs too.
@@ -148,8 +155,8 @@ set(CPACK_DEBIAN_PYTHON_PACKAGE_NAME python3-troupe)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_SECTION python)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_DEPENDS "python3:any (>= 3.10~)")
-set(CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_EXTRA "${package_files}/python/postinst"
-                                              "${package_files}/python/prerm")
+set(CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_EXTRA "${control}/python/postinst"
+                                              "${control}/python/prerm")
 set(CPACK_COMPONENT_PYTHON_DESCRIPTION
     "Python client of the Troupe coordination service\n\
  Znodes, watches, locks, queues, workers and the other recipes, over the HTTP\n\

@@ -143,8 +143,10 @@ def check_policy(development, python, server):
           f"the newest entry of the Debian changelog is for {version}")
     if not shutil.which("lintian"):
         skip("lintian is not installed")
-    run("lintian", "--fail-on", "error", "--suppress-tags", "uses-no-compression-for-data-tarball",
-        development, python, server)
+    # make_packages has turned the compression off.
+    uncompressed = "uses-no-compression-for-data-tarball,uses-no-compression-for-control-tarball"
+    run("lintian", "--fail-on", "error", "--suppress-tags", uncompressed, development, python,
+        server)
     print("ok: lintian reports no error", flush=True)
 
 
