@@ -87,7 +87,7 @@ make_arm64_root() {
   done
   mkdir -p "$1/opt"
   cp -a "$cxx" "$1/opt/gcc"
-  cp -a "$cxx"/lib/libstdc++.so.* "$1/usr/lib/aarch64-linux-gnu/"
+  cp -a "$cxx"/lib/{libstdc++.so.*,libatomic.so*} "$1/usr/lib/aarch64-linux-gnu/"
   printf '%s\n' "${libraries[*]}" >"$1/complete"
 }
 
