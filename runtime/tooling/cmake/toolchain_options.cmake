@@ -7,8 +7,9 @@ else()
 endif()
 if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS min_compiler_version)
   message(FATAL_ERROR "Troupe needs GCC 16 or clang 22, but ${CMAKE_CXX_COMPILER} has version "
-                      "${CMAKE_CXX_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and name a newer "
-                      "compiler in the environment variable CXX.")
+                      "${CMAKE_CXX_COMPILER_VERSION}. Name a newer compiler in the environment "
+                      "variable CXX, and configure an empty build directory instead of "
+                      "${CMAKE_BINARY_DIR}.")
 endif()
 
 # The installed headers stay C++20, so that plugins and applications can keep their standard.
