@@ -66,8 +66,11 @@ bool damage_history(testing::sim_disk& disk, prng& random, disk_damage how) {
   if (all.empty()) return false;
   const auto& one = all[random.below(all.size())];
   if (how == disk_damage::flipped_bits || one.size < sector) {
-    for (auto left = 1 + random.below(3); left > 0; --left)
-      disk.flip_bit(one.path, random.below(one.size), static_cast<unsigned>(random.below(8)));
+    for (auto left = 1 + random.below(3); left > 0; --left) {
+      // Compilers evaluate arguments in different orders, so each draw has its own statement.
+      const auto offset = random.below(one.size);
+      disk.flip_bit(one.path, offset, static_cast<unsigned>(random.below(8)));
+    }
     return true;
   }
   auto bytes = disk.content(one.path);

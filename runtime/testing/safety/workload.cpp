@@ -73,14 +73,19 @@ void busy_client::write_something() {
   case 8:
     multi();
     break;
-  case 9:
-    client.create("/d/n-", fresh_data(),
+  // Compilers evaluate arguments in different orders, so each draw has its own statement.
+  case 9: {
+    auto data = fresh_data();
+    client.create("/d/n-", std::move(data),
                   sim_client::sequential |
                       (random_.chance(1, 2) ? sim_client::ephemeral : sim_client::plain));
     break;
-  case 10:
-    client.create("/d/e" + std::to_string(random_.below(4)), fresh_data(), sim_client::ephemeral);
+  }
+  case 10: {
+    const auto ephemeral_path = "/d/e" + std::to_string(random_.below(4));
+    client.create(ephemeral_path, fresh_data(), sim_client::ephemeral);
     break;
+  }
   default:
     remove_old();
     break;
