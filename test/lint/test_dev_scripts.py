@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""How ./dev chooses packages, and how .ci/run counts."""
+"""How ./dev chooses packages and checks its tools, and how .ci/run counts."""
 
 import fcntl
 import os
@@ -139,6 +139,38 @@ class Packages(unittest.TestCase):
     def test_another_error_is_not_repeated(self):
         self.assertEqual(self.install("zones", code=1), ["update"])
         self.assertIn("apt-get update failed", self.messages)
+
+
+class Toolchain(unittest.TestCase):
+    """./dev with tools that report a version, and a dpkg-query that ends the installation."""
+
+    def build(self, gcc, cmake, **environment):
+        """Returns the messages of `./dev build`, and whether it has begun to install packages."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, command in {"g++": f"echo {gcc}", "cmake": f"echo cmake version {cmake}",
+                              "apt-get": "false", "dpkg-query": f"touch {folder}/asked; kill 0"
+                              }.items():
+            (folder / name).write_text(f"#!/bin/sh\n{command}\n")
+            (folder / name).chmod(0o755)
+        done = subprocess.run([ROOT / "dev", "build"], capture_output=True, text=True, check=False,
+                              env={"PATH": f"{folder}:/usr/bin:/bin", **environment},
+                              start_new_session=True)
+        self.assertNotEqual(done.returncode, 0)
+        return done.stderr, (folder / "asked").exists()
+
+    def test_old_tools_are_named_before_anything_is_installed(self):
+        messages, installs = self.build(gcc="12.2.0", cmake="3.25.1")
+        self.assertFalse(installs)
+        self.assertIn("g++ 16 or later, but the PATH has 12.2.0", messages)
+        self.assertIn("cmake 4.4 or later, but the PATH has 3.25.1", messages)
+        self.assertIn("./dev toolchain", messages)
+
+    def test_versions_compare_as_numbers(self):
+        self.assertEqual(self.build(gcc="16.1.0", cmake="4.10.0"), ("", True))
+        self.assertFalse(self.build(gcc="9.5.0", cmake="4.10.0")[1])
+
+    def test_another_compiler_is_left_to_cmake(self):
+        self.assertEqual(self.build(gcc="12.2.0", cmake="4.4.0", CXX="clang++-22"), ("", True))
 
 
 class ContinuousIntegration(unittest.TestCase):

@@ -95,7 +95,7 @@ make_arm64_root() {
 build_arm64_archive() {
   local output=$root/build/arm64/package
   has_apt || die "the archive for arm64 is made on Debian"
-  install_missing "${build_packages[@]}" "${cross_packages[@]}"
+  install_for_build "${cross_packages[@]}"
   make_arm64_root "$root/build/arm64-root"
   configure arm64
   build_preset arm64 installed_files

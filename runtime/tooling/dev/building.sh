@@ -2,12 +2,19 @@
 # Part of ./dev: configures and builds the presets.
 : "${root:?}" "${jobs:?}" "${huge_pages:?}" "${build_packages[@]:?}"
 
+# install_for_build [PACKAGE...]: installs the build's packages and these. apt cannot supply the
+# compiler or CMake, so it installs nothing while one of them is too old.
+install_for_build() {
+  local tools=(cmake)
+  [[ -n ${CXX:-} ]] || tools+=(g++)
+  require_tools "${tools[@]}"
+  install_missing "${build_packages[@]}" "$@"
+}
+
 # configure PRESET [CMAKE_OPTION...]
 configure() {
   local preset=$1 log=$root/build/$1.log
   shift
-  require_tools cmake
-  [[ -n ${CXX:-} ]] || require_tools g++
   # Without CI, the option keeps its value, because a change compiles everything again.
   # The presets with sanitizers would only repeat the warnings of these two.
   if [[ ${CI:-false} != false && ($preset == release || $preset == gcc) ]]; then
@@ -58,14 +65,14 @@ build_preset() {
 
 # build_program TARGET...: what a user of Troupe needs, and no test.
 build_program() {
-  install_missing "${build_packages[@]}"
+  install_for_build
   configure release
   build_preset release "$@"
 }
 
 # Builds what is installed, with full optimisation.
 build_installed_files() {
-  install_missing "${build_packages[@]}"
+  install_for_build
   configure release -DTROUPE_QUICK_BUILD=OFF
   build_preset release installed_files
 }
@@ -84,10 +91,10 @@ command_build() {
   [[ " $*" != *" -"* ]] || die "usage: ./dev build [release | dev | tsan | fuzz] [TARGET...]"
   targets=("$@")
   if [[ $preset == fuzz ]]; then
-    install_missing "${build_packages[@]}" "${fuzz_packages[@]:?}"
+    install_for_build "${fuzz_packages[@]:?}"
     configure fuzz
   else
-    install_missing "${build_packages[@]}" "${cpp_test_packages[@]:?}"
+    install_for_build "${cpp_test_packages[@]:?}"
     # Without apt, Troupe itself must build although the libraries of the tests may be missing.
     if has_apt || provides '<rapidcheck.h>'; then
       configure "$preset" -DTROUPE_TESTS=ON

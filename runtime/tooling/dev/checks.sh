@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Part of ./dev: the checks that are too slow for CI.
-: "${root:?}" "${with_harness:?}" "${build_packages[@]:?}" "${cpp_test_packages[@]:?}"
+: "${root:?}" "${with_harness:?}" "${cpp_test_packages[@]:?}"
 : "${test_packages[@]:?}" "${client_packages[@]:?}" "${fuzz_packages[@]:?}"
 
 # The command behind each check. `./dev COMMAND` works too.
@@ -63,7 +63,7 @@ command_release_check() { exec /usr/bin/python3 -B "$root/runtime/tooling/dev/re
 
 command_sanitize() {
   (($# <= 1)) || die "usage: ./dev check sanitizers [PATTERN]"
-  install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
+  install_for_build "${cpp_test_packages[@]}"
   if must "the release build" "$root/build/release.log" build_tests release cpp_tests &&
     must "the sanitizer build" "$root/build/sanitized-tests.log" \
       build_tests sanitized-tests cpp_tests; then
@@ -76,7 +76,7 @@ command_sanitize() {
 
 command_thread_test() {
   (($# <= 1)) || die "usage: ./dev check threads [PATTERN]"
-  install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
+  install_for_build "${cpp_test_packages[@]}"
   if must "the sanitizer build" "$root/build/tsan.log" \
     build_tests tsan unit_tests actor_tests pattern_tests io_thread_tests program_and_plugins; then
     # These kinds of unit tests use Troupe's real threads. Only a real worker has the thread that
@@ -99,7 +99,7 @@ command_io_thread_test() {
 
 command_gcc_test() {
   (($# <= 1)) || die "usage: ./dev check gcc [PATTERN]"
-  install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
+  install_for_build "${cpp_test_packages[@]}"
   if must "the GCC build" "$root/build/gcc.log" build_tests gcc all; then
     run_ctest gcc 30 -L '^(unit|simulation|fuzz)$' -LE '^long$' -R "${1:-.}"
   fi
@@ -115,7 +115,7 @@ command_subproject_test() {
 command_abandon_test() {
   local script=$root/test/clients/libraries/abandon_trial.py
   if [[ ${1:-} != -h && ${1:-} != --help ]]; then
-    install_missing "${build_packages[@]}" "${test_packages[@]}" "${client_packages[@]}"
+    install_for_build "${test_packages[@]}" "${client_packages[@]}"
     build_tests release program_and_plugins cpp_driver
   fi
   exec "${with_harness[@]}" "$script" "$@"
@@ -123,7 +123,7 @@ command_abandon_test() {
 
 command_soak() {
   (($# <= 1)) || die "usage: ./dev check seeds [PATTERN]"
-  install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
+  install_for_build "${cpp_test_packages[@]}"
   if must "the release build" "$root/build/release.log" build_tests release simulations; then
     run_ctest release/soak 10000 -R "${1:-.}"
   fi
@@ -162,7 +162,7 @@ command_fuzz() {
     shift
   fi
   seconds=${1:-$seconds}
-  install_missing "${build_packages[@]}" "${fuzz_packages[@]}"
+  install_for_build "${fuzz_packages[@]}"
   configure fuzz
   build_preset fuzz fuzz_programs
   for name in "${names[@]}"; do

@@ -78,7 +78,7 @@ run_linters() {
 prepare_tests() {
   local target=$1
   shift
-  install_missing "${build_packages[@]:?}" "${cpp_test_packages[@]:?}"
+  install_for_build "${cpp_test_packages[@]:?}"
   if has_apt && [[ -n $(unmet_entries "$@") ]]; then
     # Unlike a background job, both sides of a pipeline end at Ctrl-C, and sudo can prompt.
     # shellcheck disable=SC2260
@@ -92,7 +92,7 @@ prepare_tests() {
 select_tests() { /usr/bin/python3 -B "$root/runtime/tooling/dev/select_tests.py" "$root/build/release" "$@"; }
 
 configure_tests() {
-  install_missing "${build_packages[@]}" "${cpp_test_packages[@]}"
+  install_for_build "${cpp_test_packages[@]}"
   configure release -DTROUPE_TESTS=ON
 }
 
@@ -167,7 +167,7 @@ run_essential_tests() {
 # run side by side, each with --no-build.
 command_setup() {
   case $* in
-    '') install_missing "${build_packages[@]}" "${long_test_packages[@]:?}" ;;
+    '') install_missing "${build_packages[@]:?}" "${long_test_packages[@]:?}" ;;
     --ci) prepare_tests all "${integration_packages[@]:?}" "${lint_packages[@]:?}" ;;
     *) die "usage: ./dev setup [--ci]" ;;
   esac
