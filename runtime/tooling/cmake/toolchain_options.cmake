@@ -139,7 +139,10 @@ else()
 endif()
 
 # ccache needs these settings for precompiled headers. CCACHE_DISABLE=1 turns it off.
-find_program(TROUPE_CCACHE ccache)
+# A build folder searches only once, because a new launcher compiles everything again.
+if(NOT DEFINED TROUPE_CCACHE)
+  find_program(TROUPE_CCACHE ccache)
+endif()
 if(TROUPE_CCACHE AND PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
                                   "${TROUPE_CCACHE}")

@@ -81,6 +81,18 @@ class Configure(unittest.TestCase):
         self.configure("--preset", "fuzz")
         self.assertIn("fuzz_zookeeper_files", self.products())
 
+    def test_a_later_ccache_compiles_nothing_again(self) -> None:
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        installed = [Path(path).resolve() for path in [shutil.which("ccache")] if path]
+        self.configure("-DTROUPE_CLIENT_ONLY=ON", f"-DCMAKE_PROGRAM_PATH={programs}",
+                       hidden=[path for path in installed if path.is_relative_to("/usr")])
+        commands = run("ninja", "-C", self.build, "-t", "commands")
+        (programs / "ccache").touch(0o755)
+        self.configure()
+        self.assertEqual(run("ninja", "-C", self.build, "-t", "commands"), commands)
+        self.configure("-UTROUPE_CCACHE")
+        self.assertIn(f"{programs}/ccache", run("ninja", "-C", self.build, "-t", "commands"))
+
     def test_a_wrong_selection_is_refused(self) -> None:
         for recipes, error in (("queue,locks", '"locks", which is not a recipe.* group, lock, '),
                                ("", "is empty"), ("lock;dns", "Add discovery, or remove dns")):
