@@ -22,6 +22,9 @@ namespace faults {
 class watchdog_link;
 }  // namespace faults
 
+// GCC takes the scoped enumerator `timer` for a shadow of the alias `sdk::timer`.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
 /// The numbers are stored and sent. The comments say what the handler's name is.
 enum class handler_kind : std::uint8_t {
   call = 0,      ///< The method.
@@ -31,6 +34,7 @@ enum class handler_kind : std::uint8_t {
   decision = 4,  ///< The name given to `recipe_actor::transact`, or `decision::name`.
   message = 5,   ///< Other code on a recipe's actor: "a timer", "its constructor" and so on.
 };
+#pragma GCC diagnostic pop
 
 /// The component whose handlers run. It does not change while a `handler_scope` refers to it.
 struct handler_owner {
