@@ -85,6 +85,7 @@ class Configure(unittest.TestCase):
         programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
         installed = [Path(path).resolve() for path in [shutil.which("ccache")] if path]
         self.configure("-DTROUPE_CLIENT_ONLY=ON", f"-DCMAKE_PROGRAM_PATH={programs}",
+                       "-DCMAKE_CXX_COMPILER_LAUNCHER=",  # ./dev gives its tests another launcher.
                        hidden=[path for path in installed if path.is_relative_to("/usr")])
         commands = run("ninja", "-C", self.build, "-t", "commands")
         (programs / "ccache").touch(0o755)
