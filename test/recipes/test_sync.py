@@ -330,6 +330,8 @@ class Kazoo(SyncCase):
 
 @unittest.skipUnless(curator_installed(), "libcurator-recipes-java or javac is not installed")
 class Curator(SyncCase):
+    # Curator creates a double barrier as a container, which the tests inspect after it is empty.
+    options = {"tree.reap_interval": "1h"}
 
     @classmethod
     def setUpClass(cls):
