@@ -150,9 +150,14 @@ endif()
 
 find_program(TROUPE_MOLD mold)
 find_program(TROUPE_LLD ld.lld)
+# Debian 13's mold cannot read a linker script that GCC 16 adds to every program.
+if(TROUPE_MOLD AND NOT CMAKE_CROSSCOMPILING)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=mold TROUPE_MOLD_WORKS)
+endif()
 if(CMAKE_CROSSCOMPILING)
   # The toolchain file chooses the linker.
-elseif(TROUPE_MOLD)
+elseif(TROUPE_MOLD_WORKS)
   set(CMAKE_LINKER_TYPE MOLD)
 elseif(TROUPE_LLD)
   set(CMAKE_LINKER_TYPE LLD)

@@ -94,6 +94,14 @@ class Configure(unittest.TestCase):
         self.configure("-UTROUPE_CCACHE")
         self.assertIn(f"{programs}/ccache", run("ninja", "-C", self.build, "-t", "commands"))
 
+    def test_a_mold_that_cannot_link_is_not_used(self) -> None:
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("mold", "ld.mold"):
+            (programs / name).symlink_to("/bin/false")
+        self.configure("-DTROUPE_CLIENT_ONLY=ON", f"-DCMAKE_PROGRAM_PATH={programs}",
+                       f"-DCMAKE_CXX_FLAGS=-B{programs}")
+        self.assertNotIn("-fuse-ld=mold", run("ninja", "-C", self.build, "-t", "commands"))
+
     def test_a_wrong_selection_is_refused(self) -> None:
         for recipes, error in (("queue,locks", '"locks", which is not a recipe.* group, lock, '),
                                ("", "is empty"), ("lock;dns", "Add discovery, or remove dns")):
