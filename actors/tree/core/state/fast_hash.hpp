@@ -11,6 +11,10 @@
 // Makes the library read with memcpy. The default of version 0.8.3 breaks the aliasing rules, so
 // that inlined code can hash a number before the number is stored.
 #define XXH_FORCE_MEMORY_ACCESS 0
+#ifndef NDEBUG
+// At -Og, GCC rejects the library's forced inlining through function pointers.
+#define XXH_NO_INLINE_HINTS 1
+#endif
 #include <xxhash.h>
 
 namespace troupe::tree {
