@@ -161,4 +161,7 @@ elseif(TROUPE_MOLD_WORKS)
   set(CMAKE_LINKER_TYPE MOLD)
 elseif(TROUPE_LLD)
   set(CMAKE_LINKER_TYPE LLD)
+else()
+  # Some builds of GNU ld write an RPATH by default, which LD_LIBRARY_PATH cannot override.
+  add_link_options(LINKER:--enable-new-dtags)
 endif()
