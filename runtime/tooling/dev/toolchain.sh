@@ -64,6 +64,8 @@ install_toolchain() {
   say "setup: installing GCC, CMake and Node.js into $1$toolchain_prefix"
   install_from_conda "$1" gcc "gxx_impl_linux-$(uname -m | sed s/^x86_//)=${tool_versions[g++]}"
   install_from_conda "$1" tools "cmake=${tool_versions[cmake]}" "nodejs=${tool_versions[node]}"
+  # CMake searches its own prefix, and would build Troupe with the libraries that it finds there.
+  as_root rm -rf "$1$toolchain_prefix"/tools/{include,lib/cmake,lib/pkgconfig,lib/*.so,lib/*.a}
   register_gcc "$1"
   for program in cmake cpack ctest node npm; do
     as_root ln -sfn "$toolchain_prefix/tools/bin/$program" "$1/usr/local/bin/"
