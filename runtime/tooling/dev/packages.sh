@@ -37,7 +37,7 @@ cpp_test_packages=(catch2 librapidcheck-dev)
 quick_test_packages=("${cpp_test_packages[@]}" git libsasl2-modules)
 test_packages=(
   "${quick_test_packages[@]}" python3-{kazoo,pure-sasl,cryptography,yaml}
-  'clang-22|' curl groff-base iproute2 make openssl procps rclone strace
+  'clang-22|' curl groff-base iproute2 libfaketime make openssl procps rclone strace
 )
 java_packages=(
   default-jdk-headless libzookeeper-java libcurator-{recipes,discovery}-java
@@ -51,7 +51,7 @@ client_packages=(
   golang-go golang-github-samuel-go-zookeeper-dev
 )
 integration_packages=(
-  "${test_packages[@]}" "${client_packages[@]}" python3-pytest libfaketime
+  "${test_packages[@]}" "${client_packages[@]}" python3-pytest
   chromium chromium-driver python3-selenium bind9-dnsutils haproxy nginx prometheus unbound
   krb5-{user,kdc,admin-server} libsasl2-modules-gssapi-mit python3-kerberos tinyproxy-bin gunicorn
   postgresql postgresql-common python3-{django,psycopg2}
