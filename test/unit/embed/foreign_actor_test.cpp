@@ -136,7 +136,11 @@ TEST_CASE("embed: actors on CAF's own threads use the coordinator, and everythin
   application app;
   const scratch directory;
   embed::deployment troupe{app.system, server(directory.path)};
+#ifdef __SANITIZE_THREAD__
+  constexpr int actors = 16, writes = 30;  // Each message causes a slow, suppressed report.
+#else
   constexpr int actors = 16, writes = 200;
+#endif
   std::map<int, record> notes;
   std::atomic<int> left = actors;
   test::signal all_done;
