@@ -79,4 +79,28 @@ TEST_CASE("only a worker's own key takes its name from a session that lives", "[
   CHECK(f.state("stopped") == s::ready);
 }
 
+TEST_CASE("a worker's tasks are lost with its session, however soon it registers again", "[life]") {
+  const bool is_swept_first = GENERATE(true, false);
+  CAPTURE(is_swept_first);
+  begun f{{task("kept"), task("stopped")}};
+  f.worker("w", 7);
+  f.assign();
+  f.beat("kept", {"w", 1, 1});
+  f.beat("stopped", {"w", 1, 1});
+  f.tree.close({7});
+  if (is_swept_first) f.gone("w");
+  f.tree.open({8});
+  f.decide([](book& with) { register_worker(with, "w", "slots: 2", {8}); });
+  f.gone("w");
+  // A worker reports a stopped task as failed if it finds that task RUNNING.
+  CHECK(f.state("stopped") == s::lost);
+
+  CHECK(f.beat("kept", {"w", 1, 1}) == hearing::accepted);
+  f.decide([](book& with) { register_worker(with, "w", "slots: 3", {8}); });
+  f.pass(10'100);
+  f.tick();
+  CHECK(f.state("kept") == s::running);
+  CHECK(f.state("stopped") == s::ready);
+}
+
 }  // namespace scheduler_tests

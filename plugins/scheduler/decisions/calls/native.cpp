@@ -48,6 +48,7 @@ void register_worker(book& with, const std::string& worker, const std::string& r
     if (why && !has_share_of(with.tree(), with.paths(), "workers", most_workers, caller)) {
       refuse(error_code::quota_exceeded, *why);
     }
+    lose_running_tasks(with, worker);
     troupe::create_op op;
     op.path = path;
     op.data = troupe::blob{record};

@@ -215,6 +215,10 @@ void end_earlier_registration(book& with, const std::string& worker, std::string
   if (!facts || facts->stat.ephemeral_owner == session) return;
   if (takeover_hash_of(facts->data.view()) != takeover_hash) return;
   must(with.tree().remove(path, troupe::any_version), "remove", path);
+}
+
+void lose_running_tasks(book& with, const std::string& worker) {
+  if (with.holding(worker) == nullptr) return;
   // Further tasks stay as they are: the worker continues or fails them.
   constexpr std::size_t max_lost_tasks = 256;
   auto entries = with.tree().children(with.paths().inbox(worker));

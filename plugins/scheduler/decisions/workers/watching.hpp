@@ -46,6 +46,11 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most,
 void end_earlier_registration(book& with, const std::string& worker, std::string_view takeover_hash,
                               troupe::session_id session);
 
+/// Makes the RUNNING tasks of a worker's earlier registration LOST. A new registration needs this,
+/// because it can overtake `sweep`. The worker would then report each task that it has stopped as
+/// failed, and a loss would cost one of `max_attempts`.
+void lose_running_tasks(book& with, const std::string& worker);
+
 /// A worker is there, perhaps again: what it is given counts from now. Does nothing if it is not
 /// there, or nothing is to be done. What is wrong with its node, so that it is given nothing, as a
 /// sentence for the log.
