@@ -45,9 +45,10 @@ register_gcc() {
   # The package's own file gives every program a run path into the prefix.
   printf '*multilib:\n.:../lib:%s-linux-gnu ;\n\n' "$machine" | cat "$folder/builtin.specs" - |
     as_root install -m 644 /dev/stdin "$folder/specs"
-  # clang and clang-tidy would otherwise take the headers of Debian's GCC.
+  # clang and clang-tidy would otherwise take the headers of Debian's GCC. clang then also takes the
+  # prefix's linker, which finds the libraries that a shared library needs only with the sysroot.
   for program in /usr/local/bin /usr/lib/llvm-22/bin; do
-    echo "--gcc-install-dir=${folder#"$system"}" |
+    echo "--gcc-install-dir=${folder#"$system"} --sysroot=/" |
       as_root install -D -m 644 /dev/stdin "$system$program/$machine-pc-linux-gnu.cfg"
   done
   echo "$prefix/lib" | as_root install -m 644 /dev/stdin "$system/etc/ld.so.conf.d/00-gcc.conf"
