@@ -1,6 +1,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <optional>
@@ -117,7 +118,26 @@ std::string describe_held_lock(const std::string& path, lock_calls& calls) {
   return holders > 1 ? text + " and " + std::to_string(holders - 1) + " more" : text;
 }
 
+/// This is no error, because a command in the background gets the lock when its parent has ended.
+void warn_of_own_holder(const lock_wish& wish, lock_calls& calls, workplace& at) {
+  const char* const path = std::getenv("TROUPE_LOCK_PATH");
+  const char* const token = std::getenv("TROUPE_LOCK_TOKEN");
+  if (path == nullptr || token == nullptr || wish.path != path) return;
+  const auto listed = calls.call(locks::claims{wish.path});
+  if (!listed) return;
+  const bool is_blocked = std::ranges::any_of(listed->claims, [&](const auto& claim) {
+    return claim.holds && std::to_string(claim.token) == token &&
+           (wish.kind != "read" || claim.kind != locks::lock_kind::read);
+  });
+  if (!is_blocked) return;
+  at.err << "troupe: warning: the `troupe lock` that has started this command holds "
+         << harmless(wish.path)
+         << " until its own command ends; if that command waits for this one, remove the inner "
+            "`troupe lock`\n";
+}
+
 int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
+  warn_of_own_holder(wish, door, at);
   const client::lock_terms terms{wish.wait_s < 0 ? milliseconds{-1} : milliseconds_of(wish.wait_s),
                                  wish.owner, read_optional_value(wish.data, at.err)};
   const auto got = [&] {

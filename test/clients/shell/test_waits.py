@@ -80,6 +80,15 @@ class Waits(WaitCase):
         holder.stdin.close()
         self.assertEqual(waiter.communicate(timeout=DEADLINE_S)[0], "mine\n")
 
+    def test_a_lock_inside_itself_warns_without_a_terminal(self) -> None:
+        for outer, inner, code in (("own", "own", 3), ("own --kind read", "own --kind write", 3),
+                                   ("own --kind read", "own --kind read", 0), ("own", "other", 0)):
+            with self.subTest(outer=outer, inner=inner):
+                done = self.troupe("lock", *outer.split(), "--", servers.troupe_program(), "lock",
+                                   *inner.split(), "--max-wait", "2s", "--", "true", code=code)
+                self.assertEqual("the `troupe lock` that has started" in done.stderr, code != 0,
+                                 done.stderr)
+
     def test_an_interrupted_waiter_leaves_the_queue(self) -> None:
         self.hold("lock left")
         waiter = self.start("--timeout 30s lock left -- true")
