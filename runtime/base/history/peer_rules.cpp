@@ -104,7 +104,9 @@ history_verdict founder_conflict(const conflict_side& founder, const conflict_si
   const auto name = server_name(founder.server);
   auto advice = "Leave the data of " + server_name(member.server) + " as it is. ";
   if (founder.info.origin.kind == origin_kind::restored) {
-    advice += "To repair " + name + ", " + rejoin_advice(founder.server) + ".";
+    advice += "A restore begins a new ensemble, which only empty members can join. To undo the "
+              "restore, " +
+              rejoin_advice(founder.server) + ".";
   } else {
     advice += "If the ensemble of " + server_name(member.server) +
               " still serves, and the writes that only " + name + " has are not needed, " +

@@ -207,7 +207,8 @@ class Modes(unittest.TestCase):
         def mode():
             return json.loads(access.troupe("--json", "auth", "status").stdout)["mode"]
         self.assertEqual(mode(), "off")
-        self.assertIn("admin", access.troupe("auth", "enable", code=EXIT_REFUSED).stderr)
+        self.assertIn("`troupe role grant admins admin /`",
+                      access.troupe("auth", "enable", code=EXIT_REFUSED).stderr)
         self.assertEqual(access.troupe("auth", "enable", "--audit-only").stderr, "")
         self.assertEqual(mode(), "audit-only")
         access.troupe("create", "/open", token=ANONYMOUS)

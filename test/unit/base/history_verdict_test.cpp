@@ -177,6 +177,8 @@ std::vector<row> peer_rows() {
       {"founder_meets_ensemble", wait, members(restored, {peer(empty()), peer(old)}),
        "server 1 (this server) was restored at 1970-01-02T00:00:00Z from a backup of ensemble "
        "000000000000000a (zxid 0x7), but server 3 belongs to ensemble 000000000000000a"},
+      {"founder_meets_ensemble", wait, members(restored, {peer(empty()), peer(old)}),
+       "only empty members can join. To undo the restore, stop server 1"},
       {"founder_meets_ensemble", wait, members(restored, {gone, peer(old, contact::unreachable)}),
        "If server 3 is gone for good"},
       {"founder_meets_ensemble", wait, members(empty(), {peer(old), peer(restored)}),

@@ -297,7 +297,9 @@ result<record_change, write_result> plan_change(const access_policy& policy, con
   if (op.mode == access_mode::on && !policy.is_admin(caller)) {
     return invalid_argument("access control would lock out " + policy.describe(caller) +
                             "; log in as a user with the grant admin on /, or with an identity "
-                            "from the option admins of gateway.http");
+                            "from the option admins of gateway.http. To create such a user, run "
+                            "`troupe user add root`, `troupe role grant admins admin /`, "
+                            "`troupe user grant root admins` and `troupe token create root`");
   }
   return record_change{std::string{access_path}, to_record(op.mode)};
 }
