@@ -5,7 +5,7 @@ if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR AND NOT CMAKE_PROJECT_
     set(CMAKE_PROJECT_VERSION${part} 0)
   endforeach()
 endif()
-project(troupe VERSION 0.8.0 LANGUAGES CXX
+project(troupe VERSION 0.9.0 LANGUAGES CXX
         DESCRIPTION "A coordination service composed from actors")
 
 set(TROUPE_RECIPES all CACHE STRING "The recipes to build: all, none, or a list such as lock,queue")

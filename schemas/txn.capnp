@@ -30,6 +30,7 @@ enum MemberSupport {
   level6 @6;
   level7 @7;
   level8 @8;
+  level9 @9;
 }
 
 enum TxnKind {

@@ -41,11 +41,11 @@ sdk::option_spec downgrade_option() {
 sdk::option_spec max_level_option() {
   return sdk::option_spec::integer(
              "max_level",
-             "Holds the feature level during an upgrade: with 7, release 0.7.0 can still open the "
+             "Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the "
              "data and join. It does not lower a level that has been reached. Without this option, "
              "the level rises as soon as all members are upgraded.")
       .not_required()
-      .for_example("7")
+      .for_example("8")
       .between(static_cast<std::int64_t>(feature_level::v0_3),
                static_cast<std::int64_t>(program_level));
 }

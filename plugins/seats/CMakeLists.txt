@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 4.4)
 project(seats VERSION 0.1.0 LANGUAGES CXX)
 
 if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
-  find_package(Troupe 0.8 REQUIRED)
+  find_package(Troupe 0.9 REQUIRED)
   enable_testing()
 endif()
 find_package(nlohmann_json 3 REQUIRED)

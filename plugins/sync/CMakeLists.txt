@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 4.4)
-project(sync VERSION 0.8.0 LANGUAGES CXX)
+project(sync VERSION 0.9.0 LANGUAGES CXX)
 
 if(NOT COMMAND troupe_add_plugin) # otherwise this is Troupe's own tree
-  find_package(Troupe 0.8 REQUIRED)
+  find_package(Troupe 0.9 REQUIRED)
   find_package(nlohmann_json REQUIRED)
   enable_testing()
 endif()

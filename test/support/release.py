@@ -24,6 +24,7 @@ FROZEN_0_4 = FROZEN.with_name("release-0.4.0")
 FROZEN_0_5 = FROZEN.with_name("release-0.5.0")
 FROZEN_0_6 = FROZEN.with_name("release-0.6.0")
 FROZEN_0_7 = FROZEN.with_name("release-0.7.0")
+FROZEN_0_8 = FROZEN.with_name("release-0.8.0")
 STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
@@ -32,7 +33,7 @@ PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
 PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
 PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else None
 HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
-PROGRAM_LEVEL = 8  # The feature level of this tree.
+PROGRAM_LEVEL = 9  # The feature level of this tree.
 SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
 RUN_INDEX = re.compile(r"(?P<job>.*/tasks/triggers/[^/]+)/(started|failed|keys)(/[^/]+)?")
 Test = TypeVar("Test")

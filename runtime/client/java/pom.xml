@@ -4,7 +4,7 @@
 
   <groupId>troupe</groupId>
   <artifactId>troupe-client</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
   <name>Troupe client</name>
   <description>Client for the Troupe coordination service</description>
   <licenses>

@@ -21,10 +21,11 @@ enum class feature_level : std::uint8_t {
   v0_6 = 6,
   v0_7 = 7,
   v0_8 = 8,
+  v0_9 = 9,
 };
 
 /// The level of this program.
-inline constexpr feature_level program_level = feature_level::v0_8;
+inline constexpr feature_level program_level = feature_level::v0_9;
 
 /// The reason for which a member offers less than `program_level`.
 enum class level_limit : std::uint8_t { none, older_release, max_level, allow_downgrade };

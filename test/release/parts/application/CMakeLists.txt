@@ -6,7 +6,7 @@ if(TROUPE_SOURCES)
   set(TROUPE_RECIPES lock)
   add_subdirectory("${TROUPE_SOURCES}" troupe)
 elseif(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
-  find_package(Troupe 0.8 REQUIRED COMPONENTS ${PARTS})
+  find_package(Troupe 0.9 REQUIRED COMPONENTS ${PARTS})
 endif()
 
 add_executable(take_lock take_lock.cpp)
