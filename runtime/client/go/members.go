@@ -36,7 +36,9 @@ type route struct {
 
 func (m *members) configure(o Options, hasLogin bool) error {
 	for _, server := range strings.Split(o.Servers, ",") {
-		if server = strings.TrimSpace(server); !strings.Contains(server, "://") {
+		server = strings.TrimSpace(server)
+		hasScheme := strings.Contains(server, "://")
+		if !hasScheme {
 			if o.TLS != nil {
 				server = "https://" + server
 			} else {
@@ -52,9 +54,11 @@ func (m *members) configure(o Options, hasLogin bool) error {
 		if u.Scheme == "http" && o.TLS != nil {
 			return newError(ErrBadRequest, "the option TLS needs https:// instead of %s", u)
 		}
-		isLocal := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
-		if u.Scheme == "http" && hasLogin && !isLocal {
-			o.Logf("troupe: the credentials are sent to %s without TLS; use https://", u)
+		isLocal := strings.EqualFold(u.Hostname(), "localhost") || net.ParseIP(u.Hostname()).IsLoopback()
+		if u.Scheme == "http" && hasLogin && !isLocal && !hasScheme && !isTLSSwitchedOff() {
+			return newError(ErrBadRequest, "a token or password is not sent to %[1]s without TLS, "+
+				"because it could be read on the network; write https://%[1]s, or allow plain text "+
+				"with http://%[1]s or TROUPE_TLS=false", u.Host)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		m.urls, m.heard, m.abandon = append(m.urls, u.String()), append(m.heard, ctx), append(m.abandon, cancel)

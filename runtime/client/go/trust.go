@@ -8,10 +8,15 @@ import (
 	"strings"
 )
 
+func isTLSSwitchedOff() bool {
+	value := os.Getenv("TROUPE_TLS")
+	return value == "false" || value == "0"
+}
+
 // trustFromEnvironment gives config the CAs of TROUPE_TLS_CA, if it has none and a URL needs them.
 func trustFromEnvironment(config *tls.Config, urls []string) error {
-	file, enabled := os.Getenv("TROUPE_TLS_CA"), os.Getenv("TROUPE_TLS")
-	if config.RootCAs != nil || file == "" || enabled == "false" || enabled == "0" ||
+	file := os.Getenv("TROUPE_TLS_CA")
+	if config.RootCAs != nil || file == "" || isTLSSwitchedOff() ||
 		!strings.Contains(strings.Join(urls, ","), "https://") {
 		return nil
 	}

@@ -349,6 +349,16 @@ class Conformance(ScenarioCase):
         self.assertEqual(client.connect_securely(ca=self.cluster.foreign_ca).error(), "tls_error")
         client.connect_securely(ca="").result()
 
+    def test_a_token_needs_tls_or_a_stated_scheme(self):
+        def scenario(client):
+            # Linux connects this address to loopback, but the libraries do not know that.
+            address = f"0.0.0.0:{self.cluster.ports()[0]}"
+            refusal = client.connect([address], token=self.cluster.token).next("error")
+            self.assertIn(f"is not sent to {address} without TLS", refusal["message"])
+            client.connect([f"http://{address}"], token=self.cluster.token).result()
+
+        self.play(scenario)
+
     def test_revoked_token(self):
         access = self.cluster.access
         token = access.add_user("revoked", "read,write /")

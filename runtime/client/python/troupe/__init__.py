@@ -25,7 +25,6 @@ from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, JobFull, Lo
 from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._jobs import Job, Run
 from ._locks import HeldLock, Lock
-from ._login import CleartextTokenWarning
 from ._picker import Instance
 from ._queues import Message, Queue, QueueStats
 from ._services import Service
@@ -40,7 +39,7 @@ from ._worker import Task, Worker
 
 __all__ = [
     "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken",
-    "CleartextTokenWarning", "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
+    "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
     "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group",
     "GroupStats", "HeldLock", "Instance", "Job", "JobFull", "Latch", "Lock", "LockLost",
     "LockTimeout", "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed",

@@ -45,9 +45,10 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
     With `wait_for_server`, so does this function, instead of raising Unavailable after `timeout`.
 
     Behind a reverse proxy, an address may end in a path prefix. With any `tls_` argument, an
-    `http://` address is an error. Sending a token to another host without TLS gives a
-    CleartextTokenWarning. The server may grant another `session_timeout`. A write that may have
-    taken effect is retried for at most 120 s, the servers' default `retry_window`.
+    `http://` address is an error. A token or password goes to another host without TLS only if the
+    address begins with `http://`, or with TROUPE_TLS=false. The server may grant another
+    `session_timeout`. A write that may have taken effect is retried for at most 120 s, the servers'
+    default `retry_window`.
     """
     made = Client(servers, auth=auth, session_timeout=session_timeout, timeout=timeout, token=token,
                   tls_ca=tls_ca, tls_certificate=tls_certificate, tls_key=tls_key,

@@ -7,9 +7,7 @@ import re
 import urllib.parse
 from collections.abc import Sequence
 
-from ._core.arguments import warn
-from ._core.port import Member
-from ._tls import File
+from ._tls import File, is_switched_off
 
 MAX_TOKEN_FILE_BYTES = 4096
 
@@ -21,10 +19,6 @@ def token_variables() -> tuple[str | None, str | None]:
     """Returns the environment's token and token file. At most one of them is set."""
     token = os.environ.get("TROUPE_AUTH_TOKEN") or None
     return token, None if token else os.environ.get("TROUPE_AUTH_TOKEN_FILE") or None
-
-
-class CleartextTokenWarning(UserWarning):
-    """A token is sent to another machine without TLS."""
 
 
 def _bearer(token: str) -> str:
@@ -42,8 +36,8 @@ def _bearer_from(file: File) -> str:
         raise ValueError(f"the token file cannot be read: {error.strerror}") from None
 
 
-def _is_on_this_machine(member: Member) -> bool:
-    host = urllib.parse.urlsplit(member.url).hostname or ""
+def _is_on_this_machine(address: str) -> bool:
+    host = urllib.parse.urlsplit(f"//{address}").hostname or ""
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
@@ -62,7 +56,6 @@ class Login:
         if given == 0 and token_variables() not in map(foreign_tokens.get, addresses):
             token, token_file = token_variables()
         self._file = token_file
-        self._has_token = bool(token or token_file or (auth and auth[1].startswith("troupe_")))
         self.header: str | None = None
         if token is not None:
             self.header = _bearer(token)
@@ -72,12 +65,16 @@ class Login:
             user, password = auth
             self.header = "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
-    def warn_if_exposed(self, members: Sequence[Member]) -> None:
-        exposed = [member.url for member in members
-                   if not member.uses_tls and not _is_on_this_machine(member)]
-        if exposed and self._has_token:
-            warn(f"the token is sent to {', '.join(exposed)} without TLS, so it can be "
-                 "read on the network; use https://", CleartextTokenWarning)
+    def check_plain_text(self, urls: Sequence[str]) -> None:
+        """Refuses to send the login to another host, unless the user has chosen the scheme."""
+        if self.header is None or is_switched_off():
+            return
+        for address in map(str.strip, urls):
+            if "://" not in address and not _is_on_this_machine(address):
+                raise ValueError(
+                    f"a token or password is not sent to {address} without TLS, because it could "
+                    f"be read on the network; write https://{address}, or allow plain text with "
+                    f"http://{address} or TROUPE_TLS=false")
 
     def renew(self, rejected: str | None) -> bool:
         """Reads the token file again. Returns whether there is another header than `rejected`."""

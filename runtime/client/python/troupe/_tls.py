@@ -6,11 +6,15 @@ import ssl
 File = str | os.PathLike[str]
 
 
+def is_switched_off() -> bool:
+    return os.environ.get("TROUPE_TLS") in ("false", "0")
+
+
 def new_context(ca: File | None, certificate: File | None, key: File | None,
                 password: str | None) -> ssl.SSLContext:
     """Verifies servers and their host names, with `ca`, TROUPE_TLS_CA or the system's CAs."""
     origin = "tls_ca"
-    if ca is None and os.environ.get("TROUPE_TLS") not in ("false", "0"):
+    if ca is None and not is_switched_off():
         origin, ca = "TROUPE_TLS_CA", os.environ.get("TROUPE_TLS_CA") or None
     if certificate is None and (key is not None or password is not None):
         raise ValueError("tls_key and tls_password need tls_certificate")

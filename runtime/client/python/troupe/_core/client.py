@@ -39,7 +39,8 @@ def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | 
     context = new_context(*tls) if any(value is not None for value in tls) else None
     login = Login(auth, token, token_file, urls)
     transport = Transport(port, urls, login, timeout, context)
-    login.warn_if_exposed(transport.connections.members)
+    if context is None:
+        login.check_plain_text(urls)
     return transport, Limits(session_timeout, max_outage)
 
 

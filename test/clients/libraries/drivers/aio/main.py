@@ -65,6 +65,8 @@ class Command:
                       full=isinstance(error, troupe.JobFull),
                       started=[run.key for run in error.started],
                       in_doubt=[run.key for run in error.in_doubt])
+        except ValueError as error:
+            self.emit("error", code="bad_request", message=str(error))
         except asyncio.CancelledError:
             self.emit("done")
 

@@ -64,6 +64,8 @@ class Command:
                       full=isinstance(error, troupe.JobFull),
                       started=[run.key for run in error.started],
                       in_doubt=[run.key for run in error.in_doubt])
+        except ValueError as error:
+            self.emit("error", code="bad_request", message=str(error))
 
     def connect(self, servers, session_timeout_ms, timeout_ms, token, ca, **options):
         Command.client = troupe.connect(servers, session_timeout=session_timeout_ms / 1000,

@@ -84,10 +84,28 @@ public final class Options {
   /** Returns null for the JVM's default. Without a TLS option, https trusts TROUPE_TLS_CA. */
   SSLContext tlsFor(List<String> urls) {
     String file = System.getenv().getOrDefault("TROUPE_TLS_CA", "");
-    boolean applies = tls == null && !file.isEmpty()
-        && !System.getenv().getOrDefault("TROUPE_TLS", "").matches("false|0")
+    boolean applies = tls == null && !file.isEmpty() && !isTlsSwitchedOff()
         && urls.stream().anyMatch(url -> url.startsWith("https:"));
     return applies ? PemFiles.context(Path.of(file), null) : tls;
+  }
+
+  private static boolean isTlsSwitchedOff() {
+    return System.getenv().getOrDefault("TROUPE_TLS", "").matches("false|0");
+  }
+
+  /** Refuses to send a login to another host without TLS, unless the user has chosen that. */
+  void checkPlainText(String servers) {
+    if (tls != null || isTlsSwitchedOff()) return;
+    for (String entry : servers.split(",")) {
+      String server = entry.strip();
+      if (server.contains("://")
+          || server.matches("(?i)(localhost|127(\\.\\d+){3}|\\[::1])([:/].*)?")) {
+        continue;
+      }
+      throw new IllegalArgumentException(String.format("a token or password is not sent to %1$s "
+          + "without TLS, because it could be read on the network; write https://%1$s, or allow "
+          + "plain text with http://%1$s or TROUPE_TLS=false", server));
+    }
   }
 
   /** Returns the members' URLs without a final slash. */

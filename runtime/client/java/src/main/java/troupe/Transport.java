@@ -81,15 +81,10 @@ final class Transport {
     timeout = options.timeout;
     login = options.loginFor(urls);
     authorization = login.get();
+    if (authorization != null) options.checkPlainText(servers);
     members = new Members(urls, options.tlsFor(urls), threads,
         timeout.dividedBy(Math.min(urls.size(), MEMBERS_PER_TIMEOUT)));
     closed.listen(members::close);
-    for (String url : urls) {
-      if (authorization != null
-          && !url.matches("https:.*|http://(localhost|127[.\\d]+|\\[::1])([:/].*)?")) {
-        LOG.log(WARNING, "the credentials are sent to " + url + " without TLS; use https://");
-      }
-    }
   }
 
   static Thread daemon(String name, Runnable task) {
