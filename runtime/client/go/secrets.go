@@ -52,12 +52,33 @@ type mask [][]byte
 
 var wordGap = regexp.MustCompile(`[ \t\n]+`)
 
-// newMask hides each secret as it is, trimmed, and with single spaces, as `echo $SECRET` prints it.
+// Escaped line ends count too, because a JSON key file holds a whole PEM key in one string.
+var secretLineEnd = regexp.MustCompile(`[\r\n]|\\[rn]`)
+
+// A trivialLine reveals nothing: punctuation, PEM's armour, or a heading of YAML, JSON or INI.
+var trivialLine = regexp.MustCompile(`^([\x00-/:-@\[-\x60{-\x7f]*|-----(BEGIN|END) [^-]*-----` +
+	`|["\[]*[A-Za-z_ -]*(:|": [{\[])|\[["\[]*[A-Za-z_ -]*\])$`)
+
+const minSecretLineBytes = 6
+
+func secretLines(value string) (lines []string) {
+	for _, line := range secretLineEnd.Split(value, -1) {
+		line = strings.Trim(line, " \t,")
+		if len(line) >= minSecretLineBytes && !trivialLine.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// newMask hides each secret as it is, trimmed, with single spaces as `echo $SECRET` prints it, and
+// by lines.
 func newMask(secrets map[string]string) (m mask) {
 	seen := map[string]bool{"": true}
 	for _, value := range secrets {
 		trimmed := strings.Trim(value, " \t\n\r\v\f")
-		for _, form := range []string{value, trimmed, wordGap.ReplaceAllString(trimmed, " ")} {
+		words := wordGap.ReplaceAllString(trimmed, " ")
+		for _, form := range append(secretLines(value), value, trimmed, words) {
 			if !seen[form] {
 				seen[form], m = true, append(m, []byte(form))
 			}
@@ -110,6 +131,9 @@ func (s *maskedStream) feed(chunk []byte, isLast bool) (masked []byte) {
 	}
 	for s.held = append(s.held, chunk...); len(s.held) > 0; s.held = s.held[1:] {
 		for _, value := range s.mask {
+			if value[0] != s.held[0] {
+				continue
+			}
 			if !isLast && len(s.held) < len(value) && bytes.HasPrefix(value, s.held) {
 				return masked
 			}

@@ -170,6 +170,26 @@ class Workers(ScenarioCase):
 
         self.play(scenario)
 
+    def test_each_line_of_a_secret_is_masked(self):
+        hidden = ["MC4CAQAwBQYDK2Vw", "password: x", "größe", '["abcdef"]', "s3cret:"]
+        trivial = ["-----BEGIN PRIVATE KEY-----", "}", "false", "########", "- cluster:",
+                   '"web": {', "[default]"]
+
+        def scenario(client):
+            client.connect_securely().result()
+            folder = self.secrets_dir(KEY=",\r\n\t".join(hidden + trivial),
+                                      FILE=r'{"key": "A\nBCIEIJ+DYvh6\r\nB"}')
+            worker = client.work(secrets_dir=folder, secrets=["KEY", "FILE"])
+            run = client.start_run()
+            worker.next("task")
+            worker.log("".join(f"> {line}\n" for line in [*hidden, "BCIEIJ+DYvh6", *trivial]))
+            worker.finish(f"<{hidden[0]}>")
+            self.assertEqual(client.outcome(run), (1, "<***>"))
+            expected = "".join(f"> {line}\n" for line in ["***"] * (len(hidden) + 1) + trivial)
+            self.assertEqual(client.task_log(run, 1)[:len(expected)], expected)
+
+        self.play(scenario)
+
     def test_a_command_without_labels_waits_for_a_shell_worker(self):
         def scenario(client):
             client.connect_securely().result()

@@ -10,6 +10,12 @@ MASK = b"***"
 MASKED_NOTE = "masked a secret in the result"
 # With a zero byte for each secret, this finds one that is part of a word, or a whole line.
 _BEYOND_WORDS = re.compile(rb"[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$", re.MULTILINE)
+# Escaped line ends count too, because a JSON key file holds a whole PEM key in one string.
+_LINE_END = re.compile(r"[\r\n]|\\[rn]")
+_MIN_LINE_BYTES = 6
+# These lines reveal nothing: punctuation, PEM's armour, and headings of YAML, JSON and INI.
+_TRIVIAL_LINE = re.compile(r'[\0-/:-@\[-`{-\x7f]*|-----(BEGIN|END) [^-]*-----'
+                           r'|["\[]*[A-Za-z_ -]*(:|": [{\[])|\[["\[]*[A-Za-z_ -]*\]')
 
 
 class MissingSecret(Exception):
@@ -40,9 +46,12 @@ def read_secret(directory: Path | None, name: str) -> str:
 
 
 def _printed_forms(value: str) -> set[str]:
-    """The value as it is, trimmed, and with single spaces, as `echo $SECRET` prints it."""
+    """The value as it is, trimmed, with single spaces as `echo $SECRET` prints it, and by lines."""
     trimmed = value.strip(" \t\n\r\v\f")
-    return {value, trimmed, re.sub(r"[ \t\n]+", " ", trimmed)} - {""}
+    lines = {line for part in _LINE_END.split(value)
+             if len((line := part.strip(" \t,")).encode()) >= _MIN_LINE_BYTES
+             and not _TRIVIAL_LINE.fullmatch(line)}
+    return {value, trimmed, re.sub(r"[ \t\n]+", " ", trimmed), *lines} - {""}
 
 
 class Mask:

@@ -49,6 +49,7 @@ final class MaskedStream {
   private int longestValueAt(byte[] data, int position, boolean isLast) {
     int longest = 0;
     for (byte[] value : values) {
+      if (value[0] != data[position]) continue;
       int length = Math.min(value.length, data.length - position);
       if ((length == value.length || !isLast)
           && Arrays.equals(data, position, position + length, value, 0, length)) {

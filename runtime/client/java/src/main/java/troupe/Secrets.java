@@ -22,6 +22,13 @@ final class Secrets {
   /** With a zero for each secret, this finds one that is part of a word, or a whole line. */
   private static final Pattern BEYOND_WORDS =
       Pattern.compile("(?md)[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$");
+  /** Escaped line ends count too, because a JSON key file holds a whole PEM key in one string. */
+  private static final Pattern LINE_END = Pattern.compile("[\r\n]|\\\\[rn]");
+  private static final int MIN_LINE_BYTES = 6;
+  /** These lines reveal nothing: punctuation, PEM's armour, and headings of YAML, JSON and INI. */
+  private static final Pattern TRIVIAL_LINE = Pattern.compile("[\\p{ASCII}&&\\P{Alnum}]*"
+      + "|-----(BEGIN|END) [^-]*-----|[\"\\[]*[A-Za-z_ -]*(:|\": [{\\[])"
+      + "|\\[[\"\\[]*[A-Za-z_ -]*]");
 
   final Map<String, String> values;
   /** The texts to hide, longest first. None is empty. */
@@ -33,9 +40,14 @@ final class Secrets {
         .distinct().sorted(Comparator.comparing(String::length).reversed()).toList();
   }
 
-  /** The value as it is, trimmed, and with single spaces, as {@code echo $SECRET} prints it. */
+  /** The value as it is, trimmed, with single spaces as an unquoted echo has it, and by lines. */
   private static Stream<String> printedForms(String value) {
-    return Stream.of(value, value.trim(), value.trim().replaceAll("[ \t\n]+", " "));
+    var lines = LINE_END.splitAsStream(value)
+        .map(line -> line.replaceAll("^[ \t,]+|(?<![ \t,])[ \t,]+\\z", ""))
+        .filter(line -> line.getBytes(UTF_8).length >= MIN_LINE_BYTES)
+        .filter(TRIVIAL_LINE.asMatchPredicate().negate());
+    return Stream.concat(lines,
+        Stream.of(value, value.trim(), value.trim().replaceAll("[ \t\n]+", " ")));
   }
 
   /** The directory may be null. The message of an exception never contains a value. */
