@@ -151,6 +151,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(compat:stored_state compat/test_stored_state.py 120)
   troupe_process_test(compat:stored_histories compat/test_stored_histories.py 120)
   troupe_process_test(compat:stored_level_7 compat/test_stored_level_7.py 240)
+  troupe_process_test(compat:stored_levels compat/test_stored_levels.py 240)
   troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 360 BUSY
                       NEEDS example_plugins)
 endif()

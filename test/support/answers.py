@@ -33,7 +33,11 @@ def answer(server, request):
     if isinstance(request, str):
         output = server.run("--json", *shlex.split(request))
         return [json.loads(line) for line in output.splitlines()]
-    response = server.api.send(*request)
+    return http_answer(server.api, request)
+
+
+def http_answer(api, request):
+    response = api.send(*request)
     is_json = "json" in response.headers.get("Content-Type", "")
     return {"status": response.status,
             "headers": {name: response.headers[name] for name in ("Content-Type", "ETag")

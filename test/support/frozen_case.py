@@ -25,6 +25,23 @@ class FrozenCase(unittest.TestCase):
             with self.subTest(request):
                 self.assertEqual(comparable(answer(self.server, request), frozen, varying), frozen)
 
+    def finish_runs(self, job: str, count: int) -> list[str]:
+        """Returns the keys in the order in which a worker with one slot has got them."""
+        def assignments() -> list[dict[str, Any]]:
+            return list(worker.call("tasks", "poll", worker=job).ok().json["assignments"])
+
+        worker, keys = self.server.api.session(), []
+        worker.call("tasks", "register", worker=job, jobs=[job], features=["no-commands"]).ok()
+        for _ in range(count):
+            task, = wait_until(assignments, f"a task of {job}")
+            report = {key: task[key] for key in ("name", "attempt", "fence")}
+            keys.append(self.call("tasks", "describe_run", job=job,
+                                  run=task["run"])["summary"]["key"])
+            worker.call("tasks", "report", worker=job,
+                        reports=[report | {"state": "succeeded"}]).ok()
+        self.assertEqual(self.call("tasks", "list_runs", job=job, state="active")["runs"], [])
+        return keys
+
 
 class AdditionsCase(FrozenCase):
     """Opens the data directory `additions`, which has what its release has introduced."""
@@ -47,20 +64,3 @@ class AdditionsCase(FrozenCase):
 
     def exists(self, path: str) -> bool:
         return bool(self.server.api.get(f"/tree{path}").status != 404)
-
-    def finish_runs(self, job: str, count: int) -> list[str]:
-        """Returns the keys in the order in which a worker with one slot has got them."""
-        def assignments() -> list[dict[str, Any]]:
-            return list(worker.call("tasks", "poll", worker=job).ok().json["assignments"])
-
-        worker, keys = self.server.api.session(), []
-        worker.call("tasks", "register", worker=job, jobs=[job], features=["no-commands"]).ok()
-        for _ in range(count):
-            task, = wait_until(assignments, f"a task of {job}")
-            report = {key: task[key] for key in ("name", "attempt", "fence")}
-            keys.append(self.call("tasks", "describe_run", job=job,
-                                  run=task["run"])["summary"]["key"])
-            worker.call("tasks", "report", worker=job,
-                        reports=[report | {"state": "succeeded"}]).ok()
-        self.assertEqual(self.call("tasks", "list_runs", job=job, state="active")["runs"], [])
-        return keys

@@ -79,6 +79,14 @@ def expected_of(frozen, name):
     return json.loads((frozen / "expected" / f"{name}.json").read_text("utf-8"))
 
 
+def shifted_clock(folder: pathlib.Path, now: float) -> dict[str, str]:
+    """Returns the variables that start a program's wall clock at `now`."""
+    library = folder / "shifted_clock.so"
+    source = pathlib.Path(__file__).with_name("shifted_clock.c")
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    return {"LD_PRELOAD": str(library), "CLOCK_SHIFT_S": str(round(now - time.time()))}
+
+
 class Server(servers.Troupe):
     """`program` on free loopback ports. If `now` is given, its wall clock starts at that time."""
 
@@ -93,13 +101,7 @@ class Server(servers.Troupe):
         self._clients = []
         self._login = {}
         if now is not None:
-            self._shift_clock(now)
-
-    def _shift_clock(self, now):
-        library = self.folder / "shifted_clock.so"
-        source = pathlib.Path(__file__).with_name("shifted_clock.c")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
-        self.variables = {"LD_PRELOAD": library, "CLOCK_SHIFT_S": str(round(now - time.time()))}
+            self.variables = shifted_clock(self.folder, now)
 
     def fill_in(self, placeholder: str, path: pathlib.Path) -> None:
         """Uses a copy of the deployment file, with a path in place of the placeholder."""

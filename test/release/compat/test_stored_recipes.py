@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The current program opens the data of releases 0.2.0 to 0.7.0, and answers as they did."""
+"""The current program opens the data of releases 0.2.0 to 0.8.0, and answers as they did."""
 
 import json
 import shutil
@@ -11,8 +11,8 @@ from support.case import main
 from support.frozen_case import AdditionsCase, FrozenCase
 from support.old_runs import STORIES, player_of
 from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, FROZEN_0_6,
-                             FROZEN_0_7, Server, assert_same_tree, dump_tree, expected_of,
-                             frozen_since, report_task, task_counts)
+                             FROZEN_0_7, FROZEN_0_8, Server, assert_same_tree, dump_tree,
+                             expected_of, frozen_since, report_task, task_counts)
 from support.servers import troupe_program, wait_until
 from support.webhooks import Receiver
 
@@ -347,6 +347,12 @@ class Release070(Release050):
     """The same work at feature level 7. test_stored_level_7.py has that release's additions."""
 
     frozen = FROZEN_0_7
+
+
+class Release080(Release050):
+    """The same work at feature level 8. test_stored_levels.py has that release's other data."""
+
+    frozen = FROZEN_0_8
 
 
 class Comparison(unittest.TestCase):
