@@ -44,6 +44,7 @@ PARTS = {
     "disaster": Part(("check", "disaster")),
     "chart-objects": Part(("check", "chart-objects")),
     "chart": Part(("check", "chart")),
+    "upgrade-0.8.0": Part(("check", "upgrade", "0.8.0")),
     "upgrade-0.7.0": Part(("check", "upgrade", "0.7.0")),
     "upgrade-0.6.0": Part(("check", "upgrade", "0.6.0")),
     "upgrade-0.5.0": Part(("check", "upgrade", "0.5.0")),

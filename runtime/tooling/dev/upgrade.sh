@@ -5,9 +5,9 @@
 # The releases for `./dev check upgrade` and `./dev bench --against`, and the default of the former.
 declare -A release_commits=(
   [0.1.0]=83662f8 [0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f [0.5.0]=34f78051
-  [0.6.0]=f2ef1044 [0.7.0]=c2ac4d753
+  [0.6.0]=f2ef1044 [0.7.0]=c2ac4d753 [0.8.0]=611a61af1
 )
-previous_release=0.7.0
+previous_release=0.8.0
 
 require_commit() {
   git -C "$root" cat-file -e "$1^{commit}" ||
@@ -17,13 +17,14 @@ require_commit() {
 # install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
 # continues at the next call, because the extracted files have the time of the commit.
 install_release() {
-  local commit=$1 prefix=$2 source=$2.source
+  local commit=$1 prefix=$2 source=$2.source search_path=$PATH
   require_commit "$commit"
   say "dev: building release commit $commit once, into $prefix"
   mkdir -p "$source"
   git -C "$root" archive "$commit" | tar -x -C "$source"
-  # Earlier releases are written for Debian's own compilers.
-  CI=false PATH=/usr/bin:$PATH "$source/dev" install "$source/build/prefix"
+  # Releases before 0.8.0 have no toolchain of their own, and need Debian's compilers.
+  [[ -f $source/runtime/tooling/dev/toolchain.sh ]] || search_path=/usr/bin:$PATH
+  CI=false PATH=$search_path "$source/dev" install "$source/build/prefix"
   mv -T "$source/build/prefix" "$prefix"
   rm -rf "$source"
 }

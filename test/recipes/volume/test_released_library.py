@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Python libraries of releases 0.6.0 and 0.7.0 use a job with a backlog."""
+"""The Python libraries of releases 0.6.0 to 0.8.0 use a job with a backlog."""
 
 import pathlib
 import subprocess
@@ -13,7 +13,7 @@ from support.python_package import troupe
 from support.secure import environment
 from support.servers import ROOT
 
-COMMITS = {"0.6.0": "f2ef1044", "0.7.0": "c2ac4d753"}
+COMMITS = {"0.6.0": "f2ef1044", "0.7.0": "c2ac4d753", "0.8.0": "611a61af1"}
 
 
 class ReleasedLibrary(unittest.TestCase):
@@ -23,6 +23,9 @@ class ReleasedLibrary(unittest.TestCase):
 
     def test_0_7_also_defines_a_job_and_retries_later(self) -> None:
         self.run_user("0.7.0")
+
+    def test_0_8_does_the_same(self) -> None:
+        self.run_user("0.8.0")
 
     def run_user(self, release: str) -> None:
         library = self.enterContext(tempfile.TemporaryDirectory())

@@ -5,7 +5,7 @@ import tomllib
 from dataclasses import dataclass
 
 FILE = pathlib.Path(__file__).with_suffix(".toml")
-KINDS = ("corrected", "wording", "added")
+KINDS = ("corrected", "changed", "wording", "added")
 
 
 @dataclass(frozen=True)
