@@ -40,6 +40,8 @@ struct RecipeCall {
   # The ensemble's elapsed time in microseconds when the sender received the call. 0: not stated.
   arrival @15 :UInt64;
   cancelled @16 :Bool;           # The sender repeats a cancelled call, and `cancel` follows.
+  # The client has loopback privileges at the sender. The leader demands it from feature level 9 on.
+  privileged @17 :Bool;
 }
 
 struct RecipeCaller {
@@ -71,4 +73,5 @@ struct RecipeAnswer {
   object @11 :Text;              # For the audit log: the path of the call's queue, job or the like.
   resultGone @12 :Bool;          # The call is a retry whose first result is no longer stored.
   afterLookup @13 :Bool;         # The recipe has found no retry record of the refused call.
+  needsAdmin @14 :Bool;          # For the audit log: the call has required the grant `admin`.
 }

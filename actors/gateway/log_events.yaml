@@ -18,9 +18,6 @@ sections:
     connection_refused:
       meaning: A connection exceeded the named [limit](limits.md).
       action: Raise it, or find the client.
-    local_admin_unknown:
-      meaning: The machine has no user with the name `user` from `local_admins`. The gateway ignores that entry.
-      action: Correct the name, or write the user's id.
     read_too_large:
       meaning: A multi-read or a list of children has exceeded its [limit](limits.md#data), and the client has got SYSTEMERROR.
       action: Make the client read less at once. For ClickHouse's multi-reads, you can also raise `clients.max_held_bytes`.
@@ -32,6 +29,9 @@ sections:
       action: See [no leader](../operate/troubleshooting.md#no-leader).
     rpc_link_end:
       meaning: Closing a native connection raised the exception in `reason`.
+    socket_owner_unknown:
+      meaning: The kernel did not tell the server which user owns a loopback connection, so that client has no [privileges](access.md#privileges-without-access-control).
+      action: Allow netlink sockets for the server, or log in as an administrator.
     waiting_refused:
       meaning: >-
         All [waiting slots](../use/http-api.md#limits) of the HTTP port are taken, and a watch or call of `client` was

@@ -41,7 +41,8 @@ const char* backup_denial(const acl& root, const role::backup::open& request) {
     return "a backup needs all permissions on /, because it contains every znode";
   return "a backup bypasses ACLs, and you are neither an administrator nor a trusted local "
          "client; add your identity to the option admins of gateway.http, or run "
-         "`troupe backup save` on the server's machine against a loopback address";
+         "`troupe backup save` on the server's machine against a loopback address, as root, as "
+         "the server's user or as a user in node.local_admins";
 }
 
 }  // namespace

@@ -45,20 +45,15 @@ void backup_record::route() {
   }
   host.send(role::backup::request{role::backup::client{gateway_.self}, new_token(),
                                   identity.address(), request_.caller.digest,
-                                  request_.caller.verified, trusts_loopback()});
+                                  request_.caller.verified, is_local_admin()});
   enter(request_state::awaiting_backup, backup_reply_timeout);
 }
 
 /// A port without the API counts as one for monitoring, which may be behind a local proxy. As in
 /// the API, a foreign web page must not use the address of a local browser.
-bool backup_record::trusts_loopback() const {
-  if (!gateway_.api) return false;
-  try {
-    check_origin(request_, gateway_.api->settings.allowed_hosts);
-    return true;
-  } catch (const api_error&) {
-    return false;
-  }
+bool backup_record::is_local_admin() const {
+  return gateway_.api != nullptr && !gateway_.access.guard_origin(request_) &&
+         connection_.identity.has_loopback_privileges();
 }
 
 void backup_record::on_backup(role::backup::reply& reply) {

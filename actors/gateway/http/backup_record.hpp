@@ -31,7 +31,7 @@ private:
   void on_timeout() override;
   [[nodiscard]] bool is_backup() const noexcept override { return true; }
 
-  [[nodiscard]] bool trusts_loopback() const;
+  [[nodiscard]] bool is_local_admin() const;
   void refuse(error_code code, std::string reason);
   void begin_download(std::shared_ptr<const role::backup::file> opened);
   void request_chunk();

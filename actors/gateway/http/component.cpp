@@ -53,8 +53,9 @@ std::vector<option_spec> options() {
                                   "write znodes and call recipes. It needs a gateway.rpc.")
           .by_default(false),
       option_spec::list("allowed_hosts",
-                        "Host names, without ports, by which clients may reach the API; \"*\" "
-                        "allows all. IP addresses and localhost are always allowed.")
+                        "Host names, without ports, by which clients may reach every route but "
+                        "/health and /metrics; \"*\" allows all. IP addresses and localhost are "
+                        "always allowed.")
           .by_default(std::vector<std::string>{}),
       option_spec::text("public_url",
                         "The URL at which a proxy serves this port. Pages of its origin may use "

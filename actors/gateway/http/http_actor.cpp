@@ -35,21 +35,13 @@ std::size_t max_held_bytes_of(const sdk::option_values& options, sdk::disk& disk
   return memory ? std::clamp(*memory / 8, min_default, max_default) : max_default;
 }
 
-std::optional<public_url> public_url_of(const sdk::option_values& options) {
-  return options.has("public_url") ? public_url::parse(options.text("public_url")) : std::nullopt;
-}
-
 std::optional<api_settings> api_settings_of(const sdk::option_values& options, sdk::disk& disk) {
   if (!options.boolean("api")) return std::nullopt;
-  const auto proxy = public_url_of(options);
-  auto hosts = options.list("allowed_hosts");
-  if (proxy) hosts.push_back(proxy->host);
   // A quarter of the connections stays free for keepalives, releases and health checks.
   return api_settings{{options.bytes("max_body_bytes"), options.bytes("max_data_bytes")},
-                      std::move(hosts),
                       static_cast<std::size_t>(options.integer("max_connections")) * 3 / 4,
                       max_held_bytes_of(options, disk),
-                      proxy.value_or(public_url{})};
+                      public_url_of(options).value_or(public_url{})};
 }
 
 }  // namespace
@@ -60,6 +52,7 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       broadcast_(context.wire<role::broadcast::actor>("broadcast")),
       admin_(context.wire<role::admin::actor>("admin")),
       recipes_(context.wire<role::recipe::host>("recipes")), overview_(context.overview),
+      local_admins_(context.deployment.admins),
       ports_(context.ports), component_(context.name), address_(context.options.address("listen")),
       most_clients_(static_cast<std::size_t>(context.options.integer("max_connections"))),
       request_timeout_(context.options.duration("request_timeout")),
@@ -67,8 +60,8 @@ http_actor::http_actor(caf::actor_config& config, sdk::reactor_unit& home,
       most_entries_(static_cast<std::size_t>(context.options.integer("max_list_entries"))),
       file_limit_(sdk::file_limit()), proxy_(public_url_of(context.options)),
       api_settings_(api_settings_of(context.options, ports_.disk)),
-      audit_(sdk::gateway_auditor::create(context)), access_(context.options, audit_),
-      usage_(context, "http"),
+      audit_(sdk::gateway_auditor::create(context)),
+      access_(context.options, audit_, local_admins_), usage_(context, "http"),
       listener_(context, {.protocol = "http",
                           .where = address_,
                           .handshake_timeout = request_timeout_,
@@ -130,7 +123,6 @@ caf::behavior http_actor::make_behavior() {
       },
       [this](const sdk::reconfigure& m) { take_options(m.options); },
       [this](const role::reload::mount_removed& m) { api_->recipes.remove(m.component); },
-      [this](const local_admins_resolved& m) { take_local_admins(m.users); },
       [this](const listening_failed& m) { fail(m.reason); },
       [this](const role::component::start&) { start(); },
       [this](const role::component::stop&) { stop(); },
@@ -138,7 +130,6 @@ caf::behavior http_actor::make_behavior() {
 }
 
 void http_actor::on_exit() {
-  alive_.reset();
   stop_timer_.reset();
   quorum_probe_.stop();
   listener_.stop();
@@ -193,47 +184,16 @@ void http_actor::start() {
     role::reload::actor{overview_.pointer()}.send(
         role::reload::subscribe{number_, self<role::reload::listener>()});
   }
-  awaits_admins_ = !access_.local_admins().empty();
-  resolve_local_admins();
-  if (!policy_source) return listen_if_prepared();
+  if (!policy_source) return listen();
   awaits_policy_ = true;
   policy_source.send(role::access::follow{number_, self<role::access::follower>()});
-}
-
-void http_actor::listen_if_prepared() {
-  if (!awaits_policy_ && !awaits_admins_ && !stopping_) listen();
-}
-
-void http_actor::resolve_local_admins() {
-  if (access_.local_admins().empty()) return;
-  if (!lookup_lane_) lookup_lane_ = ports_.workers.new_lane("user_names", sdk::priority::normal);
-  const auto users = std::make_shared<local_user_ids>(access_.local_admins());
-  ports_.workers.run(
-      *lookup_lane_, [users] { resolve_local_users(*users); },
-      [this, users, alive = std::weak_ptr{alive_}] {
-        if (alive.expired()) return;
-        self<handle<local_admins_resolved>>().send(local_admins_resolved{*users});
-      });
-}
-
-/// An unknown name does not close the port, which also serves the health checks.
-void http_actor::take_local_admins(const local_user_ids& users) {
-  for (const auto& [name, id] : users) {
-    if (id) continue;
-    sdk::log::warning("local_admin_unknown",
-                      {{"user", name},
-                       {"do", "correct the name in local_admins of gateway.http, or write the "
-                              "user's id"}});
-  }
-  access_.set_user_ids(users);
-  if (std::exchange(awaits_admins_, false)) listen_if_prepared();
 }
 
 /// The native gateway ends watches and waiting calls. Only a backup passes it by.
 void http_actor::take_policy(role::access::changed& message) {
   const gateways::access_change change{access_.state().policy, message.policy};
   access_.use(std::move(message));
-  if (std::exchange(awaits_policy_, false)) listen_if_prepared();
+  if (std::exchange(awaits_policy_, false) && !stopping_) listen();
   if (!change.is_restrictive()) return;
   for (const auto& [number, client] : clients_) {
     const auto caller = client->backup_caller();
@@ -243,17 +203,14 @@ void http_actor::take_policy(role::access::changed& message) {
 }
 
 void http_actor::take_options(const sdk::option_values& options) {
-  access_control changed{options, audit_};
+  access_control changed{options, audit_, local_admins_};
   if (changed.admins() != access_.admins())
     role::api::host{recipes_.pointer()}.send(role::api::set_admins{changed.admins()});
   // The file was valid a moment ago. Keeping the old tokens could keep a revoked one.
   if (auto error = changed.load_tokens(ports_.disk, sdk::examined_file(options, "tokens_file")))
     return fail(std::move(error->message));
   changed.use(access_.state());
-  // A removed name loses its rights now, and a new one gains them after its lookup.
-  changed.set_user_ids(access_.local_admins());
   access_ = std::move(changed);
-  resolve_local_admins();
   // A watch, a waiting call or a backup must not outlive its token.
   std::erase_if(clients_, [](const auto& one) { return one.second->uses_withdrawn_token(); });
   most_clients_ = static_cast<std::size_t>(options.integer("max_connections"));

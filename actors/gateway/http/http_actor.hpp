@@ -31,11 +31,6 @@ struct listening_failed {
   std::string reason;
 };
 
-/// To itself: a worker has looked up the names in `local_admins`.
-struct local_admins_resolved {
-  local_user_ids users;
-};
-
 /// Serves HTTP on one address.
 class http_actor final : public sdk::pinned_actor {
 public:
@@ -52,9 +47,6 @@ private:
   void stop();
   void take_options(const sdk::option_values& options);
   void take_policy(role::access::changed& message);
-  void resolve_local_admins();
-  void take_local_admins(const local_user_ids& users);
-  void listen_if_prepared();
   void finish_if_silent();
   void listen();
   void log_console_address() const;
@@ -74,10 +66,7 @@ private:
   const role::recipe::host recipes_;
   const role::overview::actor overview_;
   bool awaits_policy_ = false;  ///< The port opens when the first policy has arrived.
-  bool awaits_admins_ = false;  ///< It also waits for the first lookup of `local_admins`.
-  std::optional<std::uint32_t> lookup_lane_;
-  /// A lookup that ends after the actor's exit finds this expired.
-  std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
+  const std::shared_ptr<const local_admins> local_admins_;
   sdk::ports& ports_;
   const std::string component_;
   const sdk::address address_;
@@ -111,4 +100,3 @@ private:
 }  // namespace troupe::http
 
 TROUPE_MESSAGE(troupe::http::listening_failed)
-TROUPE_MESSAGE(troupe::http::local_admins_resolved)

@@ -46,4 +46,8 @@ std::optional<public_url> public_url::parse(const std::string& text) {
   return std::nullopt;
 }
 
+std::optional<public_url> public_url_of(const sdk::option_values& options) {
+  return options.has("public_url") ? public_url::parse(options.text("public_url")) : std::nullopt;
+}
+
 }  // namespace troupe::http

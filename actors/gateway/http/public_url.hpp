@@ -4,6 +4,8 @@
 #include <optional>
 #include <string>
 
+#include <troupe/sdk/options.hpp>
+
 namespace troupe::http {
 
 struct public_url {
@@ -16,5 +18,8 @@ struct public_url {
   /// Returns nothing unless `text` is an http or https URL without a user, query or fragment.
   [[nodiscard]] static std::optional<public_url> parse(const std::string& text);
 };
+
+/// Returns the option `public_url` of `gateway.http`, or nothing if it is not set.
+[[nodiscard]] std::optional<public_url> public_url_of(const sdk::option_values& options);
 
 }  // namespace troupe::http

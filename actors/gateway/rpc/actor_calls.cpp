@@ -43,6 +43,7 @@ void start_embedded_call(call_router& router, role::recipe::invoke& message) {
     refusal.about = {message.mount, most_recipe_bytes, size};
     return call.from.send(std::move(refusal));
   }
+  call.is_privileged = true;
   const auto origin = embedded_origin(call.from, call.number);
   auto sink = std::make_unique<actor_sink>(std::move(call.from), call.number);
   router.start(origin, std::move(message.mount), {}, std::move(call), std::move(sink));

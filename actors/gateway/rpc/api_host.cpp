@@ -330,7 +330,7 @@ void api_host::execute(pending& request, session_id session) {
     return submit(request, {}, {write_op{to_operation(ask->request)}, {}, 0});
   if (const auto* manage = std::get_if<role::api::manage_sessions>(&action)) {
     return admin_.execute(
-        *manage, request.ticket.caller(),
+        *manage, request.ticket.caller(), request.request.is_local_admin,
         [this, key = request.request.key](reply&& made) { finish(key, std::move(made)); });
   }
   if (std::holds_alternative<role::api::list_mounts>(action)) {
@@ -345,7 +345,8 @@ void api_host::execute(pending& request, session_id session) {
 void api_host::submit(const pending& request, session_id session, operation&& op) {
   const auto required =
       request.state == stage::accompanying ? request.request.session->session : session_id{};
-  const auto member = desk_.join(api_link, request.ticket.caller(), session, required);
+  const auto member = desk_.join(api_link, request.ticket.caller(), session, required,
+                                 request.request.is_local_admin);
   std::vector<operation> batch;
   batch.push_back(std::move(op));
   desk_.submit(member, std::move(batch), std::make_unique<on_outcome>(*this, request.request.key));

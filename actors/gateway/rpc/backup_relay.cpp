@@ -53,10 +53,10 @@ void backup_relay::stop() {
   tree_.reset();
 }
 
-void backup_relay::open(identities caller, session_id session,
+void backup_relay::open(identities caller, bool is_local_admin, session_id session,
                         std::optional<history_request> history, callback done) {
   const auto* command = history ? "history" : "backup";
-  admit(caller, true, history,
+  admit(caller, is_local_admin, history,
         audited(audit_protocol::native, command, caller, session, std::move(done)));
 }
 
@@ -71,14 +71,13 @@ void backup_relay::on(role::backup::request& message) {
                       });
   if (!limits_.logins.admits(caller))
     return done({0, error_code::auth_failed, authentication_required});
-  admit(caller.current(), message.trusts_loopback, {}, std::move(done));
+  admit(caller.current(), message.is_local_admin, {}, std::move(done));
 }
 
-void backup_relay::admit(identities caller, bool trusts_loopback,
+void backup_relay::admit(identities caller, bool is_local_admin,
                          std::optional<history_request> history, callback done) {
   using gateways::admin_access;
-  const auto access =
-      desk_.policy().decide(gateways::admin_action::backup, caller, trusts_loopback);
+  const auto access = desk_.policy().decide(gateways::admin_action::backup, caller, is_local_admin);
   if (access == admin_access::denied)
     return done({0, error_code::no_auth, desk_.policy().denial("a backup", caller)});
   const auto required = gateways::requirement_of(access);

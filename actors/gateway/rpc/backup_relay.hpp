@@ -26,14 +26,14 @@ public:
   /// Fails the unanswered requests, and drops the handles.
   void stop();
 
-  void open(identities caller, session_id session, std::optional<history_request> history,
-            callback done) override;
+  void open(identities caller, bool is_local_admin, session_id session,
+            std::optional<history_request> history, callback done) override;
   void read(const role::backup::file& file, callback done) override;
   void on(role::backup::request& message);
   void on(role::backup::reply& message);
 
 private:
-  void admit(identities caller, bool trusts_loopback, std::optional<history_request> history,
+  void admit(identities caller, bool is_local_admin, std::optional<history_request> history,
              callback done);
   callback audited(audit_protocol protocol, const char* command, identities caller,
                    session_id session, callback done) const;

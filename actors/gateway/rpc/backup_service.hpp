@@ -14,8 +14,8 @@ public:
   using callback = std::function<void(role::backup::reply&&)>;
 
   /// Opens a new snapshot, or else the files of `history`.
-  virtual void open(identities caller, session_id session, std::optional<history_request> history,
-                    callback done) = 0;
+  virtual void open(identities caller, bool is_local_admin, session_id session,
+                    std::optional<history_request> history, callback done) = 0;
   virtual void read(const role::backup::file& file, callback done) = 0;
 
 protected:

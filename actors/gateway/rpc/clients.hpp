@@ -111,6 +111,7 @@ struct session_wish {
   /// Like `seen`, these expire the session if a restore has lost one. This server may be behind.
   std::vector<zxid> seen_elsewhere = {};
   bool wants_notice = false;  ///< As in `role::session::resume`.
+  bool is_local_admin = false;  ///< As in `admin_policy::decide`.
 };
 
 }  // namespace troupe::rpc

@@ -86,6 +86,7 @@ void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   client.opening = std::move(sink);
   client.watcher = std::move(wish.watcher);
   client.client_name = std::move(wish.client_name);
+  client.is_local_admin = wish.is_local_admin;
   client.resumes = static_cast<bool>(wish.resumes);
   if (client.resumes) {
     if (wish.seen != zxid{}) wish.seen_elsewhere.push_back(wish.seen);
@@ -269,8 +270,8 @@ void desk::start(member& from, slot&& expected, operation& op) {
     }
     // The leader decides, and refuses a caller that `requires_admin` excludes.
     if (auto* const access = std::get_if<access_op>(writes)) {
-      access->required =
-          gateways::requirement_of(policy_.decide(gateways::admin_action::undo, from.caller));
+      access->required = gateways::requirement_of(
+          policy_.decide(gateways::admin_action::undo, from.caller, from.is_local_admin));
     }
     return write(from, std::move(expected), std::move(*writes), op.request_id);
   }
@@ -302,7 +303,8 @@ bool desk::may_list_sessions(const member& client) const {
 }
 
 bool desk::admit(const member& client, revert_op& revert) const {
-  const auto access = policy_.decide(gateways::admin_action::undo, client.caller);
+  const auto access =
+      policy_.decide(gateways::admin_action::undo, client.caller, client.is_local_admin);
   if (access != gateways::admin_access::denied) {
     revert.required = gateways::requirement_of(access);
     return true;

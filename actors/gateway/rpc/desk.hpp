@@ -74,8 +74,9 @@ public:
   /// may be zero, but does not hold it: the caller has verified the session.
   /// `required` is as in `write_request::required_session`.
   std::uint64_t join(std::uint64_t link, identities who, session_id session,
-                     session_id required = {}) {
+                     session_id required = {}, bool is_local_admin = false) {
     auto& client = members_.add(link, std::move(who), session);
+    client.is_local_admin = is_local_admin;
     client.require_session(required);
     return client.number;
   }

@@ -132,6 +132,7 @@ caf::behavior gateway_actor::make_behavior() {
       [this](role::api::set_admins& m) {
         tree_.send(role::tree::set_admins{m.admins});
         desk_.set_admins(std::move(m.admins));
+        links_.end_outdated();
       },
       [this](role::api::set_revoked_certificates& m) {
         tree_.send(role::tree::set_revoked_certificates{m.component, std::move(m.ids)});
@@ -252,6 +253,7 @@ void gateway_actor::take_options(const sdk::option_values& options) {
   limits_ = limits_of(options, ports_.disk, audit_);
   followers_.publish(limits_.logins, limits_.super_digest);
   links_.take_options(options);
+  links_.end_outdated();
 }
 
 void gateway_actor::take_output(role::tree::output& message) {
@@ -266,6 +268,7 @@ void gateway_actor::take_policy(role::tree::output& message) {
   followers_.publish(message.policy);
   const auto change = desk_.use_policy(message.policy);
   take_output(message);
+  links_.end_outdated();
   if (!change.is_restrictive()) return;
   api_.end_after(change);
   session_admin_.close_sessions_after(change);

@@ -17,6 +17,7 @@
 #include "actors/gateway/rpc/core/output_buffer.hpp"
 #include "actors/gateway/rpc/desk.hpp"
 #include "actors/gateway/rpc/limits.hpp"
+#include "actors/gateway/rpc/local_links.hpp"
 
 namespace troupe::rpc {
 
@@ -114,6 +115,7 @@ struct link_peer {
   std::string address;       ///< an identity
   std::string certificate_subject = {};  ///< Empty without a verified client certificate.
   std::vector<std::string> certificate_ids = {};
+  local_rights rights = local_rights::ordinary;
 };
 
 /// `board`, `limits` and `owner` outlive the link.

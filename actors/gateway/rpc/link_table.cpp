@@ -23,7 +23,8 @@ std::string address_with_port(const sdk::peer_name& peer) {
 
 link_table::link_table(const sdk::component_context& context, services gateway)
     : gateway_(std::move(gateway)), ports_(context.ports), component_(context.name),
-      file_limit_(sdk::file_limit()) {
+      file_limit_(sdk::file_limit()),
+      local_(context.deployment.admins, gateway_.sessions, gateway_.limits) {
   take_options(context.options);
 }
 
@@ -72,8 +73,12 @@ void link_table::add(sdk::accepted_connection incoming) {
   const auto number = next_number_++;
   const auto& peer = incoming.peer;
   ++per_address_[peer.address];
-  link_peer client{number, address_with_port(peer), peer.address, incoming.subject(),
-                   incoming.certificate_ids()};
+  link_peer client{number,
+                   address_with_port(peer),
+                   peer.address,
+                   incoming.subject(),
+                   incoming.certificate_ids(),
+                   local_.add(number, incoming, ports_.clock.now())};
   auto added = new_link(ports_, kj::mv(incoming.stream), std::move(client), gateway_.sessions,
                         gateway_.recipes, gateway_.limits, *this);
   link_changed(*added);
@@ -161,6 +166,7 @@ void link_table::tick(monotonic_time now, bool removes_all) {
     connection->tick(now);
     connection->report_traffic(gateway_.traffic, now);
   }
+  end_outdated();
   while (removes_all && !links_.empty())
     remove(*links_.begin()->second);
 }
@@ -172,7 +178,13 @@ void link_table::end(std::uint64_t number, std::string reason, bool warn) {
     found->second->end(std::move(reason), warn);
 }
 
+void link_table::end_outdated() {
+  for (const auto number : local_.take_outdated())
+    end(number, "the privileges of this loopback connection have changed; reconnect", false);
+}
+
 void link_table::remove(link& gone) {
+  local_.remove(gone.number());
   // The link stays marked, so that its destructor cannot put it back into `changed_`.
   if (std::exchange(gone.marked, true)) std::erase(changed_, &gone);
   const auto found = links_.find(gone.number());

@@ -51,6 +51,8 @@ public:
   /// Does nothing if the link is gone.
   void end(std::uint64_t number, std::string reason, bool warn);
   void clear() { links_.clear(); }
+  /// Ends the loopback links whose privileges have changed, so that their clients reconnect.
+  void end_outdated();
 
   /// The link takes part in the next turn.
   void link_changed(link& changed) override;
@@ -109,6 +111,7 @@ private:
   std::vector<sdk::joint_write> writes_;
   std::vector<link*> writers_;  ///< The link of each element of `writes_`.
   absl::flat_hash_map<std::string, std::size_t> per_address_;
+  local_links local_;
   link_map links_;
 };
 

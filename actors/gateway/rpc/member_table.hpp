@@ -57,7 +57,8 @@ struct session_member : gateways::session_client {
   std::string client_name;
   bool resumes = false;
   bool counted = false;
-  std::vector<event> events;  ///< Not sent yet.
+  bool is_local_admin = false;  ///< As in `admin_policy::decide`.
+  std::vector<event> events;    ///< Not sent yet.
 };
 
 /// Owns the members, and registers them with the session core.

@@ -15,9 +15,9 @@ void reload_relay::stop() {
   self_.reset();
 }
 
-void reload_relay::authorize(const identities& caller, bool dry_run,
+void reload_relay::authorize(const identities& caller, bool is_local_admin, bool dry_run,
                              std::function<void(bool)> decided) {
-  admin_.authorize(gateways::admin_action::reload, caller,
+  admin_.authorize(gateways::admin_action::reload, caller, is_local_admin,
                    [this, caller, dry_run, decided = std::move(decided)](bool granted) {
                      if (limits_.audit) {
                        limits_.audit->admin(audit_protocol::native, caller, {},

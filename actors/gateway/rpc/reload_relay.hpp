@@ -24,7 +24,8 @@ public:
 
   /// Asks the admin policy, and records its decision in the audit log. `decided` is called as the
   /// completion of `session_admin::execute` is.
-  void authorize(const identities& caller, bool dry_run, std::function<void(bool)> decided);
+  void authorize(const identities& caller, bool is_local_admin, bool dry_run,
+                 std::function<void(bool)> decided);
   /// Only for an authorized caller. The supervisor bounds the number of open requests.
   void reload(bool dry_run, completion done);
   void on(role::reload::finished& message);

@@ -85,21 +85,21 @@ session_admin::session_admin(desk& sessions, const link_limits& limits, const sd
   desk_.observe_session_ends([this](const role::tree::session_ended& event) { ended(event); });
 }
 
-void session_admin::execute(role::api::manage_sessions action, identities caller, completion done,
-                            audit_protocol protocol) {
+void session_admin::execute(role::api::manage_sessions action, identities caller,
+                            bool is_local_admin, completion done, audit_protocol protocol) {
   // It reads no ACL, so it also works without a leader.
   if (action.what == session_task::member_reports)
     return member_reports({action, std::move(caller), std::move(done), false});
-  authorize(gateways::admin_action::control_session, caller,
+  authorize(gateways::admin_action::control_session, caller, is_local_admin,
             [this, action, caller, done = std::move(done), protocol](bool privileged) {
               run({action, caller, done, privileged, protocol});
             });
 }
 
 void session_admin::authorize(gateways::admin_action action, const identities& caller,
-                              std::function<void(bool)> decided) {
+                              bool is_local_admin, std::function<void(bool)> decided) {
   using gateways::admin_access;
-  const auto access = desk_.policy().decide(action, caller);
+  const auto access = desk_.policy().decide(action, caller, is_local_admin);
   if (access != admin_access::if_root_is_open) return decided(access == admin_access::granted);
   submit(caller, {}, {local_read(get_acl_op{"/"})},
          [decided = std::move(decided)](std::vector<outcome>& outcomes) {

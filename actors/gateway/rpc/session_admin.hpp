@@ -39,11 +39,11 @@ public:
   session_admin& operator=(const session_admin&) = delete;
 
   /// Calls `done` once, perhaps before it returns; never if the desk releases the API's link first.
-  void execute(role::api::manage_sessions action, identities caller, completion done,
-               audit_protocol protocol = audit_protocol::http);
+  void execute(role::api::manage_sessions action, identities caller, bool is_local_admin,
+               completion done, audit_protocol protocol = audit_protocol::http);
   /// Decides about an action that has the rule of `control_session`. It reads the local tree, so it
   /// needs no quorum. `decided` is called as the `done` of `execute` is.
-  void authorize(gateways::admin_action action, const identities& caller,
+  void authorize(gateways::admin_action action, const identities& caller, bool is_local_admin,
                  std::function<void(bool)> decided);
   void on(const role::usage::report& report);
   void on(const role::members::document& document);

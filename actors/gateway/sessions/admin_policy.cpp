@@ -1,21 +1,9 @@
 #include "actors/gateway/sessions/admin_policy.hpp"
 
 #include <algorithm>
-#include <span>
 #include <string_view>
 
 namespace troupe::gateways {
-namespace {
-
-bool is_loopback_identity(const identity& subject) {
-  return subject.scheme == "ip" && is_loopback_address(subject.id);
-}
-
-}  // namespace
-
-bool is_loopback_address(std::string_view address) noexcept {
-  return address.starts_with("127.") || address == "::1" || address == "0:0:0:0:0:0:0:1";
-}
 
 admin_policy::admin_policy(std::vector<identity> admins,
                            std::shared_ptr<const access_policy> published)
@@ -37,22 +25,34 @@ std::string admin_policy::denial(std::string_view action, const identities& call
 
 std::string admin_policy::control_denial(std::string_view action, const identities& caller) const {
   const auto text = denial(action, caller);
-  if (access_->mode() == access_mode::on) return text;
-  return text + "; if that option is not set, log in as a super user, or connect from a loopback "
-                "address while the ACL of / is open";
+  if (requires_admin()) return text;
+  return text + "; while that option is not set, log in as a super user. If the ACL of / is open, "
+                "you can also connect to a loopback address on the server's machine, as root, as "
+                "the server's user or as a user in node.local_admins";
 }
 
 admin_access admin_policy::decide(admin_action action, const identities& caller,
-                                  bool trusts_loopback) const {
+                                  bool is_local_admin) const {
   if (access_->is_admin(caller)) return admin_access::granted;
   if (requires_admin()) return admin_access::denied;
   uses_.note(*access_, caller);
   if (action == admin_action::inspect) return admin_access::granted;
-  const auto subjects = caller ? std::span{*caller} : std::span<const identity>{};
-  const bool is_local = trusts_loopback && std::ranges::any_of(subjects, is_loopback_identity);
   if (action == admin_action::control_session || action == admin_action::reload)
-    return is_local ? admin_access::if_root_is_open : admin_access::denied;
-  return is_local ? admin_access::if_root_grants_all : admin_access::if_restricted_root_grants_all;
+    return is_local_admin ? admin_access::if_root_is_open : admin_access::denied;
+  return is_local_admin ? admin_access::if_root_grants_all
+                        : admin_access::if_restricted_root_grants_all;
+}
+
+bool admin_policy::is_admin_address(const std::string& address, const login_policy& logins) const {
+  // An IPv6 address has several spellings.
+  const auto names_address = [](const identity& subject) {
+    return subject.scheme == "ip" && is_loopback_address(subject.id);
+  };
+  if (std::ranges::any_of(access_->admins(), names_address) ||
+      std::ranges::any_of(logins.super_users, names_address))
+    return true;
+  return !access_->owner_of({"ip", address}).empty() &&
+         access_->is_admin(identity_set{address}.current());
 }
 
 }  // namespace troupe::gateways

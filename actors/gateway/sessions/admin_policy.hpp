@@ -10,13 +10,13 @@
 #include <vector>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/login_policy.hpp>
 #include <troupe/base/operation.hpp>
 
 #include "actors/gateway/sessions/admin_use_log.hpp"
+#include "actors/gateway/sessions/local_peer.hpp"
 
 namespace troupe::gateways {
-
-[[nodiscard]] bool is_loopback_address(std::string_view address) noexcept;
 
 enum class admin_action : std::uint8_t {
   inspect,          ///< Use an administrative HTTP route, or list sessions or the busiest clients.
@@ -51,15 +51,18 @@ public:
                         std::shared_ptr<const access_policy> published = access_policy::none());
 
   /// @param caller may be null, which stands for no identities.
-  /// @param trusts_loopback false if a loopback address may belong to a proxy or a foreign web
-  /// page.
+  /// @param is_local_admin the result of `local_peer::is_admin`; false for another host, a proxy or
+  /// a foreign web page.
   [[nodiscard]] admin_access decide(admin_action action, const identities& caller,
-                                    bool trusts_loopback = true) const;
+                                    bool is_local_admin) const;
 
   /// The answer for `inspect` never depends on an ACL.
   [[nodiscard]] bool may_inspect(const identities& caller) const {
-    return decide(admin_action::inspect, caller) == admin_access::granted;
+    return decide(admin_action::inspect, caller, false) == admin_access::granted;
   }
+
+  /// Whether this loopback address alone may make a caller an administrator or a super user.
+  [[nodiscard]] bool is_admin_address(const std::string& address, const login_policy& logins) const;
 
   /// Returns the reason for refusing `action`, which is a text such as "a backup".
   [[nodiscard]] std::string denial(std::string_view action, const identities& caller) const;

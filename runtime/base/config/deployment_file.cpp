@@ -5,6 +5,7 @@
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/base/config/fields.hpp"
+#include "runtime/base/config/overlay.hpp"
 #include <troupe/config/scalars.hpp>
 
 namespace troupe::config {
@@ -101,10 +102,11 @@ private:
     }
     if (!expect_shape(node->value, shape::mapping, "node", errors_)) return;
     refuse_unknown_keys(node->value,
-                        {"id", "data_dir", "zookeeper_data_dir", "zookeeper_log_dir",
-                         "zookeeper_allow_missing_log", "zookeeper_has_data"},
+                        {"id", "data_dir", "local_admins", "zookeeper_data_dir",
+                         "zookeeper_log_dir", "zookeeper_allow_missing_log", "zookeeper_has_data"},
                         "node", errors_);
     read_zookeeper_dirs(node->value);
+    if (const auto* users = node->value.find("local_admins")) read_local_admins(users->value);
     const auto* id = node->value.find("id");
     const auto* data_dir = node->value.find("data_dir");
     if (id == nullptr) {
@@ -123,6 +125,16 @@ private:
       file_.data_dir = data_dir->value.text;
       if (file_.data_dir.empty())
         errors_.error(data_dir->value.where, "node.data_dir is empty", "name a directory");
+    }
+  }
+
+  void read_local_admins(const located_value& users) {
+    file_.local_admins.clear();
+    const auto list = read_as_list("node.local_admins", users, errors_);
+    if (!list) return;
+    for (const auto& user : list->items) {
+      if (expect_shape(user, shape::scalar, "a user in node.local_admins", errors_))
+        file_.local_admins.push_back({user.text, user.where});
     }
   }
 

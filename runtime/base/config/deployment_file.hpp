@@ -23,6 +23,9 @@ inline constexpr std::size_t max_components = 1000;
 /// Most plugins of one server.
 inline constexpr std::size_t max_plugins = 100;
 
+/// The account of the packaged backup service, and the default of `node.local_admins`.
+inline constexpr const char* backup_user = "troupe-backup";
+
 /// A plugin as the file names it: `lock`, or `{ path: ./libmine.so }`.
 struct plugin_entry {
   located_text what;
@@ -57,6 +60,7 @@ struct deployment_file {
   std::string zookeeper_log_dir;   ///< Empty if the logs are in `zookeeper_data_dir`.
   bool zookeeper_allow_missing_log = false;
   bool zookeeper_has_data = false;
+  std::vector<located_text> local_admins{{backup_user, {}}};  ///< Users' names or ids.
   std::int64_t reactors = 1;
   place reactors_at;  ///< Where the file sets `reactors`.
   std::int64_t io_threads = 0;

@@ -159,6 +159,12 @@ schema_json node_schema() {
                          "The data directory. A relative path starts at the working directory. "
                          "Required, except with storage.memory.")
            .not_required(),
+       option_spec::list("local_admins",
+                         "Users of this machine, by name or id, whose loopback connections may "
+                         "back up, reload, manage users and store a job's command. Root and the "
+                         "server's user always may. Do not list the user of a proxy.")
+           .by_default(std::vector<std::string>{config::backup_user})
+           .reloadable(),
        option_spec::text("zookeeper_data_dir", "ZooKeeper's dataDir, imported at the first start.")
            .not_required(),
        option_spec::text("zookeeper_log_dir", "ZooKeeper's dataLogDir, if it has one.")

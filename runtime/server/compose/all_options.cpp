@@ -24,6 +24,8 @@ troupe: 1                 # version of this format
 node:
   id: 1                   # id of this server, from 1 to 254
   data_dir: ./data        # where components keep their files, relative to the working directory
+  # Users whose loopback connections have privileges, besides root and the server's user; reloadable
+  local_admins: [troupe-backup]
   # zookeeper_data_dir: /var/lib/zookeeper    # ZooKeeper's dataDir, imported at the first start
   # zookeeper_log_dir: /srv/zookeeper-log     # ZooKeeper's dataLogDir, if it has one
   # zookeeper_allow_missing_log: false        # true imports without a log, and can lose writes

@@ -6,8 +6,6 @@
 #include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
-#include "runtime/server/compose/open_ports.hpp"
-
 namespace troupe::compose {
 namespace {
 
@@ -47,9 +45,10 @@ void findings::add(sdk::severity level, const planned_component& component,
                        std::move(problem.hint), has_own_event});
 }
 
-void findings::warn_of_reactors(std::string message, std::string hint) {
+void findings::warn_at(const config::place& where, std::string section, std::string message,
+                       std::string hint) {
   warnings_.push_back(
-      {location_of(file_.reactors_at), "runtime", std::move(message), std::move(hint), false});
+      {location_of(where), std::move(section), std::move(message), std::move(hint)});
 }
 
 std::string findings::location_of(const config::place& where) const {
@@ -75,14 +74,6 @@ void log_warnings(const plan& deployment) {
                                              {"reason", warning.message},
                                              {"do", warning.hint}});
   }
-  std::string ports;
-  for (const auto& port : open_ports(deployment))
-    ports += (ports.empty() ? "" : ", ") + port;
-  if (ports.empty()) return;
-  sdk::log::warning("no_authentication",
-                    {{"ports", ports},
-                     {"reason", "other hosts can use these ports without authentication"},
-                     {"do", open_port_advice}});
 }
 
 }  // namespace troupe::compose

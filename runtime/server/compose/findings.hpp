@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/server/compose/plan.hpp"
@@ -19,8 +20,13 @@ public:
   /// @param has_own_event see `plan_warning`.
   void add(sdk::severity level, const planned_component& component, sdk::option_problem problem,
            bool has_own_event = false);
+  /// Adds a warning about a key of the `section` `node` or `runtime`.
+  void warn_at(const config::place& where, std::string section, std::string message,
+               std::string hint);
   /// Adds a warning at `runtime.reactors`.
-  void warn_of_reactors(std::string message, std::string hint);
+  void warn_of_reactors(std::string message, std::string hint) {
+    warn_at(file_.reactors_at, "runtime", std::move(message), std::move(hint));
+  }
 
   /// Whether the file or the command line sets the option.
   [[nodiscard]] bool is_set(const planned_component& component, const std::string& option) const;

@@ -58,6 +58,7 @@ struct plan {
   /// The import accepts data whose transaction log seems to be missing.
   bool zookeeper_allow_missing_log = false;
   bool zookeeper_has_data = false;
+  std::vector<std::uint32_t> local_admins;  ///< The user ids of `node.local_admins`, sorted.
   std::size_t reactors = 1;
   std::size_t io_threads = 0;  ///< For each reactor that runs a gateway.
   config::scheduling_mode scheduling = config::scheduling_mode::automatic;

@@ -8,6 +8,7 @@
 
 #include "runtime/server/compose/plan_files.hpp"
 #include "runtime/server/compose/plan_from_tree.hpp"
+#include "runtime/server/compose/plan_local_admins.hpp"
 #include "runtime/base/config/home_paths.hpp"
 #include "runtime/base/config/overlay.hpp"
 #include "runtime/base/config/pasted_secrets.hpp"
@@ -178,6 +179,7 @@ load_result load_tree(const std::string& name, config::located_value root, confi
   auto result = make_plan(file, known, errors);
   if (errors.empty()) check_files(result, file, files, errors);
   if (!errors.empty()) return {std::nullopt, errors.text()};
+  if (files != named_files::ignore) resolve_local_admins(result, file, errors);
   result.source = name;
   result.plugins = std::move(brought.plugins);
   result.types = std::move(brought.types);

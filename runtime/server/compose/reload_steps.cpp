@@ -93,6 +93,7 @@ public:
     steps_.next.components.clear();
     steps_.next.warnings = edited_.warnings;
     compare_frames();
+    compare_local_admins();
     find_obstacles();
     for (const auto& component : running_.components)
       carry_over(component);
@@ -135,6 +136,19 @@ private:
     if (level(running_) == level(edited_)) return;
     steps_.next.log_level = edited_.log_level.value_or(sdk::log::level::info);
     note(change_kind::changed, "runtime.log_level", level(running_) + " -> " + level(edited_));
+  }
+
+  void compare_local_admins() {
+    if (running_.local_admins == edited_.local_admins) return;
+    const auto ids = [](const plan& of) {
+      std::string text;
+      for (const auto id : of.local_admins)
+        text += (text.empty() ? "" : ", ") + std::to_string(id);
+      return '[' + text + ']';
+    };
+    steps_.next.local_admins = edited_.local_admins;
+    note(change_kind::changed, "node.local_admins",
+         "user ids " + ids(running_) + " -> " + ids(edited_));
   }
 
   /// Whether the edited plan can be reached only by starting or stopping this component.

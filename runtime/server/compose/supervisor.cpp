@@ -14,6 +14,8 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 
+#include "runtime/base/internal/local_admins.hpp"
+
 namespace troupe::compose {
 
 namespace component = role::component;
@@ -343,6 +345,7 @@ void supervisor::adopt(const reload_steps& steps) {
   members_ = std::move(next);
   const auto former = std::exchange(plan_, steps.next);
   info_.mounts->set_own(mount_types_of(plan_));
+  info_.admins->replace(plan_.local_admins);
   for (std::size_t i = 0; i < members_.size(); ++i) {
     auto& planned = plan_.components[i];
     auto& target = members_[i];

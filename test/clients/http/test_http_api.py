@@ -282,6 +282,12 @@ class Tree(ApiCase):
             self.api.get("/tree/", {"Host": host, "Origin": f"https://{host}"}).ok()
         for target, host, status in (("/ui/", "rebound.test", b"403"),
                                      ("http://rebound.test/v1/tree/", "localhost", b"403"),
+                                     ("/status", "rebound.test", b"403"),
+                                     ("/status", "zoo.test", b"200"),
+                                     ("/commands/conf", "rebound.test", b"403"),
+                                     ("/commands/snapshot", "rebound.test", b"403"),
+                                     ("/troupe/locks", "rebound.test", b"403"),
+                                     ("/metrics", "rebound.test", b"200"),
                                      ("/health/live", "rebound.test", b"200")):
             with socket.create_connection(("127.0.0.1", self.api.port), timeout=30) as link:
                 link.sendall(f"GET {target} HTTP/1.0\r\nHost: {host}\r\n\r\n".encode())

@@ -31,7 +31,7 @@ void plan_access_route(const http::api_request& request) {
 
 /// Plans the request, and renders a write with as many results as it could have.
 void plan_and_render(const http::api_request& request) {
-  http::check_origin(request, {"zoo"});
+  if (http::origin_refusal(request, {"zoo"}, {})) return;
   (void)http::basic_credentials(request.headers);
   if (const auto token = http::session_of(request.headers)) {
     http::api_headers headers;

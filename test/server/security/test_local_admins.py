@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Loopback privileges over HTTP depend on the user that owns the client's socket."""
+"""Loopback privileges depend on the user that owns the client's socket."""
 
 import contextlib
 import http.client
@@ -8,17 +8,21 @@ import pathlib
 import pwd
 import signal
 import ssl
+import subprocess
 import tempfile
 import unittest
 
 from support import pki, programs, servers
-from support.access import closed_server
+from support.access import Access, closed_server
 from support.api import DEADLINE_S, Api
 from support.case import main
+from support.ensemble import Ensemble
 from support.ports import free_port
+from support.secure import environment
 from support.servers import wait_until
 
 USER = "nobody"
+JOB = b"name: nightly\ntasks:\n  - { name: dump, command: 'true' }\n"
 IPV6 = pathlib.Path("/proc/net/if_inet6")
 
 
@@ -29,6 +33,22 @@ def as_other_user():
         yield
     finally:
         os.seteuid(0)
+
+
+def with_local_admins(deployment, users):
+    return deployment.replace("\nnode:\n", f"\nnode:\n  local_admins: [{users}]\n")
+
+
+def other_users_command(*words):
+    """The capability lets USER reach the program wherever the checkout is."""
+    return ["setpriv", f"--reuid={USER}", "--inh-caps=+dac_read_search",
+            "--ambient-caps=+dac_read_search", servers.troupe_program(), *words]
+
+
+def run_as_other_user(access, *words, member=1, token="", stdin=b""):
+    return subprocess.run(other_users_command(*words), input=stdin, capture_output=True,
+                          env=environment(access.variables(token, member)), timeout=DEADLINE_S,
+                          check=False)
 
 
 class OtherUsersApi(Api):
@@ -95,11 +115,10 @@ class LocalAdmins(unittest.TestCase):
         self.other.get("/tree/local").ok()
         for users, status in (("", 401), (f"no-such-user, {USER}", 200), ("1", 401),
                               (pwd.getpwnam(USER).pw_uid, 200)):
-            config.write_text(original.replace("type: gateway.http",
-                                               f"type: gateway.http, local_admins: [{users}]"))
+            config.write_text(with_local_admins(original, users))
             access.troupe("reload")
             wait_until(lambda: self.other.get("/users").status == status, f"status {status}")
-        self.assertRegex(self.server.log(), "local_admin_unknown.*no-such-user")
+        self.assertRegex(self.server.log(), "deployment_warning.*no-such-user")
 
     def test_an_administrator_with_a_loopback_address_needs_the_socket_too(self):
         access = self.start()
@@ -108,6 +127,59 @@ class LocalAdmins(unittest.TestCase):
         for path in ("/v1/tree/", "/v1/users", "/status", "/commands/snapshot"):
             self.expect_refusal(self.other.page(path))
             self.root.page(path).ok()
+        self.assertNotEqual(run_as_other_user(access, "get", "/").returncode, 0)
+        access.troupe("get", "/")
+
+    def test_the_native_port_refuses_another_user(self):
+        access = self.start()
+        victim = self.open_session()
+        for words in (["backup", "save", "-"], ["user", "add", "eve"], ["reload"], ["du", "/"],
+                      ["undo", "/app", "--to", "0s"], ["sessions", "close", victim["id"]]):
+            with self.subTest(words):
+                refused = run_as_other_user(access, *map(str, words))
+                self.assertNotEqual(refused.returncode, 0)
+                self.assertEqual(refused.stdout, b"")
+                self.assertIn(b"node.local_admins", refused.stderr)
+        self.root.get(f"/sessions/{victim['id']}").ok()
+        self.assertEqual(run_as_other_user(access, "create", "/data").returncode, 0)
+
+    def test_a_native_connection_loses_its_privileges_at_a_reload(self):
+        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "troupe.yaml")
+        original = (servers.ROOT / "configs/single.yaml").read_text("utf-8")
+        config.write_text(with_local_admins(original, USER))
+        access = self.start(config=config)
+        output = config.with_name("output")
+        shell = self.enterContext(subprocess.Popen(
+            other_users_command("shell"), env=environment(access.variables()), text=True,
+            stdin=subprocess.PIPE, stdout=self.enterContext(output.open("w")),
+            stderr=subprocess.STDOUT))
+        self.addCleanup(shell.kill)
+        print("user add early", file=shell.stdin, flush=True)
+        wait_until(lambda: self.root.get("/users/early").status == 200, "the first user")
+        config.write_text(original)
+        self.assertIn("node.local_admins", access.troupe("reload").stdout)
+
+        def is_refused():
+            if "node.local_admins" in output.read_text():
+                return True
+            print("user list", file=shell.stdin, flush=True)
+            return False
+        wait_until(is_refused, "a refusal in the same shell")
+
+    def test_a_follower_marks_the_calls_that_may_store_a_command(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        ensemble.start_all()
+        access = Access({number: (member.native_port, member.http_port)
+                         for number, member in ensemble.members.items()})
+        for member in ensemble.members:
+            job = JOB.replace(b"nightly", b"job-%d" % member)
+            refused = run_as_other_user(access, "tasks", "define", "-", member=member, stdin=job)
+            self.assertIn(b"node.local_admins", refused.stderr)
+            access.troupe("tasks", "define", "-", member=member, stdin=job.decode())
+        token = access.add_user("ops", "admin /troupe/tasks/jobs/nightly")
+        granted = run_as_other_user(access, "tasks", "define", "-", token=token, stdin=JOB)
+        self.assertEqual(granted.returncode, 0, granted.stderr)
 
     def test_a_closed_socket_does_not_count_as_roots(self):
         self.start()

@@ -63,4 +63,5 @@ TEST_CASE("recipe messages: the frozen sample of a call with a stamp") {
   const auto call = std::get<remote_call>(message.value());
   CHECK(call.arrival == 7001);
   CHECK(call.is_cancelled);
+  CHECK_FALSE(call.is_privileged);
 }

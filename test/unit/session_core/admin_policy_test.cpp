@@ -14,7 +14,7 @@ TEST_CASE("admin policy: each kind of caller gets the documented access", "[admi
     std::vector<identity> admins;
     std::vector<identity> caller;
     admin_access inspect, control_session, backup;
-    bool trusts_loopback = true;
+    bool is_local_admin = false;
   };
   const identity remote{"ip", "10.127.0.1"};
   const identity local{"ip", "127.0.0.1"};
@@ -27,20 +27,16 @@ TEST_CASE("admin policy: each kind of caller gets the documented access", "[admi
       {"remote", {}, {remote}, granted, denied, if_restricted},
       {"remote user", {}, {remote, ann}, granted, denied, if_restricted},
       {"user named super", {}, {remote, {"sasl", "super"}}, granted, denied, if_restricted},
-      {"user named like an address", {}, {{"sasl", local.id}}, granted, denied, if_restricted},
-      {"remote IPv6", {}, {{"ip", "::11"}}, granted, denied, if_restricted},
       {"super user", {}, {remote, super}, granted, granted, granted},
-      {"loopback", {}, {local}, granted, if_root_is_open, if_root_grants_all},
-      {"IPv6 loopback", {}, {{"ip", "::1"}}, granted, if_root_is_open, if_root_grants_all},
-      {"long IPv6", {}, {{"ip", "0:0:0:0:0:0:0:1"}}, granted, if_root_is_open, if_root_grants_all},
-      {"proxy", {}, {local}, granted, denied, if_restricted, false},
-      {"super user behind a proxy", {}, {local, super}, granted, granted, granted, false},
+      {"local admin", {}, {local}, granted, if_root_is_open, if_root_grants_all, true},
+      {"another local user", {}, {local}, granted, denied, if_restricted},
+      {"local super user", {}, {local, super}, granted, granted, granted},
       {"admin", {ann, ops}, {remote, ops}, granted, granted, granted},
-      {"admin behind a proxy", {ops}, {local, ops}, granted, granted, granted, false},
+      {"admin behind a proxy", {ops}, {local, ops}, granted, granted, granted},
       {"unlisted user", {ops}, {remote, ann}, denied, denied, denied},
       {"admin's id in another scheme", {ops}, {{"sasl", ops.id}}, denied, denied, denied},
       {"unlisted super user", {ops}, {remote, super}, denied, denied, denied},
-      {"unlisted loopback", {ops}, {local}, denied, denied, denied},
+      {"unlisted local admin", {ops}, {local}, denied, denied, denied, true},
       {"unlisted without identity", {ops}, {}, denied, denied, denied}};
   for (const auto& expected : rows) {
     INFO(expected.name);
@@ -48,13 +44,20 @@ TEST_CASE("admin policy: each kind of caller gets the documented access", "[admi
     identities caller;
     if (!expected.caller.empty()) caller = std::make_shared<std::vector<identity>>(expected.caller);
     const auto decide = [&](admin_action action) {
-      return policy.decide(action, caller, expected.trusts_loopback);
+      return policy.decide(action, caller, expected.is_local_admin);
     };
     CHECK(decide(admin_action::inspect) == expected.inspect);
     CHECK(decide(admin_action::control_session) == expected.control_session);
     CHECK(decide(admin_action::backup) == expected.backup);
     CHECK(policy.may_inspect(caller) == (expected.inspect == granted));
   }
+}
+
+TEST_CASE("admin policy: only a loopback address is local", "[admin_policy]") {
+  for (const auto* address : {"127.0.0.1", "127.8.0.2", "::1", "0:0:0:0:0:0:0:1"})
+    CHECK(is_loopback_address(address));
+  for (const auto* address : {"10.127.0.1", "::11", "0.0.0.0"})
+    CHECK_FALSE(is_loopback_address(address));
 }
 
 }  // namespace troupe::gateways

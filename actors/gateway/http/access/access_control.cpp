@@ -10,10 +10,10 @@
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/file_option.hpp>
-#include <troupe/sdk/sockets.hpp>
 
 #include "actors/gateway/http/api/access_routes.hpp"
 #include "actors/gateway/http/api/headers.hpp"
+#include "actors/gateway/http/public_url.hpp"
 #include "actors/gateway/sessions/logins.hpp"
 
 namespace troupe::http {
@@ -103,15 +103,13 @@ std::vector<sdk::option_spec> access_options() {
               .by_default(std::vector<std::string>{})
               .secret()
               .reloadable(),
-          option_spec::list("local_admins",
-                            "Users of this machine, by name or id, whose loopback connections may "
-                            "use administrative privileges, such as taking a backup. Root and the "
-                            "server's user always may. Do not list the user of a proxy.")
-              .by_default(std::vector<std::string>{})
-              .reloadable(),
           option_spec::boolean("all_commands",
                                "Serve all of /commands, as ZooKeeper's AdminServer does, even "
                                "those that `four_letter_words` leaves out.")
+              .by_default(false),
+          option_spec::boolean("commands_for_any_host",
+                               "Serve /commands whatever host name a request has, as ZooKeeper's "
+                               "AdminServer does. Any web page can then read them.")
               .by_default(false),
           option_spec::boolean("admin_routes",
                                "Serve /status, /commands, the pages of recipes and the API's "
@@ -147,22 +145,23 @@ std::vector<sdk::option_problem> check_access_options(const sdk::option_values& 
   return problems;
 }
 
-void resolve_local_users(local_user_ids& users) {
-  for (auto& [name, id] : users)
-    id = sdk::user_id_of(name);
-}
-
 access_control::access_control(const sdk::option_values& options,
-                               std::shared_ptr<sdk::auditor> audit)
+                               std::shared_ptr<sdk::auditor> audit,
+                               std::shared_ptr<const local_admins> listed)
     : tokens_file_(options.has("tokens_file") ? options.text("tokens_file") : ""),
       serves_admin_routes_(options.boolean("admin_routes")),
-      serves_all_commands_(options.boolean("all_commands")), audit_(std::move(audit)) {
-  for (const auto& name : options.list("local_admins"))
-    local_admins_.try_emplace(name);
-  std::vector<identity> listed;
+      serves_all_commands_(options.boolean("all_commands")),
+      serves_commands_for_any_host_(options.boolean("commands_for_any_host")),
+      allowed_hosts_(options.list("allowed_hosts")), audit_(std::move(audit)),
+      local_admins_(std::move(listed)) {
+  if (const auto proxy = public_url_of(options)) {
+    allowed_hosts_.push_back(proxy->host);
+    public_origin_ = proxy->origin;
+  }
+  std::vector<identity> named;
   for (const auto& text : options.list("admins"))
-    listed.push_back(parse_identity(text).value());
-  policy_ = gateways::admin_policy{std::move(listed)};
+    named.push_back(parse_identity(text).value());
+  policy_ = gateways::admin_policy{std::move(named)};
 }
 
 std::optional<failure> access_control::load_tokens(sdk::disk& disk,
@@ -179,11 +178,6 @@ std::optional<failure> access_control::load_tokens(sdk::disk& disk,
   if (!table) return unusable(table.error().message);
   tokens_ = *std::move(table);
   return std::nullopt;
-}
-
-void access_control::set_user_ids(const local_user_ids& users) {
-  for (auto& [name, id] : local_admins_)
-    if (const auto found = users.find(name); found != users.end()) id = found->second;
 }
 
 void access_control::use(role::access::changed state) {
@@ -258,24 +252,11 @@ bool access_control::is_admin(const api_caller& caller) const {
   return all && policy_.may_inspect(all->current());
 }
 
-bool access_control::is_local_admin(std::uint32_t user_id) const {
-  const auto has_id = [&](const auto& admin) { return admin.second == user_id; };
-  return user_id == 0 || user_id == sdk::own_user_id() ||
-         std::ranges::any_of(local_admins_, has_id);
-}
-
 bool access_control::is_admin_address(const std::string& address) const {
-  const auto& policy = *state_.policy;
-  // An IPv6 address has several spellings.
-  const auto names_address = [](const identity& subject) {
-    return subject.scheme == "ip" && gateways::is_loopback_address(subject.id);
-  };
-  if (std::ranges::any_of(admins(), names_address) ||
-      std::ranges::any_of(policy.admins(), names_address) ||
-      std::ranges::any_of(state_.logins.super_users, names_address))
-    return true;
-  return !policy.owner_of({"ip", address}).empty() &&
-         policy.is_admin(identity_set{address}.current());
+  // The native gateway serves the API, and its administrators may come from another HTTP port.
+  const gateways::admin_policy native{state_.policy->admins(), state_.policy};
+  return policy_.is_admin_address(address, state_.logins) ||
+         native.is_admin_address(address, state_.logins);
 }
 
 std::optional<api_error> access_control::identify_for_page(client_identity& client,
@@ -291,10 +272,21 @@ std::optional<api_error> access_control::identify_for_page(client_identity& clie
   return std::nullopt;
 }
 
+std::optional<api_error> access_control::guard_origin(const api_request& request) const {
+  return origin_refusal(request, allowed_hosts_, public_origin_);
+}
+
+std::optional<api_error> access_control::guard_admin_route(const api_request& request) const {
+  if (!serves_admin_routes_) return no_admin_routes();
+  if (serves_commands_for_any_host_ && is_at_or_below(request.target.path, "/commands"))
+    return std::nullopt;
+  return guard_origin(request);
+}
+
 std::optional<api_error> access_control::guard_page(client_identity& client,
                                                     const api_request& request) const {
   if (is_open_page(request.target.path)) return std::nullopt;
-  if (!serves_admin_routes_) return no_admin_routes();
+  if (auto refusal = guard_admin_route(request)) return refusal;
   api_caller caller;
   auto error = identify_for_page(client, request, caller);
   return require_admin(request, caller, std::move(error));
@@ -302,7 +294,7 @@ std::optional<api_error> access_control::guard_page(client_identity& client,
 
 result<identities, api_error> access_control::recipe_caller(client_identity& client,
                                                             const api_request& request) const {
-  if (!serves_admin_routes_) return no_admin_routes();
+  if (auto refusal = guard_admin_route(request)) return *std::move(refusal);
   api_caller caller;
   auto error = identify_for_page(client, request, caller);
   const auto all = with_super(caller);

@@ -1,8 +1,6 @@
 /// Finds the identities of HTTP requests, and guards the administrative routes.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -49,25 +47,15 @@ bool is_recipe_page(std::string_view path);
 /// The challenge for a request with X-Requested-With. `Basic` would open the browser's own prompt.
 inline constexpr const char* script_challenge = R"(Bearer realm="troupe")";
 
-/// The ids of users of this machine, by name. An unknown or unresolved name has none.
-using local_user_ids = std::map<std::string, std::optional<std::uint32_t>>;
-
-/// Looks up all names. It can wait for a name server, so it belongs on a worker thread.
-void resolve_local_users(local_user_ids& users);
-
 class access_control {
 public:
-  /// `options` have passed `check_access_options`. `audit` may be null. The names in `local_admins`
-  /// have no effect before `set_user_ids`.
-  access_control(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit);
+  /// `options` have passed `check_access_options`. `audit` and `listed` may be null.
+  access_control(const sdk::option_values& options, std::shared_ptr<sdk::auditor> audit,
+                 std::shared_ptr<const local_admins> listed);
 
   /// Loads `tokens_file`, if it is set. Without its `contents`, this reads the file, and blocks.
   [[nodiscard]] std::optional<failure>
   load_tokens(sdk::disk& disk, std::optional<result<std::string>> contents = std::nullopt);
-
-  [[nodiscard]] const local_user_ids& local_admins() const noexcept { return local_admins_; }
-  /// Takes the ids of the names that `local_admins` lists, and ignores the others.
-  void set_user_ids(const local_user_ids& users);
 
   void use(role::access::changed state);
   [[nodiscard]] const role::access::changed& state() const noexcept { return state_; }
@@ -79,6 +67,9 @@ public:
   /// @throws api_error with status 401 for a malformed header or an invalid token, and with 503 if
   /// `client.is_unconfirmed`.
   api_caller identify(client_identity& client, const api_headers& headers) const;
+
+  /// Returns the refusal of a request that a foreign web page may have made a browser send.
+  [[nodiscard]] std::optional<api_error> guard_origin(const api_request& request) const;
 
   /// Returns the reason why the caller may not use a page outside the API, if there is one. Every
   /// page but health and metrics is administrative.
@@ -99,8 +90,9 @@ public:
   /// Whether `guard_page` admits the caller. Records nothing.
   [[nodiscard]] bool is_admin(const api_caller& caller) const;
 
-  /// Whether a socket of this user of the machine may use the privileges of a loopback address.
-  [[nodiscard]] bool is_local_admin(std::uint32_t user_id) const;
+  [[nodiscard]] bool is_local_admin(const gateways::local_peer& peer) const {
+    return peer.is_admin(local_admins_.get());
+  }
   /// Whether this loopback address alone may make a caller an administrator or a super user.
   [[nodiscard]] bool is_admin_address(const std::string& address) const;
 
@@ -113,6 +105,7 @@ public:
   [[nodiscard]] bool serves_all_commands() const noexcept { return serves_all_commands_; }
 
 private:
+  [[nodiscard]] std::optional<api_error> guard_admin_route(const api_request& request) const;
   void add_authorization(api_caller& caller, client_identity& client,
                          const api_headers& headers) const;
   [[nodiscard]] std::optional<identity_set> with_super(const api_caller& caller) const;
@@ -126,11 +119,14 @@ private:
   std::string tokens_file_;  ///< Empty if the option is not set.
   bool serves_admin_routes_;
   bool serves_all_commands_;
+  bool serves_commands_for_any_host_;
+  std::vector<std::string> allowed_hosts_;
+  std::string public_origin_;  ///< Empty without the option `public_url`.
   std::shared_ptr<sdk::auditor> audit_;
   role::access::changed state_;
   gateways::admin_policy policy_;
   token_table tokens_;
-  local_user_ids local_admins_;
+  std::shared_ptr<const local_admins> local_admins_;
 };
 
 }  // namespace troupe::http

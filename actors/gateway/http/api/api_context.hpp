@@ -19,7 +19,6 @@ namespace troupe::http {
 
 struct api_settings {
   api_limits limits;
-  std::vector<std::string> allowed_hosts;
   std::size_t max_waiting = 0;     ///< The limit of watches and blocking calls together.
   std::size_t max_held_bytes = 0;  ///< Half is for input, and half for output.
   public_url proxy = {};           ///< Empty without the option `public_url`.

@@ -125,7 +125,7 @@ void api_record::dispatch() {
   const auto& path = request_.target.path;
   // The console's files are public. They load behind any proxy, and can then show an error.
   if (is_at_or_below(path, "/ui")) request_.headers.origin.reset();
-  check_origin(request_, api_.settings.allowed_hosts, api_.settings.proxy.origin);
+  if (auto refusal = gateway_.access.guard_origin(request_)) return fail(*std::move(refusal));
   if (is_console_asset(path)) return respond(console_asset(request_));
   request_.caller = connection_.identity.identify(request_.headers);
   if (path == "/v1/identity") {
@@ -163,6 +163,9 @@ void api_record::execute(api_plan plan) {
         });
   }
   const auto& program = request_.headers.user_agent;
+  const bool is_local_admin =
+      (plan_.administrative || std::holds_alternative<role::api::call>(plan_.action)) &&
+      connection_.identity.has_loopback_privileges();
   call_host(request_state::awaiting_host, {{},
                                            {},
                                            connection_.identity.address(),
@@ -172,7 +175,8 @@ void api_record::execute(api_plan plan) {
                                            request_.body.size() + request_.target.path.size(),
                                            request_.caller.verified,
                                            request_.caller.certificate_ids,
-                                           program ? shown_client_name(*program) : std::string{}});
+                                           program ? shown_client_name(*program) : std::string{},
+                                           is_local_admin});
 }
 
 void api_record::call_host(request_state waiting, role::api::request message) {

@@ -50,25 +50,27 @@ std::vector<zxid> last_zxids_of(const api_headers& headers) {
 
 }  // namespace
 
-void check_origin(const api_request& request, const std::vector<std::string>& allowed_hosts,
-                  std::string_view public_origin) {
+std::optional<api_error> origin_refusal(const api_request& request,
+                                        const std::vector<std::string>& allowed_hosts,
+                                        std::string_view public_origin) {
   const auto authority = request.target.authority.empty() ? request.headers.host.value_or("")
                                                           : request.target.authority;
   if (!is_allowed_host(authority, allowed_hosts)) {
-    throw api_error{403, "forbidden_host",
-                    "the host name of '" + authority +
-                        "' is not allowed; add it to the option allowed_hosts of gateway.http, or "
-                        "use an IP address"};
+    return api_error{403, "forbidden_host",
+                     "the host name of '" + authority +
+                         "' is not allowed; add it to the option allowed_hosts of gateway.http, or "
+                         "use an IP address"};
   }
   const auto& origin = request.headers.origin;
   if (origin && !equal_ignoring_case(*origin, "http://" + authority) &&
       !equal_ignoring_case(*origin, "https://" + authority) &&
       (public_origin.empty() || !equal_ignoring_case(*origin, public_origin))) {
-    throw api_error{403, "forbidden_origin",
-                    "a page of the origin '" + *origin +
-                        "' may not use this API; if that is your proxy, set the option public_url "
-                        "of gateway.http"};
+    return api_error{403, "forbidden_origin",
+                     "a page of the origin '" + *origin +
+                         "' may not use this API; if that is your proxy, set the option public_url "
+                         "of gateway.http"};
   }
+  return std::nullopt;
 }
 
 bool lists_etag(std::string_view list, std::string_view etag) {

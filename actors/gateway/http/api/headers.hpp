@@ -21,11 +21,12 @@ std::optional<Integer> parse_integer(std::string_view text, int base = 10) {
   return value;
 }
 
-/// Refuses a request that a page of another origin made a browser send. A name in Host must be
+/// Refuses a request that a page of another origin has made a browser send. A name in Host must be
 /// `localhost` or among `allowed_hosts`, which defeats DNS rebinding.
 /// `public_origin` is that of a proxy, which may have replaced Host; it is empty without one.
-void check_origin(const api_request& request, const std::vector<std::string>& allowed_hosts,
-                  std::string_view public_origin = {});
+std::optional<api_error> origin_refusal(const api_request& request,
+                                        const std::vector<std::string>& allowed_hosts,
+                                        std::string_view public_origin);
 /// Whether a value of If-None-Match matches the quoted `etag`, by weak comparison.
 bool lists_etag(std::string_view list, std::string_view etag);
 /// Refuses a body that is not declared as JSON.

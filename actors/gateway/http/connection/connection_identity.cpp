@@ -4,15 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include <troupe/sdk/sockets.hpp>
-
 namespace troupe::http {
-namespace {
-
-/// The address of a client behind a local proxy. Any client can forge X-Forwarded-For.
-constexpr std::string_view unknown_address = "0.0.0.0";
-
-}  // namespace
 
 connection_identity::connection_identity(const access_control& access,
                                          const sdk::accepted_connection& incoming)
@@ -24,7 +16,9 @@ connection_identity::connection_identity(const access_control& access,
               .certificate_ids = incoming.certificate_ids()} {}
 
 void connection_identity::begin_request(bool is_proxied) {
-  client_.address = is_loopback_ && is_proxied ? unknown_address : std::string_view{peer_.address};
+  // Any client can forge X-Forwarded-For, so the address behind a local proxy is unknown.
+  client_.address =
+      is_loopback_ && is_proxied ? gateways::unknown_address : std::string_view{peer_.address};
   client_.is_unconfirmed = false;
   client_.file_token.reset();
   client_.lost_privilege.clear();
@@ -34,30 +28,26 @@ void connection_identity::begin_request(bool is_proxied) {
 }
 
 void connection_identity::check_admin_address() {
-  if (is_loopback_ && access_.is_admin_address(peer_.address)) check_socket_owner();
+  if (is_loopback_ && access_.is_admin_address(peer_.address) && note_other_user())
+    client_.address = gateways::unknown_address;
 }
 
-void connection_identity::check_loopback_privilege() {
-  if (!access_.requires_admin()) check_socket_owner();
+void connection_identity::note_missing_privileges() {
+  if (!access_.requires_admin()) note_other_user();
 }
 
-/// Any user of the machine can run a proxy, so a request loses its loopback address unless the
-/// socket belongs to a local administrator. Only requests that could use a privilege come here: the
-/// others keep the address for ACLs and the lists of clients.
-void connection_identity::check_socket_owner() {
-  if (!gateways::is_loopback_address(client_.address)) return;
-  const auto user = sdk::peer_owner_of(descriptor_, peer_);
-  if (user && *user && access_.is_local_admin(**user)) return;
-  client_.address = unknown_address;
-  auto& reason = client_.lost_privilege;
-  reason = "over HTTP, the privileges of a loopback client need a socket of root, the server's "
-           "user or a user in the option local_admins of gateway.http; ";
-  if (!user)
-    reason += user.error().message;
-  else if (*user)
-    reason += "this socket belongs to user id " + std::to_string(**user);
-  else
-    reason += "this socket is already closed";
+bool connection_identity::is_local_admin() {
+  if (!gateways::is_loopback_address(client_.address)) return false;
+  if (!local_ || !local_->is_known()) local_.emplace(descriptor_, peer_);
+  return access_.is_local_admin(*local_);
+}
+
+bool connection_identity::note_other_user() {
+  if (!gateways::is_loopback_address(client_.address) || is_local_admin()) return false;
+  client_.lost_privilege = "loopback privileges need a socket of root, the server's user or a user "
+                           "in node.local_admins";
+  if (local_) client_.lost_privilege += "; " + local_->describe();
+  return true;
 }
 
 api_caller connection_identity::identify(const api_headers& headers) {
@@ -69,7 +59,7 @@ api_caller connection_identity::identify(const api_headers& headers) {
 }
 
 void connection_identity::require_admin(const api_request& request) {
-  check_loopback_privilege();
+  note_missing_privileges();
   if (auto error = access_.guard_page(client_, request)) throw api_error{*std::move(error)};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include <troupe/base/traffic_meter.hpp>
@@ -20,10 +21,15 @@ public:
   void begin_request(bool is_proxied);
   /// The request's token is unknown, and the member could not sync with a leader.
   void mark_unconfirmed() noexcept { client_.is_unconfirmed = true; }
-  /// Calls `check_socket_owner` if the address alone could make the caller an administrator.
+  /// Takes a loopback address away from the request, if that address alone would make it an
+  /// administrator and its socket belongs to no local administrator.
   void check_admin_address();
-  /// Calls `check_socket_owner` unless administrators must log in.
-  void check_loopback_privilege();
+  /// False while administrators must log in.
+  [[nodiscard]] bool has_loopback_privileges() {
+    return !access_.requires_admin() && is_local_admin();
+  }
+  /// Prepares `explain_denial` for a request that could use those privileges.
+  void note_missing_privileges();
 
   /// Throws `api_error` for invalid credentials.
   api_caller identify(const api_headers& headers);
@@ -31,7 +37,7 @@ public:
   void require_admin(const api_request& request);
   /// Returns the identities for the page of a recipe, null for another page, or the refusal.
   [[nodiscard]] result<identities, api_error> admit_to_page(const api_request& request);
-  /// Adds to an error with status 401 or 403 why the request has lost its loopback address.
+  /// Adds to an error with status 401 or 403 why the request lacks loopback privileges.
   void explain_denial(api_error& error) const;
 
   /// Charges traffic to the current request. The first call also counts that request.
@@ -44,7 +50,9 @@ public:
   [[nodiscard]] bool has_withdrawn_token() const { return access_.has_withdrawn_token(client_); }
 
 private:
-  void check_socket_owner();
+  [[nodiscard]] bool is_local_admin();
+  /// Sets `lost_privilege` and returns true if a loopback client is no local administrator.
+  bool note_other_user();
 
   const access_control& access_;
   const sdk::peer_name peer_;
@@ -53,7 +61,8 @@ private:
   client_identity client_;  ///< It has the address of `peer_` unless a proxy may be behind that.
   session_id session_;      ///< The session that the current request names, or zero.
   identities caller_;
-  bool is_reported_ = true;  ///< `troupe top` counts the current request.
+  std::optional<gateways::local_peer> local_;  ///< Set by the first request that needs it.
+  bool is_reported_ = true;                    ///< `troupe top` counts the current request.
 };
 
 }  // namespace troupe::http

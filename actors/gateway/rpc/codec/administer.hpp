@@ -27,7 +27,7 @@ kj::Promise<void> administer(const link_context& link, role::api::manage_session
   if (action.what == kind::resume_recipe || action.what == kind::manage_mount)
     action.session = session;
   link.administration->execute(
-      std::move(action), caller,
+      std::move(action), caller, link.is_local_admin,
       [to = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller)), session, caller,
        audit = link.limits->audit, audited_as](role::api::reply&& reply) {
         if (audit && audited_as != nullptr)

@@ -70,7 +70,8 @@ kj::Promise<void> open_transfer(const std::shared_ptr<link_context>& link, std::
     return kj::READY_NOW;
   }
   return await_backup_reply([&](auto done) {
-           link->backups->open(client->second, client->first, history, std::move(done));
+           link->backups->open(client->second, link->is_local_admin, client->first, history,
+                               std::move(done));
          })
       .then([link, context, describe](role::backup::reply&& reply) mutable {
         auto results = context.getResults();

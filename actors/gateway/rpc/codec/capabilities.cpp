@@ -213,6 +213,7 @@ private:
     wish.timeout = milliseconds{asked.getTimeoutMs()};
     wish.who = who.current();
     wish.client_name = link_->client_name;
+    wish.is_local_admin = link_->is_local_admin;
     if (has_watcher) wish.watcher = std::make_unique<watcher_proxy>(link_, asked.getWatcher());
     auto promise = kj::newPromiseAndFulfiller<opening_result>();
     ++opening_;

@@ -83,6 +83,7 @@ struct link_context : std::enable_shared_from_this<link_context> {
   std::span<std::uint64_t> answer_buffer;  ///< see link_owner
   std::uint64_t number = 0;
   std::string address;  ///< of the client, an identity
+  bool is_local_admin = false;  ///< As in `admin_policy::decide`.
   std::string client_name;  ///< From `hello`.
   std::string certificate_subject;  ///< Empty without a verified client certificate.
   std::vector<std::string> certificate_ids;  ///< For `with_certificates`.

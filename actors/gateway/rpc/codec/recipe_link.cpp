@@ -39,6 +39,7 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   call.setKeepsResults(from.keeps_results);
   call.setArrival(from.arrival);
   call.setCancelled(from.is_cancelled);
+  call.setPrivileged(from.is_privileged);
   if (!from.session_password.empty()) call.setSessionPassword(bytes_of(from.session_password));
   if (!from.who) return;
   auto who = call.initWho(static_cast<unsigned>(from.who->size()));
@@ -78,6 +79,7 @@ void put(wire::RecipeMessage::Builder into, const remote_answer& from) {
   answer.setSize(about.size);
   answer.setResultGone(about.result_gone);
   answer.setAfterLookup(about.after_lookup);
+  answer.setNeedsAdmin(about.needs_admin);
   if (!about.object.empty())
     put_text([&](unsigned n) { return answer.initObject(n); }, about.object);
 }
@@ -107,7 +109,8 @@ remote_call call_of(wire::RecipeCall::Reader from) {
           from.getKeepsResults(),
           std::string{view_of(from.getSessionPassword())},
           from.getArrival(),
-          from.getCancelled()};
+          from.getCancelled(),
+          from.getPrivileged()};
 }
 
 remote_answer answer_of(wire::RecipeAnswer::Reader from) {
@@ -125,6 +128,7 @@ remote_answer answer_of(wire::RecipeAnswer::Reader from) {
   answer.what.about.object = text_of(from.getObject());
   answer.what.about.result_gone = from.getResultGone();
   answer.what.about.after_lookup = from.getAfterLookup();
+  answer.what.about.needs_admin = from.getNeedsAdmin();
   return answer;
 }
 

@@ -279,6 +279,7 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   made.request_id = request_id_of(params);
   made.session = client->first;
   made.who = client->second;
+  made.is_privileged = link_->is_local_admin && !link_->live().policy().requires_admin();
   const auto bytes = made.params.size();
   if (bytes > most_recipe_bytes)
     return never(refused(error_code::limit_exceeded,

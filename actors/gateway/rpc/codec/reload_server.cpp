@@ -42,8 +42,9 @@ kj::Promise<void> serve_reload(std::shared_ptr<link_context> link, const identit
     return kj::READY_NOW;
   }
   const bool dry_run = context.getParams().getDryRun();
-  auto permission = promise_of_callback<bool>(
-      [&](auto decided) { link->reloads->authorize(caller, dry_run, std::move(decided)); });
+  auto permission = promise_of_callback<bool>([&](auto decided) {
+    link->reloads->authorize(caller, link->is_local_admin, dry_run, std::move(decided));
+  });
   return permission.then(
       [link, context, dry_run, caller](bool granted) mutable -> kj::Promise<void> {
         if (!granted) {

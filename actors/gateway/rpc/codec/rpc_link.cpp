@@ -58,6 +58,8 @@ rpc_link::rpc_link(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> socket, l
   context_->number = peer_.number;
   context_->dropped.on_lost = [this] { changed(); };
   context_->address = peer_.address;
+  if (peer_.rights == local_rights::without_address) context_->address = gateways::unknown_address;
+  context_->is_local_admin = peer_.rights == local_rights::admin;
   context_->certificate_subject = peer_.certificate_subject;
   context_->certificate_ids = peer_.certificate_ids;
   socket_ =

@@ -169,11 +169,12 @@ void call_router::forward(call_record& call, peer_route leader, monotonic_time n
   if (call.is_release)
     return peers_.send(leader, remote_release{call.attempt_id(), call.mount, call.target});
   const auto& request = call.request;
-  peers_.send(leader, remote_call{call.attempt_id(), call.mount, call.target, request.interface_id,
-                                  request.method, attempt_params(call, now), request.session,
-                                  request.who, request.request_id, request.scope, true,
-                                  call.resume ? call.resume->password : std::string{},
-                                  request.arrival, call.progress.is_cancelled()});
+  peers_.send(leader,
+              remote_call{call.attempt_id(), call.mount, call.target, request.interface_id,
+                          request.method, attempt_params(call, now), request.session, request.who,
+                          request.request_id, request.scope, true,
+                          call.resume ? call.resume->password : std::string{}, request.arrival,
+                          call.progress.is_cancelled(), request.is_privileged});
   if (call.progress.is_cancelled()) send_cancel(call);
 }
 
@@ -339,10 +340,10 @@ void call_router::take(server_id from, remote_call& message) {
 
 void call_router::run_hosted(const call_record& call, remote_call&& message) {
   mounts_.recipe(call.mount)
-      .send(role::recipe::call{ports_.self(), call.number(), message.target.number,
-                               message.interface_id, message.method, std::move(message.params),
-                               message.session, std::move(message.who), message.request_id,
-                               message.scope, message.arrival, message.is_cancelled});
+      .send(role::recipe::call{
+          ports_.self(), call.number(), message.target.number, message.interface_id, message.method,
+          std::move(message.params), message.session, std::move(message.who), message.request_id,
+          message.scope, message.arrival, message.is_cancelled, message.is_privileged});
   // The recipe has ignored a cancellation that came during the check of the session.
   if (call.progress.is_cancelled()) send_cancel(call);
 }

@@ -35,8 +35,9 @@ struct remote_call {
   bool keeps_results = true;  ///< The sender understands `remote_answer::slot`.
   /// Unless it is empty, the call accompanies a resume, and the leader must check the session.
   std::string session_password = {};
-  std::uint64_t arrival = 0;  ///< Both as in `role::recipe::call`.
+  std::uint64_t arrival = 0;  ///< These three are as in `role::recipe::call`.
   bool is_cancelled = false;
+  bool is_privileged = false;
 };
 struct remote_cancel {
   std::uint64_t number = 0;

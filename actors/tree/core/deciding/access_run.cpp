@@ -104,8 +104,9 @@ std::string not_admin_reason(const access_policy& policy, const identities& call
          " is not an administrator: that needs the grant admin on /, or an identity from the "
          "option admins of gateway.http on the leader" +
          (policy.requires_admin() ? ""
-                                  : "; while that option is unset, a loopback client with all "
-                                    "permissions on / is also accepted");
+                                  : "; while that option is unset, root, the server's user and "
+                                    "the users in node.local_admins are also accepted at a "
+                                    "loopback address, if they have all permissions on /");
 }
 
 }  // namespace

@@ -183,6 +183,7 @@ struct request {
   std::vector<identity> verified = {};
   std::vector<std::string> certificate_ids = {};  ///< For `with_certificates`.
   std::string client_name = {};                   ///< A result of `shown_client_name`.
+  bool is_local_admin = false;  ///< The client's socket belongs to a user in `node.local_admins`.
 };
 /// The host passes it to the tree, as `role::tree::set_revoked_certificates`.
 struct set_revoked_certificates {

@@ -90,8 +90,7 @@ struct request {
   std::string address;
   std::optional<std::string> digest;
   std::vector<identity> verified;
-  /// Whether a loopback address counts as a client on this machine, rather than as a proxy.
-  bool trusts_loopback = false;
+  bool is_local_admin = false;
 };
 
 /// The base of an actor that handles the backup messages of its role. They are optional, so a

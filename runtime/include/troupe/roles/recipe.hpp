@@ -61,6 +61,8 @@ struct call {
   std::uint64_t arrival = 0;
   /// The host repeats a cancelled call, only to release what it has acquired. `cancel` follows.
   bool is_cancelled = false;
+  /// The client has loopback privileges at its member, or is an application that embeds it.
+  bool is_privileged = false;
 };
 /// The client does not want the call's outcome any more: what it may have got is given back. The
 /// call is answered all the same.
@@ -166,6 +168,7 @@ struct recipe_call {
   blob params;                            ///< see <troupe/sdk/recipe_codec.hpp>
   std::uint64_t request_id = 0;           ///< Valid only with `scope`.
   std::optional<retry_scope> scope = {};  ///< As in `role::recipe::call`.
+  bool is_privileged = false;             ///< As in `role::recipe::call`.
 };
 
 struct method_schema;

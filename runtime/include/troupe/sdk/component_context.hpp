@@ -16,6 +16,10 @@
 #include <troupe/sdk/options.hpp>
 #include <troupe/sdk/ports.hpp>
 
+namespace troupe {
+class local_admins;
+}
+
 namespace troupe::sdk {
 
 class ensemble_clock;
@@ -33,6 +37,8 @@ struct deployment_info {
   std::shared_ptr<ensemble_clock> time = {};
   /// See <troupe/sdk/mount_board.hpp>. Null only in tests that make a component by hand.
   std::shared_ptr<mount_board> mounts = {};
+  /// The users with loopback privileges. Null only in tests that make a component by hand.
+  std::shared_ptr<local_admins> admins = {};
 };
 
 /// Everything that a component is made from. The references outlive the component.

@@ -55,6 +55,13 @@ class bad_call : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+/// For a call that lets its caller act outside of Troupe, such as one that stores a command. With
+/// access control on, the grants alone decide. Otherwise this throws `decision_refused` with
+/// `no_auth`, unless the call `is_privileged` or its caller has the grant `admin` on `object`.
+/// The error begins with `act`.
+void require_privilege(tree_view& tree, const recipe_call& call, std::string_view object,
+                       std::string_view act);
+
 /// What became of a decision. `value` is what the function returned; null unless the error is `ok`,
 /// and then all that it did, and all that it saw up to `as_of`, is applied here.
 /// `operation_timeout`: nobody knows whether it came to pass. With any other error nothing of it
@@ -140,9 +147,6 @@ protected:
   void declare_object_kinds(std::vector<std::string> kinds);
   /// As `recipe::support_quotas`. The parts of `alias_grants` count without it. In the constructor.
   void support_quotas(std::vector<object_parts> parts);
-  /// Declares that the znodes of clients inherit ACLs as with the option `inherit_acl`, whatever
-  /// its value. In the constructor.
-  void inherit_acls() noexcept;
   /// As `recipe::on_restore`. The steps are decisions, and precede `on_leader`. In the constructor.
   void on_restore(restore_step step);
   /// Null in the constructor.
@@ -188,10 +192,12 @@ protected:
 
   /// Refuses the call with `no_auth` and returns false, unless its caller has all these grants.
   /// They replace those of an earlier use. If the caller loses one while the call is open, the call
-  /// is refused at once, and `on_cancel` runs. The first path names the call in the audit log.
+  /// is refused at once, and `on_cancel` runs. The first path names the call in the audit log,
+  /// which always records a call that has required `grant_admin`.
   bool require_grants(std::uint64_t call, std::vector<required_grant> grants);
-  /// Names the object of a call in the audit log, in place of the mount.
-  void audit_as(std::uint64_t call, std::string object);
+  /// Names the object of a call in the audit log, in place of the mount. `needs_admin` says that
+  /// the call's decision requires the grant `admin`, so that the log always records the call.
+  void audit_as(std::uint64_t call, std::string object, bool needs_admin = false);
   /// Notes that the call has committed a change and stays open. If a limit, a quarantine or a
   /// revocation ends it later, its caller gets `operation_timeout`: the outcome is unknown.
   void note_effect(std::uint64_t call);
