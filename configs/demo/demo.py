@@ -5,7 +5,10 @@ The members use the ports of configs/ensemble-3.yaml and a temporary data direct
 """
 
 import argparse
+import base64
 import contextlib
+import hashlib
+import secrets
 import signal
 import socket
 import subprocess
@@ -27,7 +30,10 @@ PORTS = [base + member for base in (2170, 2180, 2190, 2880) for member in MEMBER
 HTTP = [f"http://127.0.0.1:{2170 + member}" for member in MEMBERS]
 NATIVE = ",".join(f"127.0.0.1:{2190 + member}" for member in MEMBERS)
 WORKERS = {"worker-1": ["--slots", "4", "--label", "ssd"], "worker-2": ["--slots", "2"]}
-SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # The password is "test".
+# A super user can make the workers run any command, so other users must not know its password.
+PASSWORD = secrets.token_hex(8)
+SUPER_DIGEST = "super:" + base64.b64encode(
+    hashlib.sha1(f"super:{PASSWORD}".encode()).digest()).decode()
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 START_TIMEOUT_S = 60
 STOP_TIMEOUT_S = 5
@@ -89,11 +95,13 @@ def define_jobs(program: str) -> None:
 def run(program: str, stack: contextlib.ExitStack) -> None:
     require_free_ports()
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="troupe-demo-")))
+    (folder / "peer.secret").write_text(secrets.token_hex(32))
     members = {}
     for member in MEMBERS:
         log = folder / f"member-{member}.log"
         command = [program, "run", str(HERE.parent / "ensemble-3.yaml"), f"--set=node.id={member}",
-                   f"--set=native.super_digest={SUPER_DIGEST}"]
+                   f"--set=native.super_digest={SUPER_DIGEST}",
+                   f"--set=peers.secret_file={folder / 'peer.secret'}"]
         # The data is deleted anyway, so a member needs no orderly shutdown.
         members[log] = stack.enter_context(process(command, log, signal.SIGKILL))
     for url in HTTP:
@@ -110,8 +118,7 @@ def run(program: str, stack: contextlib.ExitStack) -> None:
         print(f"member {member}: {url}, process {child.pid}")
     print(f"logs and data: {folder}\n"
           "The first run of etl fails in half a minute. Click Failed runs to repair it.\n"
-          "To transfer the leadership, sign in as super with the password test.\n"
-          "The workers run any job's commands as you, and every local user can define jobs.\n\n"
+          f"To transfer the leadership, sign in as super with the password {PASSWORD}.\n\n"
           f"console: {HTTP[0]}/ui/\n"
           "Ctrl-C stops the demo and deletes its data.", flush=True)
     while True:

@@ -1,7 +1,6 @@
 #include "commands/worker_output.hpp"
 
 #include <troupe/commands/times.hpp>
-#include <troupe/config/diagnostic.hpp>
 
 #include "commands/json_output.hpp"
 
@@ -40,22 +39,6 @@ void worker_output::registered() {
 
 void worker_output::connection_changed(const std::string& message) {
   log_.error("troupe: " + harmless(message) + "\n");
-}
-
-void worker_output::mount_is_open(const std::vector<std::string>& paths) {
-  constexpr std::size_t max_named = 3;
-  auto named = paths;
-  if (named.size() > max_named) {
-    named.resize(max_named);
-    named.push_back(std::to_string(paths.size() - max_named) + " more");
-  }
-  const bool can_define = paths.front().ends_with("/jobs") && is_shell_;
-  log_.error("troupe: warning: every client that reaches the server may write to " +
-             config::all_of(named) + ", and so can " +
-             (can_define ? "run any command" : "start tasks") +
-             " on this worker. To restrict access, restart the workers with --auth "
-             "digest:USER:PASSWORD, and run: troupe --auth digest:USER:PASSWORD setacl -R " +
-             settings_.mount + " auth::cdrwa\n");
 }
 
 void worker_output::output_dropped(const std::string& reason) {

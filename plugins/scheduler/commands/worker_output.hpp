@@ -13,13 +13,11 @@ namespace troupe::cli {
 
 class worker_output final : public scheduler::worker::worker_log {
 public:
-  worker_output(const scheduler::worker::worker_settings& settings, bool is_shell,
-                background_log& log)
-      : settings_(settings), is_shell_(is_shell), log_(log) {}
+  worker_output(const scheduler::worker::worker_settings& settings, background_log& log)
+      : settings_(settings), log_(log) {}
 
   void registered() override;
   void connection_changed(const std::string& message) override;
-  void mount_is_open(const std::vector<std::string>& paths) override;
   void output_dropped(const std::string& reason) override;
   void started(const scheduler::assignment_text& task, const std::string& key) override;
   void ended(const scheduler::assignment_text& task, const std::string& key,
@@ -34,7 +32,6 @@ private:
                   const std::string& key, const std::string& error = {});
 
   const scheduler::worker::worker_settings& settings_;
-  const bool is_shell_;
   background_log& log_;
 };
 

@@ -43,7 +43,6 @@ public:
 
   void registered() override { ++registrations; }
   void connection_changed(const std::string&) override {}
-  void mount_is_open(const std::vector<std::string>&) override {}
   void output_dropped(const std::string&) override {}
   void started(const assignment_text&, const std::string&) override { ++starts; }
   void ended(const assignment_text&, const std::string&, const report_text*) override {}

@@ -7,8 +7,8 @@
 #include <troupe/client/recipe.hpp>
 
 #include "core/assignment/job_filter.hpp"
+#include "core/znodes/layout.hpp"
 #include "worker/input_reader.hpp"
-#include "worker/open_mount.hpp"
 #include "worker/takeover_key.hpp"
 
 namespace scheduler::worker {
@@ -149,12 +149,7 @@ kj::Promise<void> worker::serve() {
   is_offline_ = false;
   table_.registered();
   log_.registered();
-  if (!std::exchange(was_registered_, true))
-    tasks_.add(find_open_znodes(*session_, layout{settings_.mount})
-                   .then([this](const std::vector<std::string>& paths) {
-                     if (!paths.empty()) log_.mount_is_open(paths);
-                   })
-                   .attach(kj::cp(session_)));
+  was_registered_ = true;
   table_.begin_poll();  // Without names, the first poll returns any assignment at once.
   return poll({}).exclusiveJoin(send());
 }

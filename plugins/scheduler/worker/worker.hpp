@@ -40,8 +40,6 @@ public:
   virtual void registered() = 0;
   /// `message` is about an outage, or a command that must stop. It is not empty.
   virtual void connection_changed(const std::string& message) = 0;
-  /// `paths` is what `find_open_znodes` returned after the first registration; never empty.
-  virtual void mount_is_open(const std::vector<std::string>& paths) = 0;
   /// The scheduler has refused output of tasks. The same reason is not repeated.
   virtual void output_dropped(const std::string& reason) = 0;
   /// `key` is the key of the task's run, if it has one.
