@@ -25,7 +25,7 @@ file(GLOB tests CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/test/*.cpp"
 troupe_publish_schema(scheduler.capnp schema)
 troupe_add_plugin(
   scheduler
-  DEFAULT_COMPONENT "tasks: { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }"
+  DEFAULT_COMPONENT "tasks: { type: recipe.scheduler, mount: /troupe/tasks }"
   SOURCES ${sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::tasks

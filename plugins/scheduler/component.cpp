@@ -73,10 +73,10 @@ troupe::sdk::component_type component_type() {
                                                     "later.")
                         .must_agree()
                         .by_default(false));
-  options.push_back(option_spec::boolean("protect", "Reject clients' direct writes to the "
-                                                    "scheduler's own records. Changes of ACLs, "
-                                                    "repairs of corrupt records and deletions "
-                                                    "below MOUNT/once remain allowed.")
+  options.push_back(option_spec::boolean("protect", "Reject direct writes to the scheduler's own "
+                                                    "records, except repairs of corrupt ones. "
+                                                    "Such a write always needs `admin` on the "
+                                                    "mount.")
                         .must_agree()
                         .by_default(true));
   options.push_back(option_spec::text("alerts",

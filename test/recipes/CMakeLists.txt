@@ -22,7 +22,8 @@ endif()
 
 # Messages from a plugin to the shipped recipes.
 if(TARGET plugin_scheduler)
-  troupe_small_test_program(message_tests messages contract/messages_test.cpp)
+  troupe_small_test_program(message_tests messages contract/messages_test.cpp
+                            contract/omissions_test.cpp)
   troupe_add_schemas(message_tests PRIVATE "${TROUPE_SCHEMA_DIR}/recipe.capnp" contract/courier.capnp)
   _troupe_embed_schemas(message_tests "${TROUPE_SCHEMA_DIR}/recipe.capnp" contract/courier.capnp)
   if(NOT TROUPE_TEST_OBJECTS)
@@ -121,6 +122,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:inbox test_inbox.py 180)
   troupe_process_test(recipes:recipe_verbs test_recipe_verbs.py 120)
   troupe_process_test(recipes:job_commands test_job_commands.py 120)
+  troupe_process_test(recipes:job_rights test_job_rights.py 120)
   troupe_process_test(recipes:large_runs test_large_runs.py 240 BUSY)
   troupe_process_test(recipes:lifecycle test_lifecycle.py 240 SERIAL TIER long)
   troupe_process_test(recipes:depot test_depot.py 600
@@ -130,6 +132,7 @@ if(TARGET plugin_scheduler)
                       ENVIRONMENT "PARCELS_PROGRAM=$<TARGET_FILE:parcels>")
   troupe_process_test(recipes:recipe_acls test_recipe_acls.py 120)
   troupe_process_test(recipes:recipe_grants test_recipe_grants.py 120)
+  troupe_process_test(recipes:admin_grant test_admin_grant.py 120)
   troupe_process_test(recipes:recipe_lists test_recipe_lists.py 60)
   troupe_process_test(recipes:run_order test_run_order.py 120
                       SPLIT long Eviction BackfillUnderEviction)

@@ -91,7 +91,7 @@ class Define(ProgramCase):
         self.assertEqual(self.define("shared", 3, reader).ok().json["revision"], 1)
         self.assert_denied(self.define("shared", 4, reader))
         self.assert_denied(self.define("shared", 3, stranger))
-        self.assert_denied(reader.call("tasks", "define_job", job=definition("shared", 3)))
+        reader.call("tasks", "define_job", job=definition("shared", 3)).ok()
 
 
 class Status(ProgramCase):

@@ -19,6 +19,10 @@ bool should_assign_after_start(book& with, const std::string& job) {
          with.tree().has_room(with.paths().job(job), spare_bytes);
 }
 
+right right_of(const served_call& served, const call_plan& plan) {
+  return plan.needs_admin ? right::to_administer : served.needs;
+}
+
 /// Returns the first results if the call is a retry. A start's run replaces an evicted record.
 std::optional<troupe::blob> recall_results(troupe::decision_tree& tree, const settings& common,
                                            troupe::sdk::call_record& record,
@@ -42,15 +46,17 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
   auto before = served.writes ? recall_results(tree, common, record, call, plan) : std::nullopt;
   if (!before) before = answered_before(tree, common.paths, asked);
-  if (!before && plan.by_program) {
+  if (!before && plan.defines_job) {
     book with{tree, common, call.number};
     call_context in{with, call, plan};
     before = answer_identical_definition(in);
+    reply.is_identical_definition = before.has_value();
   }
   if (before) {
     reply.bytes = std::move(*before);
   } else {
-    const auto grant = demand_right(tree, common.paths, call.who, served.needs, plan.object);
+    const auto grant =
+        demand_right(tree, common.paths, call.who, right_of(served, plan), plan.object);
     if (plan.adds_work) tree.spare_reserve();
     book with{tree, common, call.number};
     call_context in{with, call, plan, offer};

@@ -35,7 +35,9 @@ void call_gate::add(const troupe::sdk::recipe_call& call, const served_call& ser
   try {
     const planned_call planned{call, &served, served.plan(call.params)};
     if (!term_.shared.has_zone(planned.plan.zone)) return become_loading_zone(planned);
-    term_.actor.audit_as(call.number, planned.plan.object.path(term_.paths));
+    // Only its decision tells whether a definition needs `admin`.
+    term_.actor.audit_as(call.number, planned.plan.object.path(term_.paths),
+                         planned.plan.needs_admin && !planned.plan.defines_job);
     if (planned.plan.announces_failures && term_.now() >= route_expiry_) return find_route(planned);
     pass_(planned);
   } catch (const troupe::sdk::bad_call& invalid) {

@@ -33,7 +33,9 @@ struct call_plan {
   std::size_t listed_runs = 0;
   bool adds_work = false;           ///< A full tree or mount refuses the call.
   bool announces_failures = false;  ///< The actor must first find the trigger component.
-  bool by_program = false;          ///< The call is a program's `define`.
+  bool defines_job = false;
+  bool by_program = false;   ///< The call is a program's `define`.
+  bool needs_admin = false;  ///< The call redefines or destroys a job, a backlog or a pool.
   call_object object;
   std::multiset<std::string> known;  ///< The assignments that the polling worker knows.
   std::shared_ptr<const await_request> await_change;  ///< Set for `await_runs`.

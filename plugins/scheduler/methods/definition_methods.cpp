@@ -1,5 +1,6 @@
 #include "methods/definition_methods.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +50,26 @@ job_definition definition_param(call_context& in, wire::Job::Reader from) {
   return std::move(*job);
 }
 
+/// Variables, payloads and schedules also decide what a command does, so the whole definition
+/// needs the privilege.
+void require_privilege_for_commands(call_context& in, const job_definition& job) {
+  if (std::ranges::all_of(job.tasks, [](const auto& task) { return task.command.empty(); })) return;
+  sdk::require_privilege(in.with.tree(), in.call, in.with.paths().job(job.name),
+                         "storing a `command` in job \"" + job.name.substr(0, 80) + "\"");
+}
+
+/// Asks the policy directly, so that the mode `audit-only` logs no denial.
+bool may_redefine(call_context& in, const std::string& job) {
+  auto& tree = in.with.tree();
+  const auto path = in.with.paths().job(job);
+  const auto acl_allows = [&](const std::string& node) {
+    return tree.allows_object({}, node, troupe::permission_write, in.call.who);
+  };
+  return (tree.policy().mode() == troupe::access_mode::off ||
+          tree.policy().would_grant(in.call.who, troupe::grant_admin, path)) &&
+         acl_allows(in.with.paths().folder("jobs")) && acl_allows(path);
+}
+
 void put_revision(std::uint32_t revision, calls::DefineJobResults::Builder results) {
   results.setRevision(revision);
   results.setKeepsCommands(true);
@@ -78,6 +99,11 @@ void plan_definition(wire::Job::Reader job, call_plan& plan) {
 void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
                      calls::CheckJobResults::Builder /*results*/) {
   const auto job = definition_param(in, params.getJob());
+  if (is_new_definition(in.with, job)) {
+    demand_right(in.with.tree(), in.with.paths(), in.call.who, right::to_administer,
+                 in.plan.object);
+    require_privilege_for_commands(in, job);
+  }
   std::vector<std::string> pending;
   for (const auto name : params.getPending())
     pending.push_back(checked_name("job", name));
@@ -88,6 +114,7 @@ void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
 void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
                       calls::DefineJobResults::Builder results) {
   const auto job = definition_param(in, params.getJob());
+  if (is_new_definition(in.with, job)) require_privilege_for_commands(in, job);
   const auto before = current_revision(in.with, job.name);
   const auto revision = params.getByProgram() ? define_by_program(in.with, job, in.call.who)
                                               : define_job(in.with, job, in.call.who);
@@ -105,8 +132,10 @@ std::optional<troupe::blob> answer_identical_definition(call_context& in) {
       in.call.params, [](auto params) { return job_of(params.getJob()); });
   if (!job) return std::nullopt;
   normalize_schedule(job->schedule, job->zone);  // The call's plan has checked the schedule.
-  const auto revision = identical_revision(in.with, std::move(*job), in.call.who);
+  const auto revision = identical_revision(in.with, *job, in.call.who);
   if (!revision) return std::nullopt;
+  if (!in.plan.by_program && (is_new_definition(in.with, *job) || may_redefine(in, job->name)))
+    return std::nullopt;
   return encoded<calls::DefineJobResults>([&](auto results) { put_revision(*revision, results); });
 }
 

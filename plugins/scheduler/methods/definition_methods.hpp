@@ -19,8 +19,9 @@ void serve_check_job(call_context& in, wire::Scheduler::CheckJobParams::Reader p
 void serve_define_job(call_context& in, wire::Scheduler::DefineJobParams::Reader params,
                       wire::Scheduler::DefineJobResults::Builder results);
 
-/// Returns the results of a program's `define` if the job has that definition already. The caller
-/// then needs only the permission to read.
+/// Returns the results of `define_job` if the job has that definition already. The caller then
+/// needs only the permission to read. Returns nothing for an operator that may redefine the job,
+/// because its call makes it the owner of the job's `on_failure`.
 std::optional<troupe::blob> answer_identical_definition(call_context& in);
 
 }  // namespace scheduler

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/masked_url.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "codec/job_reader.hpp"
@@ -40,6 +41,7 @@ using troupe::sdk::bad_call;
 // Jobs and runs.
 
 void plan_call(calls::DefineJobParams::Reader params, call_plan& plan) {
+  plan.defines_job = plan.needs_admin = true;
   plan.by_program = params.getByProgram();
 }
 
@@ -113,6 +115,10 @@ void serve_rerun_failed(call_context& in, calls::RerunFailedParams::Reader param
   results.setEvicted(evicted_failures(in.with, job_param(params)));
 }
 
+void plan_call(calls::DeleteBacklogParams::Reader /*params*/, call_plan& plan) {
+  plan.needs_admin = true;
+}
+
 void serve_delete_backlog(call_context& in, calls::DeleteBacklogParams::Reader params,
                           calls::DeleteBacklogResults::Builder results) {
   std::optional<std::string> tenant;
@@ -137,9 +143,19 @@ void control_repair(call_context& in, calls::ControlParams::Reader params,
   put_repair_notes(in, name, results);
 }
 
+/// The actions on one run or task, and those on a backfill, only use the job.
+bool control_needs_admin(calls::ControlParams::Reader params) {
+  using wire::Action;
+  const auto action = params.getAction();
+  if (action == Action::DISMISS_HELD) return params.getRun().size() == 0;
+  const bool is_about_run = action >= Action::CANCEL_RUN && action <= Action::SET_PRIORITY;
+  return !is_about_run && action != Action::DELETE_RUN && action != Action::STOP_BACKFILL;
+}
+
 void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
   using wire::Action;
   const auto action = params.getAction();
+  plan.needs_admin = control_needs_admin(params);
   if (action == Action::CANCEL_RUN || action == Action::RERUN || action == Action::DELETE_RUN ||
       action == Action::SKIP_TASK || action == Action::MARK_SUCCESS)
     plan.awaits = run_name{job_param(params), run_param(params)};
@@ -195,9 +211,21 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   throw bad_call("this server does not know the action; choose another, or upgrade the server");
 }
 
+void plan_call(calls::SetPoolParams::Reader /*params*/, call_plan& plan) {
+  plan.needs_admin = true;
+}
+
+void plan_call(calls::DeletePoolParams::Reader /*params*/, call_plan& plan) {
+  plan.needs_admin = true;
+}
+
 void serve_set_pool(call_context& in, calls::SetPoolParams::Reader params,
                     calls::SetPoolResults::Builder) {
-  set_pool(in.with, string_of(params.getPool()), params.getLimit(), params.getPaused());
+  const auto pool = string_of(params.getPool());
+  // Only a new named pool is new work. An operator must be able to limit all jobs in a full tree.
+  if (is_name(pool) && !in.with.tree().node(in.with.paths().pool(pool)))
+    in.with.tree().spare_reserve();
+  set_pool(in.with, pool, params.getLimit(), params.getPaused());
 }
 
 void serve_delete_pool(call_context& in, calls::DeletePoolParams::Reader params,
@@ -265,6 +293,8 @@ void serve_describe_job(call_context& in, calls::DescribeJobParams::Reader param
   const auto details = describe_job(in.with, job_param(params), params.getRevision(), in.call.who);
   put_fields(details.status, results.initSummary());
   put(details.definition, results.initDefinition());
+  if (const auto& url = details.definition.on_failure.webhook; !url.empty())
+    results.getDefinition().getOnFailure().setWebhook(troupe::masked_url(url));
 }
 
 void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,

@@ -215,12 +215,17 @@ TEST_CASE("plain clients write their workers and reports, and nothing else", "[g
   CHECK_FALSE(may(kind::create, "/tasks/eu/events/good/n-1", 8));
   CHECK(may(kind::set_acl, "/tasks/eu/jobs", 8));
   // What cannot be read may be repaired.
-  for (const char* path : {"/jobs/good", "/jobs/good/1", "/triggers/good", "/runs/good/k-1",
-                           "/runs/good/k-1/a", "/inbox/w"}) {
+  for (const char* path :
+       {"/jobs/good", "/triggers/good", "/runs/good/k-1", "/runs/good/k-1/a", "/inbox/w"}) {
     f.put_node(std::string{"/tasks/eu"} + path, "scribbled over");
     CHECK(may(kind::set_data, std::string{"/tasks/eu"} + path, 8));
     CHECK(may(kind::remove, std::string{"/tasks/eu"} + path, 8));
   }
+  // A definition can hold a command.
+  f.put_node("/tasks/eu/jobs/good/1", "scribbled over");
+  CHECK_THROWS_WITH(may(kind::set_data, "/tasks/eu/jobs/good/1", 8),
+                    Catch::Contains("log in as a super user"));
+  CHECK(may(kind::remove, "/tasks/eu/jobs/good/1", 8));
 }
 
 TEST_CASE("more tasks than a decision may look at are held when the lead begins", "[aside]") {

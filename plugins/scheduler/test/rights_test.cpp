@@ -30,8 +30,10 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   };
   allow("/tasks/jobs", troupe::permission_read);
   allow("/tasks/workers", troupe::permission_read);
-  CHECK(w.ask([&](const auto& at) { return w.calls.define(at, job); }).error ==
-        error_code::no_auth);
+  const auto define = [&](const auto& at) { return w.calls.define(at, job); };
+  CHECK(w.ask(define).error == error_code::ok);  // It is identical.
+  job.tasks.push_back(sim_task("b"));
+  CHECK(w.ask(define).error == error_code::no_auth);
   CHECK_THAT(w.ask(start).why,
              Catch::EndsWith(
                  "lacks the permission write on /tasks/jobs/j: "
@@ -46,7 +48,7 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
 }
 
 TEST_CASE("the history of a closed job is closed too", "[simulation]") {
-  world w{1, 1, ", keep_runs: 0s, inherit_acl: true"};
+  world w{1, 1, ", keep_runs: 0s"};
   job_definition job;
   job.name = "j";
   job.tasks = {sim_task("a")};
@@ -54,8 +56,11 @@ TEST_CASE("the history of a closed job is closed too", "[simulation]") {
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open());
   const troupe::identity ann{"digest", "ann:x"};
-  const auto closed =
-      client.write(troupe::set_acl_op{"/tasks/runs/j", {{troupe::permission_all, ann}}});
+  const std::string path = GENERATE(as<std::string>{}, "/tasks/runs/j", "/tasks/jobs/j");
+  CAPTURE(path);
+  const troupe::acl list{{troupe::permission_all, ann},
+                         {troupe::permission_write, {"world", "anyone"}}};
+  const auto closed = client.write(troupe::set_acl_op{path, list});
   REQUIRE((closed && closed->front().error == error_code::ok));
   w.start("j", "1");
   w.ensemble.run_for(1s);

@@ -361,6 +361,7 @@ TEST_CASE("a job that a new leader cannot handle waits alone until it can", "[si
   job.zone = "Mars/Base";
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
+  client.act_as({{"super", ""}});
   REQUIRE(client.set("/tasks/jobs/bad/1", encode(job).view()) == error_code::ok);
   w.ensemble.run_for(20s);
   CHECK(client.children("/tasks/runs/good").size() >= 8);

@@ -21,7 +21,7 @@ def attempts(job: Job, key: str) -> Any:
 
 class JobFunctions(HandleCase):
 
-    grant = "read,write /troupe/tasks"
+    grant = "admin /troupe/tasks"
 
     def test_all_libraries_define_the_same_job(self) -> None:
         def scenario(job: Job) -> None:

@@ -410,6 +410,8 @@ class JobHandlesWithOldServers(Results, Polling, HandleCase):
 
 class BelowLevel7:
 
+    grant = "admin /troupe/tasks/jobs/test*"
+
     def test_allow_empty_is_refused(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO, parameters="all")

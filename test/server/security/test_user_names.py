@@ -46,7 +46,7 @@ class Members(NamesCase):
         cls.ensemble, cls.access = cls.enterClassContext(
             closed_ensemble(["sessions.timeout.min=2s"]))
         cls.access.troupe("create", "/shop")
-        cls.ann, cls.bob = (cls.access.add_user(name, "read,write /shop", "read,write /troupe")
+        cls.ann, cls.bob = (cls.access.add_user(name, "read,write /shop", "admin /troupe")
                             for name in ("ann", "bob"))
         cls.follower = cls.ensemble.wait() % 3 + 1
         cls.address = cls.ensemble.address(cls.follower)

@@ -219,12 +219,12 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
   keys.open();
   const auto folder = open_archive_folder(with, job, ended, run);
   keys.insert(run, folder);
-  const auto entry = with.paths().history(job) + "/" + folder + "/" + run;
-  if (with.tree().node(entry)) {  // An earlier run of the key.
-    must(with.tree().set_data(entry, troupe::blob{text}, troupe::any_version), "write", entry);
-  } else {
-    create_node(with.tree(), entry, troupe::blob{text});
-  }
+  const auto parent = with.paths().history(job) + "/" + folder;
+  const auto entry = parent + "/" + run;
+  // An earlier run of the key may have ended while the job had another ACL.
+  if (with.tree().node(entry))
+    must(with.tree().remove(entry, troupe::any_version), "remove", entry);
+  create_node(with.tree(), entry, troupe::blob{text}, with.acl_for_data(job, parent));
   for (auto& cursor : with.common().retention->of(job).cursors)
     if (folder <= cursor.folder) cursor.folder.clear();
 }

@@ -38,7 +38,6 @@ void remember_answer(troupe::decision_tree& tree, const layout& paths, const ask
   troupe::create_op op;
   op.path = path;
   op.data = bytes;
-  op.acl = {{troupe::permission_all, {"world", "anyone"}}};
   op.kind = call.session ? troupe::node_kind::ephemeral : troupe::node_kind::persistent;
   must(tree.create(std::move(op), call.session).error, "create", path);
 }

@@ -52,6 +52,26 @@ std::optional<std::string> about_stale_report(troupe::tree_view& tree, const lay
          "; discard the earlier attempt's work, and read the assignment again";
 }
 
+/// Refuses a direct write of the scheduler's own records, unless its writer could do the same with
+/// calls. Such a write can change any job, so it needs the grant on the whole mount.
+void require_operator(troupe::tree_view& tree, const layout& paths,
+                      const troupe::mount_guard::write& what) {
+  tree.require(paths.root(), {}, troupe::grant_admin, what.writer);
+  const auto& policy = tree.policy();
+  // Definitions hold the commands, and assignments their variables.
+  const auto grandparent = troupe::parent_path(troupe::parent_path(what.path));
+  const bool changes_command = what.what != kind::remove && (grandparent == paths.folder("jobs") ||
+                                                             grandparent == paths.folder("inbox"));
+  if (!changes_command || policy.would_grant(what.writer, troupe::grant_admin, paths.root()))
+    return;
+  throw troupe::decision_refused{
+      troupe::error_code::no_auth,
+      policy.describe(what.writer) + " may not write " + std::string{what.path} +
+          " directly, because workers take their commands from it; use `troupe tasks define`, or "
+          "log in as a super user or as a user with the grant admin on " +
+          paths.root()};
+}
+
 }  // namespace
 
 std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout& paths) {
@@ -152,7 +172,21 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
     logins_->note(tree, what.session, what.writer);
   if (auto closed = about_closed_job(tree, what)) return closed;
   if (auto stale = about_stale_report(tree, paths_, what)) return stale;
-  if (!strict_ || what.what == kind::set_acl) return std::nullopt;
+  if (what.what == kind::set_acl) return std::nullopt;
+  auto reason = about_layout(tree, what);
+  if (!reason || (strict_ && !is_repair(tree, what))) return reason;
+  require_operator(tree, paths_, what);
+  return std::nullopt;
+}
+
+bool nodes_guard::is_repair(troupe::tree_view& tree, const write& what) const {
+  return what.what != kind::create && what.path != paths_.root() &&
+         troupe::parent_path(what.path) != paths_.root() && is_broken(tree, what.path);
+}
+
+/// Objects to every write that the manual does not give to clients.
+std::optional<std::string> nodes_guard::about_layout(troupe::tree_view& tree,
+                                                     const write& what) const {
   if (what.path.size() <= paths_.root().size() + 1) {
     if (what.what == kind::create) return std::nullopt;  // the mount, before there is a leader
     return std::string{what.path} +
@@ -175,9 +209,6 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
       what.what == kind::remove)
     return std::nullopt;
   if (folder == "once" && !first.empty() && rest.empty() && what.what == kind::remove) {
-    return std::nullopt;
-  }
-  if (what.what != kind::create && !first.empty() && is_broken(tree, what.path)) {
     return std::nullopt;
   }
   return std::string{what.path} +

@@ -22,12 +22,11 @@ std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout
 /// A plain client may make the ephemeral node of its worker, change and remove it, and write,
 /// change and remove reports below what this worker has. It may make, change and remove nodes below
 /// events/<job>, each of which begins a run, and remove names below once/ that nobody asks for any
-/// more. Whatever else is below the mount is the scheduler's; but a record that cannot be read may
-/// be replaced or deleted, to repair it, and access control lists may be set, because the scheduler
-/// does not depend on them.
+/// more, and set ACLs. All other znodes below the mount are private. An operator may replace or
+/// delete a corrupt record, to repair it.
 class nodes_guard final : public troupe::mount_guard {
 public:
-  /// @param strict false: everybody may write everything
+  /// @param strict false: an operator may write every znode
   explicit nodes_guard(layout paths, bool strict = true,
                        std::shared_ptr<worker_logins> logins = std::make_shared<worker_logins>(),
                        duration keep_runs = 0);
@@ -42,6 +41,9 @@ public:
   [[nodiscard]] std::string_view name() const noexcept override { return name_; }
 
 private:
+  [[nodiscard]] std::optional<std::string> about_layout(troupe::tree_view& tree,
+                                                        const write& what) const;
+  [[nodiscard]] bool is_repair(troupe::tree_view& tree, const write& what) const;
   [[nodiscard]] std::optional<std::string> about_worker(troupe::tree_view& tree, const write& what,
                                                         std::string_view worker) const;
   [[nodiscard]] std::optional<std::string> about_report(troupe::tree_view& tree, const write& what,

@@ -52,7 +52,6 @@ void register_worker(book& with, const std::string& worker, const std::string& r
     troupe::create_op op;
     op.path = path;
     op.data = troupe::blob{record};
-    op.acl = {{troupe::permission_all, {"world", "anyone"}}};
     op.kind = troupe::node_kind::ephemeral;
     must(with.tree().create(std::move(op), session).error, "create", path);
   }

@@ -1,5 +1,7 @@
 #include "decisions/nodes/book.hpp"
 
+#include <algorithm>
+
 #include <troupe/base/prng.hpp>
 
 namespace scheduler {
@@ -91,7 +93,7 @@ run_record& book::add_run(std::string_view job, std::string_view run, run_record
     triggers_.commit(tree_);  // This decision has added the trigger.
     order.insert(run_list::started, entry);
   }
-  return runs_.add(paths().run(job, run), std::move(record));
+  return runs_.add(paths().run(job, run), std::move(record), acl_for_data(job, paths().runs(job)));
 }
 
 void book::set_bulk(std::string_view job, std::string_view run, bulk_record record) {
@@ -144,6 +146,22 @@ void book::forget_holding(std::string_view worker) { holdings_.forget(paths().in
 
 void book::create_later(std::string path, std::string data) {
   later_.emplace_back(std::move(path), std::move(data));
+}
+
+const troupe::acl& book::closed_acl(const std::string& path) {
+  const auto [known, is_new] = closed_acls_.try_emplace(path);
+  if (!is_new) return known->second;
+  auto list = tree_.acl_of(path);
+  const auto lets_all_read = [](const troupe::acl_entry& entry) {
+    return entry.who.scheme == "world" && (entry.permissions & troupe::permission_read) != 0;
+  };
+  if (std::ranges::none_of(list, lets_all_read)) known->second = std::move(list);
+  return known->second;
+}
+
+troupe::acl book::acl_for_data(std::string_view job, const std::string& parent) {
+  const auto& list = closed_acl(paths().job(job));
+  return list.empty() || !closed_acl(parent).empty() ? troupe::acl{} : list;
 }
 
 const known_job& book::definition(std::string_view job, std::uint32_t revision) {

@@ -185,6 +185,10 @@ public:
   /// A node that is created after all records.
   void create_later(std::string path, std::string data);
 
+  /// Returns the ACL for a new znode below `parent` that holds a job's parameters or results: the
+  /// job's, if every client may read `parent` but not the job. Otherwise it is empty, to inherit.
+  troupe::acl acl_for_data(std::string_view job, const std::string& parent);
+
   /// Refuses the decision if there is none.
   const known_job& definition(std::string_view job, std::uint32_t revision);
   /// Of a task that exists.
@@ -208,6 +212,9 @@ public:
   void commit_run(std::string_view job, std::string_view run);
 
 private:
+  /// Empty if every client may read the znode.
+  const troupe::acl& closed_acl(const std::string& path);
+
   troupe::decision_tree& tree_;
   const settings& common_;
   std::uint64_t random_;
@@ -222,6 +229,7 @@ private:
   table<pool_record> pools_;
   table<holding_record> holdings_;
   std::map<std::string, packed_index> indexes_;
+  std::map<std::string, troupe::acl> closed_acls_;  ///< The results of `closed_acl`.
   std::map<std::string, std::shared_ptr<const known_job>> definitions_;
   struct {
     std::string job;

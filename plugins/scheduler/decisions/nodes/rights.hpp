@@ -1,6 +1,6 @@
 /// The permissions of the scheduler's calls. A job, a worker, a pool and a name of `runOnce` are
-/// each governed by the grant on their znode. ACLs need not be inherited, so the ACLs of `jobs`,
-/// `workers` and `once` count beside that of a job.
+/// each governed by the grant on their znode. The ACLs of `jobs`, `workers` and `once` count
+/// beside that of a job.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,7 @@ enum class right : std::uint8_t {
   of_own_worker,  ///< Only the grant; the handler checks the session.
   to_look,        ///< READ at jobs
   to_control,     ///< WRITE at jobs
+  to_administer,  ///< WRITE at jobs, and the grant `admin`
   to_work,        ///< CREATE at workers
   to_run_once,    ///< CREATE at once
 };

@@ -26,12 +26,13 @@ inline void must(troupe::error_code error, std::string_view what, std::string_vi
                  "; check the quotas and size limits, and that no client has changed this path");
 }
 
-/// A persistent node that anybody may use; mounts guard themselves otherwise.
-inline void create_node(troupe::decision_tree& tree, const std::string& path, troupe::blob data) {
+/// Creates a persistent znode. With an empty `list`, it inherits its parent's ACL.
+inline void create_node(troupe::decision_tree& tree, const std::string& path, troupe::blob data,
+                        troupe::acl list = {}) {
   troupe::create_op op;
   op.path = path;
   op.data = std::move(data);
-  op.acl = {{troupe::permission_all, {"world", "anyone"}}};
+  op.acl = std::move(list);
   must(tree.create(std::move(op), {}).error, "create", path);
 }
 
@@ -70,10 +71,11 @@ public:
     return found.is_new ? record_zxids{tree.next_zxid(), tree.next_zxid()} : found.zxids;
   }
 
-  /// One that does not exist yet.
-  Record& add(const std::string& path, Record record) {
+  /// One that does not exist yet. `list` is as for `create_node`.
+  Record& add(const std::string& path, Record record, troupe::acl list = {}) {
     auto& one = slots_[path];
     one.is_new = true;
+    one.list = std::move(list);
     return one.record.emplace(std::move(record));
   }
 
@@ -107,6 +109,7 @@ private:
     std::optional<Record> record;
     troupe::blob was;
     record_zxids zxids;
+    troupe::acl list;  ///< For the znode of a new record.
     bool is_new = false;
   };
 
@@ -125,7 +128,7 @@ private:
     if (!one.record) return;
     const auto bytes = one.is_new ? encode(*one.record) : encode_update(*one.record, one.was);
     if (one.is_new) {
-      create_node(tree, path, bytes);
+      create_node(tree, path, bytes, std::move(one.list));
       one.zxids = {tree.next_zxid(), tree.next_zxid()};
     } else if (!(bytes == one.was)) {
       must(tree.set_data(path, bytes, troupe::any_version), "write", path);

@@ -149,7 +149,7 @@ void receive_message(book& with, const troupe::recipe_message& message) {
     refuse(troupe::error_code::limit_exceeded, *reason);
   const auto [name, data] = encode_message(with, message);
   const auto path = with.paths().events(job) + "/" + name;
-  must(tree.create({path, troupe::blob{data}, {}}, {}).error, "create", path);
+  create_node(tree, path, troupe::blob{data}, with.acl_for_data(job, with.paths().events(job)));
   // Messages that fill a quota would keep their own runs from starting.
   if (tree.has_room(with.paths().job(job), small_record_bytes)) return;
   must(tree.remove(path, troupe::any_version), "remove", path);  // The sender may catch a refusal.

@@ -33,6 +33,11 @@ bool differs_beyond_job_set(const job_definition& stored, job_definition wanted)
 
 }  // namespace
 
+bool is_new_definition(book& with, const job_definition& job) {
+  const auto* const stored = current_definition(with, job.name);
+  return stored == nullptr || *stored != job;
+}
+
 std::optional<std::uint32_t> identical_revision(book& with, job_definition job,
                                                 const troupe::identities& caller) {
   auto& tree = with.tree();

@@ -247,8 +247,13 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   with.seen.waited.push_back(std::max<duration>(with.elapsed() - task.ready, 0));
 
   move(with, name, task, task_state::assigned, reason::assigned);
+  // A worker that may read a closed job must be able to write its report.
+  auto list = with.acl_for_data(name.job, with.paths().inbox(worker));
+  for (auto& entry : list)
+    if ((entry.permissions & troupe::permission_read) != 0)
+      entry.permissions |= troupe::grant_write;
   create_node(with.tree(), with.paths().assignment(worker, name),
-              troupe::blob{assignment_of(with, name, task)});
+              troupe::blob{assignment_of(with, name, task)}, std::move(list));
 }
 
 void requeue_unstarted(book& with, const task_name& name, task_record& task) {
