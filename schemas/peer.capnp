@@ -33,6 +33,8 @@ struct PeerHello {
   fault @16 :Data;             # Of a probe: a HandlerFault of the sender, which the proof covers.
   takesReports @17 :Bool;      # The sender understands report and clients frames.
   level @18 :UInt8;            # The program's feature level. 0 before 0.4.0: the flags tell it.
+  # Release 0.9.0 added the following field.
+  offersSecret @19 :Bool;      # The dialer has a secret, but also links without. hasSecret is false.
 }
 
 struct PeerOrigin {
@@ -64,6 +66,8 @@ struct PeerRefusal {
   newestVersion @2 :UInt16;
   server @3 :UInt32;           # its id
   ensemble @4 :UInt64;         # The refusing server's ensemble id, or 0 if it has none.
+  # Release 0.9.0 added the following field.
+  proof @5 :Data;              # The acceptor's proof, if the first server of `sameId` has answered.
 }
 
 struct HandlerFault {

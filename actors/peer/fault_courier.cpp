@@ -75,12 +75,9 @@ private:
   std::array<char, 4096> buffer_{};
 };
 
-/// A probe makes no link, so its handshake asks neither question.
+/// A probe makes no link, so its handshake never asks this question.
 class probe_gate final : public gate {
   [[nodiscard]] bool is_used(channel /*on*/) const override { return false; }
-  [[nodiscard]] bool is_superseded(server_id /*server*/, std::uint64_t /*id*/) const override {
-    return false;
-  }
 };
 
 hello hello_with_fault(const identity& own, server_id to, const std::string& notice) {

@@ -56,6 +56,7 @@ public:
   bool told_gone = false;  ///< for the owner: everybody knows that it has ended
   std::uint64_t dial = 0;  ///< for the owner: the attempt that it came from
   std::string address;     ///< of the other end, for people; may be empty
+  bool is_remote = false;  ///< for the owner: the other end's address is beyond loopback
 
 private:
   void readable() override;

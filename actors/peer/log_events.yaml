@@ -3,6 +3,11 @@
 
 sections:
   Ensemble:
+    duplicate_id:
+      meaning: >-
+        [Another running server has this server's id](../operate/membership.md#two-servers-with-one-id). This one
+        makes no links until it restarts.
+      action: Stop this server, or give it its own `node.id`.
     history_conflict:
       meaning: >-
         The members' [histories conflict](../internals/history-checks.md#between-members). With `blocked=true` this
@@ -28,9 +33,6 @@ sections:
     peer_refused_this_server:
       meaning: Another server refused the handshake, for one of the reasons of `peer_refused`.
       action: Follow `reason`.
-    peers_without_secret:
-      meaning: Any process that reaches the peer port can pose as a member.
-      action: Set a [secret](../operate/peers.md#security).
   Recipes and plugins:
     recipe_fault_ignored:
       meaning: A member sent a notice that this release cannot read.

@@ -14,8 +14,8 @@ namespace {
 /// Connections of which nobody knows yet whose they are; beyond, the oldest gives way.
 constexpr std::size_t most_greetings = 256;
 
-/// Who is at the other end, for people; empty where connections have no addresses.
-std::string address_of(kj::AsyncIoStream& socket) {
+/// The address of the other end; nothing where connections have no addresses.
+std::optional<sdk::address> address_of(kj::AsyncIoStream& socket) {
   sockaddr_storage raw{};
   kj::uint length = sizeof raw;
   const auto failure = kj::runCatchingExceptions(
@@ -25,12 +25,12 @@ std::string address_of(kj::AsyncIoStream& socket) {
   if (raw.ss_family == AF_INET) {
     const auto& v4 = reinterpret_cast<const sockaddr_in&>(raw);
     inet_ntop(AF_INET, &v4.sin_addr, text.data(), text.size());
-    return sdk::to_string({text.data(), ntohs(v4.sin_port)});
+    return sdk::address{text.data(), ntohs(v4.sin_port)};
   }
   if (raw.ss_family != AF_INET6) return {};
   const auto& v6 = reinterpret_cast<const sockaddr_in6&>(raw);
   inet_ntop(AF_INET6, &v6.sin6_addr, text.data(), text.size());
-  return sdk::to_string({text.data(), ntohs(v6.sin6_port)});
+  return sdk::address{text.data(), ntohs(v6.sin6_port)};
 }
 
 }  // namespace
@@ -63,11 +63,11 @@ peer_actor::certified_members(const sdk::accepted_connection& incoming) const {
 }
 
 void peer_actor::accepted(sdk::accepted_connection incoming) {
-  auto address = address_of(*incoming.stream);
+  const auto address = address_of(*incoming.stream);
   auto certified = certified_members(incoming);
-  auto& stream =
-      add_stream(kj::mv(incoming.stream), side::accepted, own_hello(), 0, std::move(address));
+  auto& stream = add_stream(kj::mv(incoming.stream), side::accepted, own_hello(), 0, address);
   if (certified) stream.state().restrict_to(std::move(*certified));
+  review_protection(stream);
   bound_greetings();
 }
 

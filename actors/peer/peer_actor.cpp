@@ -4,15 +4,12 @@
 #include <chrono>
 #include <utility>
 
-#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "actors/peer/secret_file.hpp"
 #include "actors/peer/settings.hpp"
 
 namespace troupe::peer {
-
-namespace log = sdk::log;
 
 namespace {
 
@@ -26,6 +23,7 @@ identity identity_of(const sdk::component_context& context) {
   identity own;
   own.self = context.deployment.server;
   if (context.options.has("secret")) own.secret = context.options.text("secret");
+  own.trusts_network = context.options.boolean("trusted_network");
   own.instance = context.ports.entropy.number();
   return own;
 }
@@ -50,9 +48,10 @@ std::string text_or_empty(const sdk::option_values& options, const char* name) {
 }  // namespace
 
 peer_actor::peer_actor(caf::actor_config& config, sdk::reactor_unit& home,
-                       sdk::component_context& context)
+                       sdk::component_context& context, network on)
     : sdk::pinned_actor(config, home, context.number, context.supervisor), ports_(context.ports),
-      component_(context.name), listen_(listen_address(context.options, context.deployment.server)),
+      component_(context.name), network_(on),
+      listen_(listen_address(context.options, context.deployment.server)),
       secret_file_(text_or_empty(context.options, "secret_file")),
       next_secret_file_(text_or_empty(context.options, "next_secret_file")),
       dial_retry_(context.options.duration("dial_retry")),
@@ -155,8 +154,6 @@ void peer_actor::start() {
   read_secret("secret_file", secret_file_, identity_.secret);
   read_secret("next_secret_file", next_secret_file_, identity_.next_secret);
   if (stopping_) return;
-  if (!authenticates() && !sdk::is_loopback(listen_))
-    log::warning("peers_without_secret", {{"component", component_}, {"do", exposed_port_advice}});
   reports_.start(self<role::members::carrier>());
   listen();
   update_courier();
@@ -166,7 +163,11 @@ void peer_actor::start() {
 }
 
 bool peer_actor::authenticates() const {
-  return !identity_.secret.empty() || listener_.tls().is_mutual();
+  return identity_.demands_secret() || listener_.tls().is_mutual();
+}
+
+bool peer_actor::may_leave_loopback() const {
+  return authenticates() || identity_.trusts_network || network_ == network::simulated;
 }
 
 void peer_actor::read_secret(const std::string& option, const std::string& file,
@@ -188,12 +189,15 @@ void peer_actor::read_secret(const std::string& option, const std::string& file,
   into = *std::move(secret);
 }
 
-/// Established links stay, because closing them would cause an election.
+/// A link that has proven an earlier secret stays, because closing it would cause an election.
 void peer_actor::reload_secrets(const sdk::option_values& options) {
   identity_.secret = options.has("secret")
                          ? options.text("secret")
                          : reloaded_secret(options, "secret_file", identity_.secret);
   identity_.next_secret = reloaded_secret(options, "next_secret_file", identity_.next_secret);
+  identity_.trusts_network = options.boolean("trusted_network");
+  for (const auto& [number, stream] : streams_)
+    review_protection(*stream);
   update_courier();
 }
 
@@ -291,7 +295,8 @@ void peer_actor::review_exclusion() {
 /// The broadcast takes any reason for a doubt about its history, so it gets no exclusion.
 role::peer::links_withheld peer_actor::withheld_on(channel on) const {
   if (!guard_.verdict().allows()) return {guard_.verdict().reason};
-  return {on == channel::election ? exclusion_ : ""};
+  if (on != channel::election) return {};
+  return {withdrawal_.empty() ? exclusion_ : withdrawal_};
 }
 
 void peer_actor::attach(const role::peer::attach& m) {
@@ -371,6 +376,8 @@ void peer_actor::tick() {
   timer_.reset();
   for (const auto& [number, stream] : streams_)
     stream->tick(now());
+  for (const auto& [key, to] : routes_)
+    if (to.link && now() - to.up_since > limits_.periods.silence) duplicates_.establish();
   if (guard_.survey().forget_visitors(now() - 3 * limits_.periods.silence)) review_history();
   guard_.log_alarm();
   review_exclusion();
@@ -385,6 +392,16 @@ void peer_actor::tick() {
 std::size_t peer_actor::links_up() const {
   return static_cast<std::size_t>(std::count_if(
       routes_.begin(), routes_.end(), [](const auto& one) { return one.second.link != nullptr; }));
+}
+
+std::string peer_actor::members_without_secret() const {
+  std::set<server_id> servers;
+  for (const auto& [key, to] : routes_)
+    if (to.link && !to.link->state().has_proven_secret()) servers.insert(to.server);
+  std::string ids;
+  for (const auto server : servers)
+    ids += (ids.empty() ? "" : ", ") + std::to_string(server.value);
+  return ids;
 }
 
 void peer_actor::report_status(std::uint64_t token) {
@@ -421,6 +438,8 @@ void peer_actor::report_status(std::uint64_t token) {
        {"accepts_failed", std::to_string(counted_.accepts_failed)}}};
   if (!authenticates() && !sdk::is_loopback(listen_))
     report.facts.emplace_back("open_port", sdk::to_string(listen_));
+  if (auto ids = members_without_secret(); !identity_.secret.empty() && !ids.empty())
+    report.facts.emplace_back("members_without_secret", std::move(ids));
   for (const auto& [server, reason] : guard_.survey().waiting())
     report.facts.emplace_back("member_waiting:" + std::to_string(server.value), reason);
   for (const auto& [server, host] : duplicates_.current(now()))

@@ -21,12 +21,12 @@
 #include <troupe/sdk/log_budget.hpp>
 
 #include "actors/peer/core/duplicate_ids.hpp"
-#include "actors/peer/core/starts.hpp"
 #include "actors/peer/fault_exchange.hpp"
 #include "actors/peer/history_guard.hpp"
 #include "actors/peer/link_stream.hpp"
 #include "actors/peer/peer_metrics.hpp"
 #include "actors/peer/report_relay.hpp"
+#include "actors/peer/settings.hpp"
 
 namespace troupe::peer {
 
@@ -46,7 +46,8 @@ const char* name_of(channel on) noexcept;
 /// lower id dials after a pause, because the higher one may know only an outdated address.
 class peer_actor final : public sdk::pinned_actor, private gate, private stream_owner {
 public:
-  peer_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context);
+  peer_actor(caf::actor_config& config, sdk::reactor_unit& home, sdk::component_context& context,
+             network on);
   /// KJ's objects are gone by then; only their types could throw.
   ~peer_actor() noexcept override {}
 
@@ -91,6 +92,12 @@ private:
   void read_secret(const std::string& option, const std::string& file, std::string& into);
   void reload_secrets(const sdk::option_values& options);
   [[nodiscard]] bool authenticates() const;
+  /// The deployment's check sees only the file's members, and the stored list may have others.
+  [[nodiscard]] bool may_leave_loopback() const;
+  [[nodiscard]] bool may_reach(const sdk::address& port) const {
+    return may_leave_loopback() || sdk::is_loopback(port);
+  }
+  [[nodiscard]] std::string members_without_secret() const;
   void attach(const role::peer::attach& m);
   void affiliate(const role::peer::affiliation& own);
   void review_history();
@@ -140,12 +147,14 @@ private:
 
   // peer_links.cpp: the links
   link_stream& add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
-                          std::uint64_t attempt, std::string address);
+                          std::uint64_t attempt, const std::optional<sdk::address>& other_end);
+  void review_protection(link_stream& stream);
   [[nodiscard]] hello own_hello();
   [[nodiscard]] route* find(server_id server, peer::channel on);
   void link_is_up(link_stream& stream);
   void link_has_ended(link_stream& stream);
   void probe_has_ended(link_stream& stream);
+  void note_duplicate(const link_stream& stream, const handshake::failure& why);
   void note_lost_link(server_id server);
   void deliver(link_stream& stream);
   void end_link(link_stream& stream, std::string why);
@@ -154,7 +163,7 @@ private:
   [[nodiscard]] std::size_t links_up() const;
 
   bool is_used(peer::channel on) const override;
-  bool is_superseded(server_id server, std::uint64_t instance) const override;
+  admission admission_of(const hello& greeting) const override;
   bool has_preferred_link(const hello& greeting) const override;
   void changed(link_stream& stream) override;
   void mark(link_stream& stream) override;
@@ -163,6 +172,7 @@ private:
 
   sdk::ports& ports_;
   const std::string component_;
+  const network network_;
   const sdk::address listen_;
   const std::string secret_file_, next_secret_file_;  ///< empty: none
   const nanoseconds dial_retry_;
@@ -171,8 +181,7 @@ private:
   role::peer::membership membership_;  ///< The servers that have links, and the election's voters.
   const link_limits limits_;
   identity identity_;
-  std::map<server_id, starts> starts_;
-  duplicate_ids duplicates_{dial_retry_, 3 * limits_.periods.silence};
+  duplicate_ids duplicates_{identity_.self, dial_retry_, 3 * limits_.periods.silence};
   std::map<std::pair<server_id, peer::channel>, route> routes_;
   std::map<server_id, route> probes_;
   std::map<server_id, reverse_dials> reverse_dials_;
@@ -181,6 +190,7 @@ private:
   /// A server that has refused this one as no member, since the last link came up.
   std::optional<server_id> unlisted_by_;
   std::string exclusion_;  ///< The reason why this server is no member; empty if it is one.
+  std::string withdrawal_;  ///< The refusal after which `duplicates_` has withdrawn, or empty.
 
   bool started_ = false;
   bool stopping_ = false;

@@ -79,7 +79,13 @@ void peer_actor::dial(route& to) {
   // A name may have another address than the last time, so it is resolved at every attempt.
   const auto text = sdk::to_string(to.address);
   to.resolving = true;
-  to.dialing = kj::evalNow([&] { return ports_.network.parseAddress(text.c_str()); })
+  const auto resolve = [&]() -> kj::Promise<kj::Own<kj::NetworkAddress>> {
+    if (may_reach(to.address)) return ports_.network.parseAddress(text.c_str());
+    return kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                         kj::str("this server makes no link beyond loopback without protection; ",
+                                 protection_advice)};
+  };
+  to.dialing = kj::evalNow(resolve)
                    .attach(kj::defer([&to] { to.resolving = false; }))
                    .then([this, &to, attempt](kj::Own<kj::NetworkAddress>&& address) {
                      if (stopping_)
@@ -118,22 +124,25 @@ void peer_actor::dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStr
   first.channel = to.on;
   first.probe = to.is_probe;
   first.fault = to.fault;
-  add_stream(kj::mv(socket), side::dialed, std::move(first), attempt, sdk::to_string(to.address));
+  review_protection(
+      add_stream(kj::mv(socket), side::dialed, std::move(first), attempt, to.address));
 }
 
 void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string& why) {
   if (to.dial != attempt) return;
   to.dial = 0;
   if (stopping_) return;
-  if (to.is_probe) return probe_ended(to, {{to.server, evidence::contact::unreachable, {}}});
-  ++counted_.dials_failed;
-  if (const auto left_out = failed_dials_.take(now())) {
+  // A member with a higher id gets only probes, so the log must explain a forbidden one too.
+  const bool is_reported = !to.is_probe || !may_reach(to.address);
+  if (const auto left_out = is_reported ? failed_dials_.take(now()) : std::nullopt) {
     log::info("peer_not_reached", {{"component", component_},
                                    {"server", to.server.value},
                                    {"address", sdk::to_string(to.address)},
                                    {"reason", why},
                                    {"left_out", *left_out}});
   }
+  if (to.is_probe) return probe_ended(to, {{to.server, evidence::contact::unreachable, {}}});
+  ++counted_.dials_failed;
   retry_dial(to);
 }
 
@@ -141,7 +150,8 @@ void peer_actor::probe_members() {
   if (!started_ || stopping_ || !identity_.knows_history) return;
   auto interval = limits_.periods.silence;
   // A server that does not list this one may be about to found a second ensemble.
-  if (identity_.affiliation.founder || unlisted_by_ || !guard_.verdict().allows())
+  if (identity_.affiliation.founder || unlisted_by_ || !guard_.verdict().allows() ||
+      duplicates_.has_withdrawn())
     interval = dial_retry_;
   if (guard_.verdict().action == history_action::delay) interval = nanoseconds{0};
   for (auto& [server, probe] : probes_) {
@@ -174,6 +184,7 @@ void peer_actor::update_courier() {
     courier.members[server] = {probe.address};
     if (probe.other_address != probe.address)
       courier.members[server].push_back(probe.other_address);
+    std::erase_if(courier.members[server], [this](const auto& at) { return !may_reach(at); });
   }
   faults_.set_courier(std::move(courier));
 }

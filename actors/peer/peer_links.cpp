@@ -9,6 +9,14 @@ namespace troupe::peer {
 
 namespace log = sdk::log;
 
+namespace {
+
+std::string host_of(const link_stream& stream) {
+  return stream.address.substr(0, stream.address.rfind(':'));
+}
+
+}  // namespace
+
 const char* name_of(channel on) noexcept {
   switch (on) {
   case channel::election:
@@ -26,7 +34,8 @@ hello peer_actor::own_hello() {
 }
 
 link_stream& peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end, hello first,
-                                    std::uint64_t attempt, std::string address) {
+                                    std::uint64_t attempt,
+                                    const std::optional<sdk::address>& other_end) {
   const auto number = ++last_number_;
   auto state = std::make_unique<connection>(number, identity_, static_cast<gate&>(*this), limits_,
                                             end, std::move(first), now());
@@ -35,10 +44,21 @@ link_stream& peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end,
   auto made = std::make_unique<link_stream>(ports_, kj::mv(socket), std::move(state),
                                             std::move(untaken), static_cast<stream_owner&>(*this));
   made->dial = attempt;
-  made->address = std::move(address);
+  if (other_end) {
+    made->address = sdk::to_string(*other_end);
+    made->is_remote = !sdk::is_loopback(*other_end) && !other_end->host.starts_with("::ffff:127.");
+  }
   auto& stream = *streams_.emplace(number, std::move(made)).first->second;
   mark(stream);
   return stream;
+}
+
+/// The port stays open after a reload that has removed both the last remote member and the secret.
+void peer_actor::review_protection(link_stream& stream) {
+  if (stream.is_remote && !may_leave_loopback())
+    stream.state().close(std::string{"the other end is beyond loopback; "} + protection_advice);
+  stream.state().review_secret();
+  changed(stream);
 }
 
 peer_actor::route* peer_actor::find(server_id server, channel on) {
@@ -48,12 +68,11 @@ peer_actor::route* peer_actor::find(server_id server, channel on) {
 
 bool peer_actor::is_used(channel on) const {
   return !stopping_ && !identity_.affiliation.pending && guard_.verdict().allows() &&
-         clients_[static_cast<std::size_t>(on)];
+         !duplicates_.has_withdrawn() && clients_[static_cast<std::size_t>(on)];
 }
 
-bool peer_actor::is_superseded(server_id server, std::uint64_t instance) const {
-  const auto found = starts_.find(server);
-  return found != starts_.end() && found->second.is_superseded(instance);
+admission peer_actor::admission_of(const hello& greeting) const {
+  return duplicates_.judge(greeting.from, greeting.instance);
 }
 
 bool peer_actor::has_preferred_link(const hello& greeting) const {
@@ -77,6 +96,8 @@ void peer_actor::changed(link_stream& stream) {
   counted_.bytes_in += counts.bytes_in;
   counted_.bytes_out += counts.bytes_out;
   deliver(stream);
+  for (const auto second : state.take_pongs())
+    duplicates_.answered(state.server(), second);
   if (!stream.told_gone) reports_.deliver(state);
   if (state.where() >= connection::phase::closing && !std::exchange(stream.told_gone, true)) {
     link_has_ended(stream);
@@ -104,17 +125,8 @@ void peer_actor::link_is_up(link_stream& stream) {
   const auto& state = stream.state();
   const auto server = state.server();
   auto& to = *find(server, state.on());
-  if (starts_[server].saw(state.instance())) {
-    duplicates_.replaced(server, stream.address.substr(0, stream.address.rfind(':')));
-    for (const auto& [number, other] : streams_) {
-      const auto& its = other->state();
-      if (its.was_up() && its.server() == server && its.instance() != state.instance()) {
-        end_link(*other, "server " + std::to_string(server.value) +
-                             " has restarted, or another server uses its id");
-      }
-    }
-  }
   if (to.link) end_link(*to.link, "a new connection replaced the link");
+  duplicates_.linked(server, state.instance());
   to.link = &stream;
   unlisted_by_.reset();
   to.up_since = now();
@@ -139,6 +151,7 @@ void peer_actor::link_is_up(link_stream& stream) {
   // The verdict may have changed during the handshake.
   if (!guard_.verdict().allows())
     end_link(stream, "the check of the members' histories is pending or has failed");
+  if (duplicates_.has_withdrawn()) end_link(stream, "another server has this server's id");
 }
 
 void peer_actor::probe_has_ended(link_stream& stream) {
@@ -150,7 +163,8 @@ void peer_actor::probe_has_ended(link_stream& stream) {
     return;
   }
   member_survey::sighting seen{state.finding(), state.instance()};
-  seen.member.authenticated = seen.member.authenticated && authenticates();
+  seen.member.authenticated =
+      seen.member.authenticated && (state.has_proven_secret() || listener_.tls().is_mutual());
   if (state.end() == side::dialed) {
     if (state.server() > identity_.self && seen.member.contact == evidence::contact::answered) {
       note_announcement(state);
@@ -159,15 +173,39 @@ void peer_actor::probe_has_ended(link_stream& stream) {
     return probe_ended(probes_.at(state.server()), seen);
   }
   if (!seen.member.history) return;
+  duplicates_.saw(state.server(), state.instance(), host_of(stream), now());
   guard_.survey().record_visit(seen, now());
   review_history_soon();
   dial_now(seen.member.server);
+}
+
+void peer_actor::note_duplicate(const link_stream& stream, const handshake::failure& why) {
+  const auto& state = stream.state();
+  if (why.verdict != admission::admitted)
+    duplicates_.saw(state.server(), state.instance(), host_of(stream), now());
+  if (why.verdict == admission::waiting) {
+    for (const auto on : role::peer::all_channels) {
+      auto* const link = find(state.server(), on)->link;
+      if (link == nullptr) continue;
+      link->state().send_ping(state.instance(), now());
+      changed(*link);
+    }
+  }
+  if (why.is_duplicate) duplicates_.rejected(now());
+  if (why.is_proven_duplicate) duplicates_.refused();
+  if (!duplicates_.has_withdrawn() || !withdrawal_.empty()) return;
+  withdrawal_ = why.why;
+  log::error("duplicate_id", {{"component", component_}, {"reason", withdrawal_}});
+  for (const auto& [number, other] : streams_)
+    if (other->state().was_up()) end_link(*other, "another server has this server's id");
+  on_withheld_[static_cast<std::size_t>(channel::election)].send(withheld_on(channel::election));
 }
 
 void peer_actor::note_lost_link(server_id server) {
   for (const auto on : role::peer::all_channels) {
     if (find(server, on)->link != nullptr) return;
   }
+  duplicates_.unlinked(server);
   // A verdict that ends the links must not lose its evidence with them.
   guard_.survey().unlink(server, !guard_.verdict().allows());
   probes_.at(server).probed_at = now();
@@ -180,8 +218,7 @@ void peer_actor::link_has_ended(link_stream& stream) {
   if (state.is_probe()) return probe_has_ended(stream);
   auto* const to = find(state.server(), state.on());
   if (state.refused()) log_refusal(stream, *state.refused());
-  if (const auto& why = state.refused(); why && why->is_locked_out)
-    duplicates_.refused(why->by_other_end ? identity_.self : state.server(), now());
+  if (state.refused()) note_duplicate(stream, *state.refused());
   if (state.refused() && state.refused()->is_unlisted && !unlisted_by_)
     unlisted_by_ = state.server();
   if (!state.refused() && !stream.told_up && !stopping_) log_link_failure(stream);

@@ -108,6 +108,24 @@ void check_votes(const option_values& values, problems& to) {
   }
 }
 
+/// A server both listens and dials, so its own port and those of the others count.
+void check_protection(const option_values& values, problems& to) {
+  if (values.has("secret") || values.has("secret_file") || values.boolean("trusted_network") ||
+      sdk::tls_options::of(values).is_mutual())
+    return;
+  const auto report = [&](const char* option, const sdk::address& port) {
+    to.push_back({option,
+                  "the peer port " + sdk::to_string(port) +
+                      " is beyond loopback and has neither a secret nor mutual TLS, so any host "
+                      "that reaches it could pose as a member",
+                  protection_advice});
+  };
+  if (values.has("listen") && !sdk::is_loopback(values.address("listen")))
+    return report("listen", values.address("listen"));
+  for (const auto& [id, where] : values.addresses("members"))
+    if (!sdk::is_loopback(where)) return report("members", where);
+}
+
 std::uint32_t weight_of(const option_values& values, std::int64_t id) {
   if (!values.has("weights")) return 1;
   const auto& weights = values.numbers("weights");
@@ -187,8 +205,8 @@ std::vector<option_spec> options() {
           .not_required()
           .for_example("\"0.0.0.0:2888\""),
       option_spec::text("secret",
-                        "The secret with which members authenticate each other. Without a secret "
-                        "or mutual TLS, any host that reaches the port can pose as a member.")
+                        "The secret with which members authenticate each other. A peer port "
+                        "beyond loopback needs a secret, mutual TLS or trusted_network.")
           .not_required()
           .secret()
           .reloadable()
@@ -202,14 +220,20 @@ std::vector<option_spec> options() {
                                             "Two members link if they have a secret in common.")
           .not_required()
           .reloadable()
-          .for_example("/etc/troupe/next-secret")};
+          .for_example("/etc/troupe/next-secret"),
+      option_spec::boolean("trusted_network",
+                           "States that only the members can reach the peer ports, so a link needs "
+                           "no secret. A server that has a secret then also links to members "
+                           "without one.")
+          .by_default(false)
+          .reloadable()};
   sdk::tls_options::declare(all);
   for (auto& one : link_options())
     all.push_back(std::move(one));
   return all;
 }
 
-problems problems_of(const option_values& values) {
+problems problems_of(const option_values& values, network on) {
   problems found;
   check_members(values, found);
   check_votes(values, found);
@@ -231,6 +255,7 @@ problems problems_of(const option_values& values) {
   if (values.has("secret") && values.text("secret").empty()) {
     found.push_back({"secret", "the secret is empty", "give one, or remove the option"});
   }
+  if (on == network::real) check_protection(values, found);
   if (values.duration("silence") < 2 * values.duration("keep_alive")) {
     found.push_back(
         {"silence", "silence is less than twice keep_alive",
@@ -324,16 +349,6 @@ sdk::declarations declare(const option_values& values, server_id self) {
   if (values.addresses("members").size() > 1) declared.traits.emplace_back(sdk::trait::ensemble);
   for (const auto id : voter_numbers(values))
     declared.traits.push_back(sdk::trait::voter(id));
-  const bool authenticates =
-      values.has("secret") || values.has("secret_file") || sdk::tls_options::of(values).is_mutual();
-  if (!authenticates && !sdk::is_loopback(where)) {
-    declared.warnings.push_back({{option,
-                                  "the peer port " + sdk::to_string(where) +
-                                      " has neither a secret nor mutual TLS, so any host that "
-                                      "reaches it can pose as a member",
-                                  exposed_port_advice},
-                                 true});
-  }
   return declared;
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "runtime/server/compose/plan_load.hpp"
-#include "runtime/server/embed/builtins.hpp"
+#include "runtime/testing/simulated_types.hpp"
 
 namespace troupe::testing {
 
@@ -15,7 +15,7 @@ struct sim_deployment::state {
 
 sim_deployment::sim_deployment(std::string yaml, const std::function<void(sdk::catalog&)>& add) {
   auto made = std::make_unique<state>();
-  register_builtin_types(made->types);
+  register_simulated_types(made->types);
   if (add) add(made->types);
   const auto nothing = [](const std::string&) { return std::optional<std::string>{}; };
   auto loaded = compose::load_text("deployment", std::move(yaml), {}, nothing, made->types);

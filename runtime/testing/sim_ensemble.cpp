@@ -8,8 +8,8 @@
 
 #include <troupe/sdk/fault_board.hpp>
 
-#include "runtime/server/embed/builtins.hpp"
 #include "runtime/testing/merged_plan.hpp"
+#include "runtime/testing/simulated_types.hpp"
 
 namespace troupe::testing {
 
@@ -91,7 +91,7 @@ struct sim_ensemble::state {
     constexpr auto client =
         "  test_client: { type: testing.client, wires: { coordinator: local } }";
     auto made = std::make_unique<file>();
-    register_builtin_types(made->types);
+    register_simulated_types(made->types);
     made->types.add(of.client->type());
     if (options.host) made->types.add(host.type());
     if (of.installed.add) of.installed.add(made->types);

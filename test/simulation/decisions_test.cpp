@@ -14,7 +14,7 @@
 #include <troupe/testing/simulation.hpp>
 
 #include "runtime/server/compose/plan_load.hpp"
-#include "runtime/server/embed/builtins.hpp"
+#include "runtime/testing/simulated_types.hpp"
 
 namespace troupe {
 namespace {
@@ -161,7 +161,7 @@ private:
 struct three_members {
   three_members(std::uint64_t seed, notes& all) : world(seed) {
     sdk::log::set_level(sdk::log::level::none);
-    register_builtin_types(types);
+    testing::register_simulated_types(types);
     sdk::component_type type;
     type.name = "test.decider";
     type.summary = "Has decisions made.";

@@ -8,9 +8,9 @@
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/server/compose/plan_load.hpp"
-#include "runtime/server/embed/builtins.hpp"
 #include "runtime/testing/safety/clock_step.hpp"
 #include "runtime/testing/safety/final_state.hpp"
+#include "runtime/testing/simulated_types.hpp"
 
 namespace troupe::test {
 
@@ -42,7 +42,7 @@ components:
 const sdk::catalog& builtin_catalog() {
   static const auto types = [] {
     sdk::catalog made;
-    register_builtin_types(made);
+    testing::register_simulated_types(made);
     return made;
   }();
   return types;

@@ -21,6 +21,8 @@ enum class frame_kind : std::uint8_t {
   keep_alive = 6,  ///< nothing, to be heard
   report = 7,      ///< A `MemberReport`, or if it is empty the request for one.
   clients = 8,     ///< A `ClientExchange`.
+  ping = 9,        ///< The instance number of a second process with the receiver's id: 8 bytes.
+  pong = 10,       ///< The payload of the ping that it answers.
 };
 
 /// A frame is its payload's size (32 bits), its kind (8 bits), 24 zero bits, and the payload;

@@ -87,6 +87,7 @@ std::string encode(const hello& what) {
     root.setTo(what.to.value);
     root.setChannel(static_cast<wire::PeerChannel>(what.channel));
     root.setHasSecret(what.has_secret);
+    root.setOffersSecret(what.offers_secret);
     root.setInstance(what.instance);
     root.setNonce({reinterpret_cast<const kj::byte*>(what.nonce.data()), what.nonce.size()});
     root.setHasEnsembleIds(what.level >= feature_level::v0_2);
@@ -107,6 +108,8 @@ std::string encode(const refusal& what) {
     root.setNewestVersion(what.newest_version);
     root.setServer(what.server.value);
     root.setEnsemble(what.ensemble);
+    if (!what.proof.empty())
+      root.setProof({reinterpret_cast<const kj::byte*>(what.proof.data()), what.proof.size()});
   });
 }
 
@@ -122,7 +125,8 @@ std::optional<hello> decode_hello(std::string_view bytes) {
         static_cast<channel>(number), root.getHasSecret(),
         root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
         read_level(root),             read_history(root),
-        root.getProbe(),              {fault.begin(), fault.end()}};
+        root.getProbe(),              {fault.begin(), fault.end()},
+        root.getOffersSecret()};
   });
 }
 
@@ -131,8 +135,10 @@ std::optional<refusal> decode_refusal(std::string_view bytes) {
       bytes, [](wire::PeerRefusal::Reader root) -> std::optional<refusal> {
         const auto number = static_cast<std::uint16_t>(root.getReason());
         if (number >= refusal_reasons) return std::nullopt;
+        const auto proof = root.getProof().asChars();
         return refusal{static_cast<refusal_reason>(number), root.getLeastVersion(),
-                       root.getNewestVersion(), server_id{root.getServer()}, root.getEnsemble()};
+                       root.getNewestVersion(), server_id{root.getServer()}, root.getEnsemble(),
+                       {proof.begin(), proof.end()}};
       });
 }
 

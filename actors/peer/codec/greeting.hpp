@@ -36,6 +36,9 @@ struct hello {
   history_info history = {};
   bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.
   std::string fault = {};  ///< Of a probe: an encoded `sdk::fault_notice` of the sender, or empty.
+  /// The dialer has a secret but also links without one, so `has_secret` is false. The acceptor's
+  /// `has_secret` then decides whether the handshake uses it.
+  bool offers_secret = false;
   bool operator==(const hello&) const = default;
 };
 
@@ -58,6 +61,8 @@ struct refusal {
   std::uint16_t newest_version = peer::newest_version;
   server_id server;  ///< who refuses
   std::uint64_t ensemble = 0;  ///< The ensemble id of the refusing server.
+  /// With `same_id`: the acceptor's proof, if the first server with that id has answered a ping.
+  std::string proof = {};
   bool operator==(const refusal&) const = default;
 };
 

@@ -19,7 +19,20 @@ public:
   keep_alive(periods how, monotonic_time now) noexcept
       : how_(how), heard_(now), said_(now), looked_(now) {}
 
-  void heard(monotonic_time now) noexcept { heard_ = now; }
+  void heard(monotonic_time now) noexcept {
+    heard_ = now;
+    is_doubted_ = false;
+  }
+  /// The other end may be dead. However long `silence` is, it now has ten periods of `keep_alive`
+  /// to send a byte.
+  void doubt(monotonic_time now) noexcept {
+    const auto limit = now - (how_.silence - 10 * how_.keep_alive);
+    if (limit >= heard_) return;
+    heard_ = limit;
+    is_doubted_ = true;
+  }
+  /// Whether `doubt` has shortened the current silence.
+  [[nodiscard]] bool is_doubted() const noexcept { return is_doubted_; }
   void said(monotonic_time now) noexcept { said_ = now; }
 
   /// Called regularly, at least twice per `keep_alive`.
@@ -43,6 +56,7 @@ public:
 private:
   periods how_;
   monotonic_time heard_, said_, looked_;
+  bool is_doubted_ = false;
 };
 
 }  // namespace troupe::peer

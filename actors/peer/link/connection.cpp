@@ -1,6 +1,7 @@
 #include "actors/peer/link/connection.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "actors/peer/codec/report_codec.hpp"
@@ -54,6 +55,13 @@ void connection::take_frame(frame_kind kind, std::string_view payload) {
     if (auto report = decode_report(payload)) report_ = std::move(report);
   } else if (kind == frame_kind::clients) {
     if (auto exchange = decode_clients(payload)) clients_.push_back(*std::move(exchange));
+  } else if (kind == frame_kind::ping || kind == frame_kind::pong) {
+    if (payload.size() != sizeof(std::uint64_t))
+      return fail("the other server sent invalid data: a ping or pong does not have 8 bytes");
+    if (kind == frame_kind::ping) return put_urgent(frame_kind::pong, payload);
+    std::memcpy(&pongs_.emplace_back(), payload.data(), payload.size());
+  } else if (const auto answer = handshake_.step_late(kind, payload)) {
+    output_.append(*answer);
   } else if (kind != frame_kind::keep_alive) {
     fail("the other server sent a handshake on an established link");
   }
@@ -68,7 +76,7 @@ void connection::greet(frame_kind kind, std::string_view payload) {
     frames_.allow(limits_.message_bytes);
     phase_ = phase::up;
     was_up_ = true;
-    return;
+    return output_.append(handshake_.late_proof());
   case handshake::state::refused:
     refused_ = handshake_.why();
     return finish(phase::closing, refused_->why);
@@ -102,11 +110,30 @@ void connection::send(std::span<const blob> messages, monotonic_time now,
 void connection::send_urgent(std::span<const blob> messages, monotonic_time now) {
   for (const auto& message : messages) {
     if (phase_ != phase::up || !admit_message(message.size())) return;
-    const auto header = frame_header(frame_kind::message, message.size());
-    output_.append_urgent({header.data(), header.size()}, message.view());
+    put_urgent(frame_kind::message, message.view());
     alive_.said(now);
-    bound_output(message.size());
   }
+}
+
+void connection::put_urgent(frame_kind kind, std::string_view payload) {
+  const auto header = frame_header(kind, payload.size());
+  output_.append_urgent({header.data(), header.size()}, payload);
+  bound_output(payload.size());
+}
+
+void connection::send_ping(std::uint64_t second, monotonic_time now) {
+  if (phase_ != phase::up) return;
+  alive_.doubt(now);
+  if (other().level < feature_level::v0_9) return;
+  // Only this end reads the number, so its byte order does not matter.
+  put_urgent(frame_kind::ping, {reinterpret_cast<const char*>(&second), sizeof second});
+}
+
+void connection::review_secret() {
+  if (phase_ != phase::up) return;
+  output_.append(handshake_.late_proof());
+  if (handshake_.lacks_demanded_secret())
+    close("the other server has not proven the secret, which this server now demands");
 }
 
 bool connection::admit_message(std::size_t size) {
@@ -161,6 +188,8 @@ void connection::tick(monotonic_time now, bool listens) {
   }
   if (phase_ != phase::up) return;
   if (alive_.is_silent(now)) {
+    if (alive_.is_doubted())
+      return fail("the other server did not answer a ping, and a new process has its id");
     return fail("the other server was silent for " + milliseconds_of(alive_.silence()));
   }
   if (alive_.must_speak(now)) {

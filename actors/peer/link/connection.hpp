@@ -57,6 +57,7 @@ public:
   [[nodiscard]] const evidence::member& finding() const noexcept { return handshake_.finding(); }
   [[nodiscard]] bool carries_fault() const noexcept { return handshake_.carries_fault(); }
   [[nodiscard]] bool has_passed_fault() const noexcept { return handshake_.has_passed_fault(); }
+  [[nodiscard]] bool has_proven_secret() const noexcept { return handshake_.has_proven_secret(); }
   [[nodiscard]] side end() const noexcept { return side_; }
   [[nodiscard]] bool is_dialed_by_higher_id() const noexcept {
     return handshake_.is_dialed_by_higher_id();
@@ -80,6 +81,12 @@ public:
   void send_report(const std::optional<member_report>& report);
   /// Does nothing if the other end takes no reports.
   void send_clients(const client_exchange& exchange);
+  /// Asks the other end for a sign of life, because the process `second` claims its id. An
+  /// end that is too old for pings keeps the link with its heartbeats.
+  void send_ping(std::uint64_t second, monotonic_time now);
+  /// Call after a change of the secrets or of `trusts_network`. A link that began without a secret
+  /// proves it now, or closes if this server demands it.
+  void review_secret();
   /// Called regularly. @param listens whether this end reads at all now.
   void tick(monotonic_time now, bool listens);
   /// What is in the output may still leave.
@@ -104,6 +111,8 @@ public:
   [[nodiscard]] std::optional<member_report> take_report() { return std::exchange(report_, {}); }
   [[nodiscard]] bool take_report_request() noexcept { return std::exchange(report_wanted_, false); }
   [[nodiscard]] std::vector<client_exchange> take_clients() { return std::exchange(clients_, {}); }
+  /// The argument of each `send_ping` that the other end has answered since the last call.
+  [[nodiscard]] std::vector<std::uint64_t> take_pongs() { return std::exchange(pongs_, {}); }
   /// Why it is closing or closed, for people.
   [[nodiscard]] const std::string& why() const noexcept { return why_; }
   /// Set if it was the greeting that failed.
@@ -122,6 +131,7 @@ private:
   void take_frame(frame_kind kind, std::string_view payload);
   void greet(frame_kind kind, std::string_view payload);
   void put(frame_kind kind, std::string_view payload);
+  void put_urgent(frame_kind kind, std::string_view payload);
   void put_header(frame_kind kind, std::size_t payload_bytes);
   /// Ends the link, and returns false, if the other end takes no message of this size.
   [[nodiscard]] bool admit_message(std::size_t size);
@@ -151,6 +161,7 @@ private:
   std::optional<member_report> report_;
   bool report_wanted_ = false;
   std::vector<client_exchange> clients_;
+  std::vector<std::uint64_t> pongs_;
   counts counts_;
 };
 

@@ -10,6 +10,10 @@ namespace {
 constexpr const char* twins_advice =
     "; stop the wrong one, and follow docs/operate/membership.md#two-servers-with-one-id";
 
+constexpr const char* missing_secret_reason =
+    "the other server has no secret, but this server has one; give all members the same one";
+constexpr const char* held_id_reason = "another process with that server's id still has links";
+
 std::string text_of(server_id id) { return std::to_string(id.value); }
 
 std::string versions(std::uint16_t least, std::uint16_t newest) {
@@ -59,14 +63,18 @@ std::string told(const refusal& what, const identity& own) {
            " as a member; its members differ from " + text_of(own.members) +
            "; check the option members on both, and `troupe member list`";
   case refusal_reason::same_id:
+    if (!what.proof.empty()) {
+      return "server " + text_of(what.server) + " refuses this server, because another server " +
+             "with the id " + self + " is running and has answered its ping; give this server " +
+             "its own node.id, or stop the other one and then restart this one";
+    }
     return "another server also has the id " + self + twins_advice;
   case refusal_reason::wrong_secret:
     return "the other server's secret differs from this server's; give all members the same one";
   case refusal_reason::secret_missing:
     return own.secret.empty() ? "the other server has a secret, but this server has none; give all "
                                 "members the same one"
-                              : "the other server has no secret, but this server has one; give all "
-                                "members the same one";
+                              : missing_secret_reason;
   case refusal_reason::not_ready:
     return "the other server is not ready yet";
   case refusal_reason::other_ensemble:
@@ -83,7 +91,8 @@ std::string told(const refusal& what, const identity& own) {
 hello hello_of(const identity& own, std::string nonce) {
   hello first;
   first.from = own.self;
-  first.has_secret = !own.secret.empty();
+  first.has_secret = own.demands_secret();
+  first.offers_secret = !own.secret.empty() && own.trusts_network;
   first.instance = own.instance;
   first.nonce = std::move(nonce);
   first.level = program_level;
@@ -129,7 +138,10 @@ std::string handshake::on_hello(std::string_view payload) {
     return {};
   }
   other_ = *greeting;
+  uses_secret_ = uses_secret_with(other_);
   if (side_ == side::accepted) {
+    own_.has_secret = uses_secret_;
+    own_.offers_secret = false;
     own_.channel = other_.channel;
     own_.probe = other_.probe;
   }
@@ -155,34 +167,63 @@ std::string handshake::on_hello(std::string_view payload) {
 }
 
 std::string handshake::on_proof(std::string_view payload) {
-  const auto* const secret = proven_secret(side::dialed, payload);
-  if (secret == nullptr) {
+  const auto secret = proven_secret(side::dialed, payload);
+  if (!secret) {
     return refuse(
         refusal_reason::wrong_secret,
         "the other server's secret differs from this server's; give all members the same one");
   }
+  has_proven_secret_ = !secret->empty();
   const auto proof = proof_of(*secret, side::accepted, dialers_hello_, acceptors_hello_);
   if (is_probe()) {
     end_probe(true);
     return frame_of(frame_kind::welcome, proof);
   }
-  if (auto found = last_objection()) return refuse(found->reason, std::move(found->why));
+  if (auto found = last_objection()) return refuse_proven(*std::move(found), proof);
   state_ = state::done;
   return frame_of(frame_kind::welcome, proof);
 }
 
 void handshake::on_welcome(std::string_view payload) {
+  const auto secret = proven_secret(side::accepted, payload);
+  has_proven_secret_ = secret && !secret->empty();
   // Nobody who could be told why is there if the proof does not hold.
-  if (proven_secret(side::accepted, payload) == nullptr) {
+  if (!secret) {
     refuse(refusal_reason::wrong_secret,
            "the other server's secret differs from this server's; give all members the same one");
   } else if (is_probe()) {
     end_probe(true);
   } else if (auto found = last_objection()) {
-    refuse(found->reason, std::move(found->why));
+    refuse_proven(*std::move(found), {});
   } else {
     state_ = state::done;
   }
+}
+
+std::string handshake::late_proof() {
+  if (state_ != state::done || has_proven_secret_ || identity_.secret.empty() ||
+      other_.level < feature_level::v0_9)
+    return {};
+  uses_secret_ = true;
+  if (side_ == side::dialed) return frame_of(frame_kind::proof, dialer_proofs());
+  const auto secret = proven_secret(side::dialed, late_proofs_);
+  if (!secret) return {};
+  has_proven_secret_ = true;
+  return frame_of(frame_kind::welcome,
+                  proof_of(*secret, side::accepted, dialers_hello_, acceptors_hello_));
+}
+
+std::optional<std::string> handshake::step_late(frame_kind kind, std::string_view payload) {
+  const auto expected = side_ == side::accepted ? frame_kind::proof : frame_kind::welcome;
+  if (kind != expected || payload.size() > 2 * proof_bytes || other_.level < feature_level::v0_9)
+    return std::nullopt;
+  if (side_ == side::accepted) {
+    late_proofs_ = payload;
+    return late_proof();
+  }
+  if (const auto secret = proven_secret(side::accepted, payload); secret && !secret->empty())
+    has_proven_secret_ = true;
+  return std::string{};
 }
 
 void handshake::on_refusal(std::string_view payload) {
@@ -191,8 +232,11 @@ void handshake::on_refusal(std::string_view payload) {
                               "reason");
   state_ = state::refused;
   failure_ = {told(*what, identity_), what->reason != refusal_reason::not_ready, true,
-              what->reason == refusal_reason::not_a_member,
-              what->reason == refusal_reason::same_id && what->server != identity_.self};
+              what->reason == refusal_reason::not_a_member};
+  failure_.is_duplicate = what->reason == refusal_reason::same_id && what->server != identity_.self;
+  // Any host can send a refusal, so only one with a proof may take this server out of service.
+  failure_.is_proven_duplicate = failure_.is_duplicate && expects_ == expects::welcome &&
+                                 proven_secret(side::accepted, what->proof).has_value();
   if (is_probe() && side_ == side::dialed) note_refused_probe(*what);
 }
 
@@ -202,7 +246,7 @@ void handshake::end_probe(bool proven) {
   proven_ = proven;
   const bool is_certified = !certified_ || certified_->contains(other_.from);
   finding_ = {other_.from, evidence::contact::answered, other_.history,
-              proven && (!identity_.secret.empty() || is_certified)};
+              proven && (has_proven_secret_ || is_certified)};
 }
 
 /// An older release refuses a probe from a smaller id, and any release one with another secret.
@@ -214,14 +258,20 @@ void handshake::note_refused_probe(const refusal& what) {
     finding_.history = history_in(what);
 }
 
+bool handshake::uses_secret_with(const hello& greeting) const {
+  return identity_.demands_secret() ||
+         (!identity_.secret.empty() && (greeting.has_secret || greeting.offers_secret));
+}
+
 std::string handshake::dialer_proofs() const {
+  if (!uses_secret_) return proof_of({}, side::dialed, dialers_hello_, acceptors_hello_);
   auto proofs = proof_of(identity_.secret, side::dialed, dialers_hello_, acceptors_hello_);
   if (!identity_.next_secret.empty() && other_.level >= feature_level::v0_5)
     proofs += proof_of(identity_.next_secret, side::dialed, dialers_hello_, acceptors_hello_);
   return proofs;
 }
 
-const std::string* handshake::proven_secret(side prover, std::string_view proofs) const {
+std::optional<std::string> handshake::proven_secret(side prover, std::string_view proofs) const {
   const bool has_two = prover == side::dialed && proofs.size() == 2 * proof_bytes;
   const auto is_proven = [&](const std::string& secret) {
     const auto expected = proof_of(secret, prover, dialers_hello_, acceptors_hello_);
@@ -229,9 +279,11 @@ const std::string* handshake::proven_secret(side prover, std::string_view proofs
     return same_proof(proofs.substr(0, proof_bytes), expected) ||
            same_proof(proofs.substr(proof_bytes), expected);
   };
-  if (is_proven(identity_.secret)) return &identity_.secret;
+  const auto first = uses_secret_ ? identity_.secret : std::string{};
+  if (is_proven(first)) return first;
   const auto& next = identity_.next_secret;
-  return !next.empty() && is_proven(next) ? &next : nullptr;
+  if (uses_secret_ && !next.empty() && is_proven(next)) return next;
+  return std::nullopt;
 }
 
 std::optional<handshake::objection> handshake::objection_to(const hello& greeting) const {
@@ -293,16 +345,20 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                          " sent a handshake that violates the peer protocol; check that only "
                          "Troupe servers use the peer port"};
   }
-  const bool has_secret = !identity_.secret.empty();
-  if (greeting.has_secret != has_secret) {
-    return objection{reason::secret_missing, has_secret
-                                                 ? "the other server has no secret, but this "
-                                                   "server has one; give all members the same one"
-                                                 : "the other server has a secret, but this server "
-                                                   "has none; give all members the same one"};
+  if (identity_.demands_secret() && !greeting.has_secret && !greeting.offers_secret)
+    return objection{reason::secret_missing, missing_secret_reason};
+  if (identity_.secret.empty() && greeting.has_secret) {
+    return objection{reason::secret_missing, "the other server has a secret, but this server has "
+                                             "none; give all members the same one"};
   }
   if (!is_probe() && !gate_.is_used(greeting.channel)) {
     return objection{reason::not_ready, "this server does not accept this link at the moment"};
+  }
+  // After the dialer's proof, the acceptor would take the link for established.
+  if (!is_probe() && side_ == side::dialed) {
+    const auto status = gate_.admission_of(greeting);
+    if (status == admission::waiting || status == admission::refused)
+      return objection{reason::not_ready, held_id_reason};
   }
   return std::nullopt;
 }
@@ -323,20 +379,35 @@ std::optional<handshake::objection> handshake::last_objection() const {
   // Both ends apply this rule, so they keep the same one of two connections that have crossed.
   if (!is_dialed_by_higher_id() && gate_.has_preferred_link(other_))
     return objection{refusal_reason::not_ready, "the higher id has already dialed this link"};
-  if (!gate_.is_superseded(other_.from, other_.instance)) return std::nullopt;
+  // A reload may have come between the hello and the proof.
+  if (lacks_demanded_secret())
+    return objection{refusal_reason::secret_missing, missing_secret_reason};
+  const auto verdict = gate_.admission_of(other_);
+  if (verdict == admission::admitted) return std::nullopt;
+  if (verdict == admission::waiting)
+    return objection{refusal_reason::not_ready, held_id_reason, verdict};
+  const std::string detail =
+      verdict == admission::refused
+          ? ": the second one is refused, because the first one has answered a ping"
+          : ": the older one is still running, although a newer one has connected";
   return objection{refusal_reason::same_id,
-                   "two servers have the id " + text_of(other_.from) +
-                       ": the older one is still running, although a newer one has connected" +
-                       twins_advice};
+                   "two servers have the id " + text_of(other_.from) + detail + twins_advice,
+                   verdict};
 }
 
-std::string handshake::refuse(refusal_reason reason, std::string why) {
+std::string handshake::refuse_proven(objection found, std::string proof) {
+  if (found.verdict != admission::refused) proof.clear();
+  auto frame = refuse(found.reason, std::move(found.why), std::move(proof));
+  failure_.verdict = found.verdict;
+  return frame;
+}
+
+std::string handshake::refuse(refusal_reason reason, std::string why, std::string proof) {
   state_ = state::refused;
   failure_ = {std::move(why), reason != refusal_reason::not_ready, false};
-  failure_.is_locked_out = reason == refusal_reason::same_id && other_.from != identity_.self;
   return frame_of(frame_kind::refusal,
                   encode(refusal{reason, own_.least_version, own_.newest_version, identity_.self,
-                                 identity_.affiliation.ensemble}));
+                                 identity_.affiliation.ensemble, std::move(proof)}));
 }
 
 void handshake::malformed(std::string why) {

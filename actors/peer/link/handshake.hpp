@@ -12,6 +12,7 @@
 #include "actors/peer/codec/frames.hpp"
 #include "actors/peer/codec/greeting.hpp"
 #include "actors/peer/codec/proof.hpp"
+#include "actors/peer/core/duplicate_ids.hpp"
 
 namespace troupe::peer {
 
@@ -25,6 +26,9 @@ struct identity {
   role::peer::affiliation affiliation = {.empty = true};
   bool knows_history = false;  ///< The broadcast has set `affiliation`, and it is not pending.
   std::string next_secret = {};  ///< Also valid during a rotation; otherwise empty.
+  bool trusts_network = false;   ///< The option `trusted_network`: a link needs no secret.
+
+  [[nodiscard]] bool demands_secret() const noexcept { return !secret.empty() && !trusts_network; }
 };
 
 /// Returns the fields of a server's hello that are the same on every connection, and the nonce.
@@ -41,8 +45,10 @@ class gate {
 public:
   /// Whether somebody uses this channel here.
   [[nodiscard]] virtual bool is_used(channel on) const = 0;
-  /// Whether this process of a server was followed by another one, so that there are two.
-  [[nodiscard]] virtual bool is_superseded(server_id server, std::uint64_t instance) const = 0;
+  /// Whether the process that sent `greeting` may use its server id.
+  [[nodiscard]] virtual admission admission_of(const hello& /*greeting*/) const {
+    return admission::admitted;
+  }
   /// Whether a link to the sender of `greeting`, on its channel, is up and was dialed by the higher
   /// id. A link to another process of that server does not count.
   [[nodiscard]] virtual bool has_preferred_link(const hello& /*greeting*/) const { return false; }
@@ -64,6 +70,9 @@ protected:
 /// Either may send a refusal instead of its next frame. A *probe* takes the same steps, between any
 /// two servers, but ends as `refused`: it only tells each end the other's history. A probe that
 /// carries the notice of a fault must pass the same checks of the dialer as a link.
+///
+/// A link that began without a secret repeats the last two steps once both ends have one. These
+/// *late proofs* let an ensemble gain a secret without losing a link.
 class handshake {
 public:
   /// `own` and `rules` outlive it. `first` is this end's greeting; the one who was dialed fills in
@@ -80,6 +89,18 @@ public:
   std::string begin();
   /// A frame has arrived. Returns the frames to send, possibly none.
   std::string step(frame_kind kind, std::string_view payload);
+
+  /// Returns the frame of a late proof, if one is due. Call it when the handshake is done, and
+  /// after each change of this server's secrets.
+  std::string late_proof();
+  /// A frame has arrived after the handshake. Returns the frames to send, or nothing if it is no
+  /// late proof.
+  std::optional<std::string> step_late(frame_kind kind, std::string_view payload);
+  /// Whether the other end has proven a secret, in the handshake or later.
+  [[nodiscard]] bool has_proven_secret() const noexcept { return has_proven_secret_; }
+  [[nodiscard]] bool lacks_demanded_secret() const noexcept {
+    return identity_.demands_secret() && !has_proven_secret_;
+  }
 
   /// The other end, as it says; proven when the handshake is done.
   [[nodiscard]] const hello& other() const noexcept { return other_; }
@@ -110,8 +131,12 @@ public:
     bool worth_a_line = true;  ///< false: what is normal while servers start
     bool by_other_end = false;
     bool is_unlisted = false;  ///< The other end does not list this server as a member.
-    /// A later process has taken the id of the refused end.
-    bool is_locked_out = false;
+    /// This end's verdict on a process that has completed its proof.
+    admission verdict = admission::admitted;
+    /// The other end says that another process has this server's id.
+    bool is_duplicate = false;
+    /// The other end has also proven itself, and that process has answered its ping.
+    bool is_proven_duplicate = false;
   };
   [[nodiscard]] const failure& why() const noexcept { return failure_; }
 
@@ -125,18 +150,25 @@ private:
   void on_refusal(std::string_view payload);
   void end_probe(bool proven);
   void note_refused_probe(const refusal& what);
+  /// Whether the proofs use a secret, if the other end has sent `greeting`.
+  [[nodiscard]] bool uses_secret_with(const hello& greeting) const;
   /// One proof for each secret. Before level 5, an acceptor reads only one.
   [[nodiscard]] std::string dialer_proofs() const;
-  /// Returns a secret of this server for which `proofs` has a valid proof, or null.
-  [[nodiscard]] const std::string* proven_secret(side prover, std::string_view proofs) const;
+  /// Returns a secret of this server for which `proofs` has a valid proof. It is empty in a
+  /// handshake that uses none.
+  [[nodiscard]] std::optional<std::string> proven_secret(side prover,
+                                                         std::string_view proofs) const;
   /// Ends it. Returns the frame that says why.
-  std::string refuse(refusal_reason reason, std::string why);
+  std::string refuse(refusal_reason reason, std::string why, std::string proof = {});
   void malformed(std::string why);
   /// Whether the other end is one to talk with; else what to say.
   struct objection {
     refusal_reason reason;
     std::string why;
+    admission verdict = admission::admitted;
   };
+  /// Like `refuse`, once the other end has completed its proof. `proof` is this end's.
+  std::string refuse_proven(objection found, std::string proof);
   [[nodiscard]] std::optional<objection> objection_to(const hello& greeting) const;
   [[nodiscard]] std::optional<objection> objection_to_probe(const hello& greeting) const;
   [[nodiscard]] std::optional<objection> last_objection() const;
@@ -151,6 +183,9 @@ private:
   expects expects_ = expects::hello;
   state state_ = state::going_on;
   bool proven_ = false;  ///< Of a probe.
+  bool uses_secret_ = false;  ///< The proofs are under a secret, and not under the empty key.
+  bool has_proven_secret_ = false;
+  std::string late_proofs_;  ///< The dialer's latest, kept until the acceptor has the secret too.
   failure failure_;
   evidence::member finding_{own_.to, evidence::contact::unreachable, {}};
 };

@@ -1,13 +1,13 @@
 #include <troupe/testing/role_contract.hpp>
 
-#include "runtime/server/embed/builtins.hpp"
 #include "runtime/testing/safety/ensemble_world.hpp"
+#include "runtime/testing/simulated_types.hpp"
 
 namespace troupe::testing {
 
 safety_report check_safety(const composition& servers, std::uint64_t seed) {
   sdk::catalog types;
-  register_builtin_types(types);
+  register_simulated_types(types);
   if (servers.add) servers.add(types);
   auto options = test::options_of_seed(seed);
   options.components = servers.components;

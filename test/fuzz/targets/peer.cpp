@@ -21,7 +21,6 @@ const peer::link_limits limits{
 
 struct open_gate final : peer::gate {
   [[nodiscard]] bool is_used(peer::channel) const override { return true; }
-  [[nodiscard]] bool is_superseded(server_id, std::uint64_t) const override { return false; }
 };
 
 peer::identity identity_of(std::uint32_t id, const std::string& secret) {

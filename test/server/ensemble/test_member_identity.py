@@ -13,8 +13,8 @@ from support.ensemble import Ensemble
 from support.restores import HistoryCase
 from support.servers import wait_until
 
-SETTINGS = [f"native.super_digest={servers.SUPER_DIGEST}",
-            f"http.admins=digest:{servers.SUPER_DIGEST}", "broadcast.reconfig=true"]
+SUPER_USER = [f"native.super_digest={servers.SUPER_DIGEST}"]
+SETTINGS = [*SUPER_USER, f"http.admins=digest:{servers.SUPER_DIGEST}", "broadcast.reconfig=true"]
 
 
 def as_admin(ensemble, number):
@@ -84,27 +84,63 @@ class OutdatedFiles(HistoryCase):
 
 class Clone(HistoryCase):
 
-    def test_a_finding_names_the_id_until_the_real_member_is_replaced(self):
-        real = self.ensemble(SETTINGS)
+    def clone(self, real, number):
+        """Returns a stopped ensemble whose member `number` knows the other members of `real`."""
+        return self.stopped_ensemble([*SUPER_USER, *(
+            "peers.members.{}={}:{}".format(other, *real.peers[other])
+            for other in real.ports if other != number)])
+
+    def assert_refused(self, real, copy, number):
+        other = number % 3 + 1
+        lost = real.facts(number, "peers")["links_lost"]
+        copy.start(number)
+        self.assertIn(f"another server with the id {number} is running",
+                      self.wait_for_log(copy, number, "error duplicate_id"))
+        found = wait_for_members(real, other, "duplicate_id", {number})[0]
+        self.assertEqual(found["severity"], "critical")
+        self.assertIn("connected from 127.0.0.1", found["message"])
+        self.assertIn(f"with the id {number} is running", copy.http(number).get("/health")[2])
+        self.create(real.address(number), range(3, 6))
+        self.assertEqual(real.facts(number, "peers")["links_lost"], lost)
+        self.assert_never_served(copy, number)
+
+    def test_a_copy_of_a_running_member_stays_out_even_while_that_member_restarts(self):
+        real = self.ensemble(SUPER_USER)
         self.create(real.address(3), range(3))
         real.end(3, signal.SIGTERM)
-        copy = self.stopped_ensemble([*SETTINGS, *(
-            "peers.members.{}={}:{}".format(number, *real.peers[number]) for number in (1, 2))])
+        copy = self.clone(real, 3)
         shutil.copytree(self.directory(real, 3), self.directory(copy, 3))
         real.start_all()
         self.assertEqual(findings(real, 1, "duplicate_id"), [], "a restart is no duplicate")
-
-        copy.start(3)
-        found = wait_for_members(real, 1, "duplicate_id", {3})[0]
-        self.assertEqual(found["severity"], "critical")
-        self.assertIn("connected from 127.0.0.1", found["message"])
-        self.assertIn("start it with an empty one", found["advice"])
-        wait_until(lambda: copy.mode(3), "the clone to serve")
-        self.create(copy.address(3), range(3, 6))
-
+        self.assert_refused(real, copy, 3)
+        real.end(3)
+        real.start_all()
+        self.assertEqual(self.created(real.address(3)), list(range(6)))
+        self.assert_never_served(copy, 3)
         copy.end(3)
+        wait_for_members(real, 1, "duplicate_id", set())
+
+    def test_an_empty_server_with_the_lowest_id_stays_out(self):
+        real = self.ensemble(SUPER_USER)
+        self.assert_refused(real, self.clone(real, 1), 1)
+
+    def test_a_server_at_a_new_address_replaces_a_member_that_does_not_answer(self):
+        real = self.ensemble([*SUPER_USER, "peers.silence=5m"])
+        self.create(real.address(3), range(3))
+        real.wait_until_durable()
+        real.send(3, signal.SIGSTOP)  # Its connections stay open.
+        real.wait(1, 2)
+        moved = self.clone(real, 3)
+        moved.start(3)
+        wait_until(lambda: moved.mode(3), "the new server to serve", 30)
+        self.create(moved.address(3), range(3, 6))
+
+        # The replaced process lacks writes that were acknowledged in its name.
+        moved.end(3)
+        real.send(3, signal.SIGCONT)
         for asked in (1, 3):
-            wait_for_members(real, asked, "duplicate_id", {3})
+            found = wait_for_members(real, asked, "duplicate_id", {3})[0]
+        self.assertIn("start it with an empty one", found["advice"])
         self.empty(real, 3)
         real.start_all()
         wait_for_members(real, 1, "duplicate_id", set())

@@ -126,7 +126,8 @@ class Members(DoctorCase):
         ensemble = self.ensemble()
         ensemble.start(1)
         ensemble.start(2)
-        ensemble.settings += ["sync.mount=/moved", f"peers.listen=0.0.0.0:{ensemble.peers[3][1]}"]
+        ensemble.settings += ["sync.mount=/moved", f"peers.listen=0.0.0.0:{ensemble.peers[3][1]}",
+                              "peers.trusted_network=true"]
         leader = ensemble.start_all()
         texts = self.expect([f"warning component {leader}", "warning difference",
                              "warning difference", "warning open_port 3"])

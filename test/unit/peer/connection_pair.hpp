@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,13 +16,11 @@ using namespace std::chrono_literals;
 
 struct open_gate final : peer::gate {
   [[nodiscard]] bool is_used(peer::channel) const override { return used; }
-  [[nodiscard]] bool is_superseded(server_id, std::uint64_t instance) const override {
-    return superseded.contains(instance);
-  }
+  [[nodiscard]] peer::admission admission_of(const peer::hello&) const override { return verdict; }
   [[nodiscard]] bool has_preferred_link(const peer::hello&) const override { return linked; }
   bool used = true;
   bool linked = false;
-  std::set<std::uint64_t> superseded;
+  peer::admission verdict = peer::admission::admitted;
 };
 
 /// One server with one connection. Change what it is before `begin`.
@@ -35,13 +32,9 @@ struct link_end {
   }
 
   [[nodiscard]] peer::hello hello(char nonce) const {
-    peer::hello first;
-    first.from = own.self;
+    auto first = peer::hello_of(own, std::string(peer::nonce_bytes, nonce));
     first.newest_version = newest_version;
     first.level = level;
-    first.has_secret = !own.secret.empty();
-    first.instance = own.instance;
-    first.nonce = std::string(peer::nonce_bytes, nonce);
     return first;
   }
   void dial(std::uint32_t id, peer::channel on = peer::channel::broadcast) {

@@ -135,7 +135,7 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
                 "docs/operate/membership.md#two-servers-with-one-id";
   }
   SECTION("one that was followed by another process of the same id") {
-    pair.acceptor.rules.superseded = {1003};
+    pair.acceptor.rules.verdict = peer::admission::superseded;
     pair.begin();
     at_acceptor = "two servers have the id 3: the older one is still running, although a newer "
                   "one has connected; stop the wrong one, and follow "

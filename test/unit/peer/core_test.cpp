@@ -4,8 +4,6 @@
 
 #include <troupe/base/backoff.hpp>
 
-#include "actors/peer/core/starts.hpp"
-
 using namespace troupe;
 using namespace std::chrono_literals;
 
@@ -25,15 +23,4 @@ TEST_CASE("peer back-off: at once, then 10 ms, doubling up to the bound, shorten
   pause.succeeded();
   CHECK(pause.next(7) == 0ms);
   CHECK(pause.next(0) == 10ms);
-}
-
-TEST_CASE("peer starts: a process that was followed by another one is known") {
-  peer::starts of_server;
-  CHECK_FALSE(of_server.saw(7));
-  CHECK_FALSE(of_server.saw(7));
-  CHECK_FALSE(of_server.is_superseded(7));
-  CHECK_FALSE(of_server.is_superseded(8));
-  CHECK(of_server.saw(8));
-  CHECK(of_server.is_superseded(7));
-  CHECK_FALSE(of_server.is_superseded(8));
 }

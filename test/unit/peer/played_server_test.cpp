@@ -64,18 +64,13 @@ TEST_CASE("peers: a new connection of the same server takes the place of the old
   all.world.run_for(10ms);
   played_server first{all, 7};
   REQUIRE(all.world.run_until([&] { return first.end.is_up(); }, 1s));
-  const bool same_process = GENERATE(true, false);
-  played_server second{all, same_process ? 7U : 8U};
+  played_server second{all, 7};
   REQUIRE(all.world.run_until([&] { return second.end.is_up(); }, 1s));
   all.world.run_for(10ms);
   CHECK(first.end.has_ended());
   CHECK(second.end.is_up());
   const auto& heard = all.books[1].broadcast();
-  CHECK(heard.events == texts{"up 2",
-                              same_process ? "down 2: a new connection replaced the link"
-                                           : "down 2: server 2 has restarted, or another server "
-                                             "uses its id",
-                              "up 2"});
+  CHECK(heard.events == texts{"up 2", "down 2: a new connection replaced the link", "up 2"});
   CHECK(heard.mistakes.empty());
 }
 

@@ -148,8 +148,12 @@ public:
 
   /// Starts server `id` with these options of peer.tcp, beside the members.
   void start(std::uint32_t id, const std::string& options = "", const std::string& host = "") {
-    auto& machine = this->machine(host.empty() ? "host" + std::to_string(id) : host);
-    auto& book = books[id];
+    start(id, options, host.empty() ? "host" + std::to_string(id) : host, books[id]);
+  }
+  /// `book` must outlive the world.
+  void start(std::uint32_t id, const std::string& options, const std::string& host,
+             player_book& book) {
+    auto& machine = this->machine(host);
     deployments.push_back(std::make_unique<testing::sim_deployment>(
         "troupe: 1\nnode: { id: " + std::to_string(id) +
             ", data_dir: d }\ncomponents:\n  peers: { type: peer.tcp, members: " + members +

@@ -33,9 +33,21 @@ const std::string three = "    members: { 1: \"a:2888\", 2: \"b:2888\", 3: \"c:2
 }  // namespace
 
 TEST_CASE("peer options: what is right is taken") {
-  CHECK(said(three) == "");
+  CHECK(said(three + "    trusted_network: true\n") == "");
   CHECK(said(three + "    observers: [ 3 ]\n    weights: { 1: 2 }\n    secret: s\n") == "");
-  CHECK(said(three + "    groups: [ [ 1, 2 ], [ 3 ] ]\n    listen: \"10.0.0.1:2888\"\n") == "");
+  CHECK(said(three + "    groups: [ [ 1, 2 ], [ 3 ] ]\n    listen: \"10.0.0.1:2888\"\n" +
+             "    secret: s\n    trusted_network: true\n") == "");
+}
+
+TEST_CASE("peer options: a port beyond loopback needs a secret, mutual TLS or trusted_network") {
+  const std::string local = "    members: { 1: \"localhost:1\", 2: \"[::1]:2\" }\n";
+  CHECK(said(local) == "");
+  const auto all_ways =
+      Contains("secret_file") && Contains("mutual TLS") && Contains("trusted_network: true");
+  CHECK_THAT(said(three), Contains("file:6:14") && Contains("a:2888 is beyond") && all_ways);
+  CHECK_THAT(said(three + "    listen: \"127.0.0.1:2888\"\n"), all_ways);
+  CHECK_THAT(said(three + "    trusted_network: false\n"), all_ways);
+  CHECK_THAT(said(local + "    listen: \"0.0.0.0:2\"\n"), Contains("file:7:13") && all_ways);
 }
 
 TEST_CASE("peer options: what is wrong is said with its place and what to do") {
@@ -52,7 +64,7 @@ TEST_CASE("peer options: what is wrong is said with its place and what to do") {
   wrong("    members: { 1: \"a:1\", 2: \"a:1\" }\n", "6:14",
         "servers 1 and 2 have the same address a:1", "its own host or port");
   wrong("    members: { 1: \"a:1\", 1: \"b:1\" }\n", "6:26", "duplicate key", "the first is in");
-  wrong("    members: { 1: \"a:1\", 3: \"c:1\" }\n", "6:14",
+  wrong("    members: { 1: \"a:1\", 3: \"c:1\" }\n    secret: s\n", "6:14",
         "node.id is 2, which is not among the member ids (1, 3)", "--set node.id=ID");
   wrong(three + "    observers: [ 4 ]\n", "7:16", "server 4 is not a member", "1, 2, 3");
   wrong(three + "    observers: [ 1, 2, 3 ]\n", "7:16", "there is no voter", "at least one member");

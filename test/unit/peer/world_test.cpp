@@ -244,27 +244,6 @@ TEST_CASE("peers: an address that is another server's gives no link") {
   }
 }
 
-TEST_CASE("peers: the second of two servers with one id takes over, the first is kept out") {
-  peer_world all{10};
-  all.members = "{ 1: \"host1:2888\", 2: \"host2:2888\" }";
-  all.start(1);
-  all.start(2);
-  REQUIRE(all.link_all({1, 2}));
-  const auto first = all.books[1].broadcast().links[2];
-  auto twin = std::move(all.books[2]);
-  all.start(2, "", "twin");
-  REQUIRE(all.world.run_until(
-      [&] {
-        const auto& links = all.books[1].broadcast().links;
-        return links.contains(2) && links.at(2) != first;
-      },
-      3s));
-  const auto links = all.books[1].broadcast().numbers.size();
-  all.world.run_for(5s);
-  CHECK(all.books[1].broadcast().numbers.size() <= links + 1);
-  CHECK(all.books[1].broadcast().links.contains(2));
-}
-
 TEST_CASE("peers: strangers are closed, and nobody else notices") {
   peer_world all{11};
   for (const std::uint32_t id : {1, 2})

@@ -14,7 +14,7 @@ struct plan;
 namespace troupe::testing {
 
 /// Reads and checks a deployment as the program does, and keeps what a simulated server runs. It
-/// must outlive the servers that were started with it.
+/// must outlive the servers that were started with it. `peer.tcp` needs no secret in the simulator.
 class sim_deployment {
 public:
   /// @param yaml the text of the file. Paths of plugins are relative to the working directory, and

@@ -184,8 +184,8 @@ void check_exposure(judgement& judged, const member_report::component& component
       .add("open_port", severity::warning,
            "other hosts can use " + address + " (" + component.name + ") without authentication",
            component.role == "peer"
-               ? "let only the members reach the port, and set up a shared secret or TLS: see "
-                 "docs/operate/peers.md"
+               ? "give the members a secret, and then remove `trusted_network`: see "
+                 "docs/operate/peers.md#add-a-secret-to-a-running-ensemble"
                : "give the port's clients credentials, and only then require them: see "
                  "docs/operate/security.md. If a firewall protects the port, pass --ignore "
                  "open_port "

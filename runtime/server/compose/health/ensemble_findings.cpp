@@ -165,14 +165,14 @@ void check_duplicate_ids(judgement& judged) {
     if (!name.starts_with("duplicate_id:")) continue;
     auto& found = judged.add(
         "duplicate_id", severity::critical,
-        "is locked out, because a second server has started with its id",
-        "stop the wrong server, such as a cloned host. It may have acknowledged writes that the "
-        "real member lacks, so a restart is not enough: while the other members serve, stop the "
-        "real member, move its data directory away, and start it with an empty one. See "
+        "shares its id with another running server, and one of the two is refused",
+        "stop the wrong server, such as a cloned host. If it has served in the member's place, it "
+        "may have acknowledged writes that the real member lacks: while the other members serve, "
+        "stop the real member, move its data directory away, and start it with an empty one. See "
         "docs/operate/membership.md#two-servers-with-one-id");
     found.member = member_in(name);
     if (!host.empty() && !judged.known.is_public)
-      found.detail = "the second server has connected from " + host;
+      found.detail = "the refused server has connected from " + host;
   }
 }
 

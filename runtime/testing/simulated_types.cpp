@@ -1,0 +1,16 @@
+#include "runtime/testing/simulated_types.hpp"
+
+#include "actors/peer/component.hpp"
+#include "runtime/server/embed/builtins.hpp"
+
+namespace troupe::testing {
+
+void register_simulated_types(sdk::catalog& types) {
+  sdk::catalog built_in;
+  register_builtin_types(built_in);
+  const auto peers = peer::tcp_type(peer::network::simulated);
+  for (const auto* type : built_in.all())
+    types.add(type->name == peers.name ? peers : *type);
+}
+
+}  // namespace troupe::testing
