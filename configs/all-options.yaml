@@ -7,6 +7,8 @@ troupe: 1                 # version of this format
 node:
   id: 1                   # id of this server, from 1 to 254
   data_dir: ./data        # where components keep their files, relative to the working directory
+  # Users whose loopback connections have privileges, besides root and the server's user; reloadable
+  local_admins: [troupe-backup]
   # zookeeper_data_dir: /var/lib/zookeeper    # ZooKeeper's dataDir, imported at the first start
   # zookeeper_log_dir: /srv/zookeeper-log     # ZooKeeper's dataLogDir, if it has one
   # zookeeper_allow_missing_log: false        # true imports without a log, and can lose writes
@@ -176,10 +178,10 @@ components:
     # The server starts in this epoch or a later one. If that skips epochs, the start restores the
     # data directory from itself, as `troupe backup restore` does. (number, from 1 to 2000000000)
     min_epoch: 1
-    # Holds the feature level during an upgrade: with 7, release 0.7.0 can still open the data and
+    # Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 3 to 8)
-    # max_level: 7
+    # as soon as all members are upgraded. (number, from 3 to 9)
+    # max_level: 8
     # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
     # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
     # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -216,8 +218,8 @@ components:
     # entry in members: on loopback if all entries are loopback addresses, otherwise on all
     # addresses (IPv4 only, if its entry is an IPv4 address). (host:port)
     # listen: "0.0.0.0:2888"
-    # The secret with which members authenticate each other. Without a secret or mutual TLS, any
-    # host that reaches the port can pose as a member. (text; reloadable)
+    # The secret with which members authenticate each other. A peer port beyond loopback needs a
+    # secret, mutual TLS or trusted_network. (text; reloadable)
     # secret: ${TROUPE_SECRET}
     # A file whose content, without trailing line breaks, is the secret. A relative path starts at
     # node.data_dir. (text; reloadable)
@@ -225,6 +227,9 @@ components:
     # A file with a second valid secret, for a rotation. Two members link if they have a secret in
     # common. (text; reloadable)
     # next_secret_file: /etc/troupe/next-secret
+    # States that only the members can reach the peer ports, so a link needs no secret. A server
+    # that has a secret then also links to members without one. (true or false; reloadable)
+    trusted_network: false
     # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
@@ -326,10 +331,10 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Holds the feature level during an upgrade: with 7, release 0.7.0 can still open the data and
+#    # Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the data and
 #    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 3 to 8)
-#    # max_level: 7
+#    # as soon as all members are upgraded. (number, from 3 to 9)
+#    # max_level: 8
 #    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
 #    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
 #    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
@@ -432,8 +437,9 @@ components:
   # Gives admin; needs broadcast, tree, session, audit.
   gateway_zookeeper:
     type: gateway.zookeeper
-    # Address and port for clients; port 0 takes any free port. (host:port)
-    listen: "0.0.0.0:2181"
+    # Address and port for clients. The host 0.0.0.0 or [::] also serves other hosts, and port 0
+    # takes any free port. (host:port)
+    listen: "127.0.0.1:2181"
     # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
@@ -539,8 +545,9 @@ components:
   # Gives recipe_host; needs broadcast, tree, session, peer, audit.
   gateway_rpc:
     type: gateway.rpc
-    # Address and port for clients; port 0 takes any free port. (host:port)
-    listen: "0.0.0.0:2190"
+    # Address and port for clients. The host 0.0.0.0 or [::] also serves other hosts, and port 0
+    # takes any free port. (host:port)
+    listen: "127.0.0.1:2190"
     # Whether connections use TLS; optional accepts both plain and TLS connections on the same
     # port. If left out: off, and no TLS file may be named. (one of off, optional or required)
     # tls: required
@@ -659,8 +666,8 @@ components:
     # Serve the JSON API below /v1, through which callers read and write znodes and call recipes.
     # It needs a gateway.rpc. (true or false)
     api: false
-    # Host names, without ports, by which clients may reach the API; "*" allows all. IP addresses
-    # and localhost are always allowed. (list of texts)
+    # Host names, without ports, by which clients may reach every route but /health and /metrics;
+    # "*" allows all. IP addresses and localhost are always allowed. (list of texts)
     allowed_hosts: []
     # The URL at which a proxy serves this port. Pages of its origin may use the API, and no
     # client of the port counts as a loopback client. (text)
@@ -682,13 +689,12 @@ components:
     # If the list is empty, every client may use /status and /commands and list sessions, unless
     # access control is on. (list of texts; reloadable)
     admins: []
-    # Users of this machine, by name or id, whose loopback connections may use administrative
-    # privileges, such as taking a backup. Root and the server's user always may. Do not list the
-    # user of a proxy. (list of texts; reloadable)
-    local_admins: []
     # Serve all of /commands, as ZooKeeper's AdminServer does, even those that `four_letter_words`
     # leaves out. (true or false)
     all_commands: false
+    # Serve /commands whatever host name a request has, as ZooKeeper's AdminServer does. Any web
+    # page can then read them. (true or false)
+    commands_for_any_host: false
     # Serve /status, /commands, the pages of recipes and the API's administrative routes. This
     # option does not affect /health, /metrics or the rest of the API. (true or false)
     admin_routes: true
@@ -749,9 +755,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -797,9 +800,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -859,9 +859,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -905,9 +902,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Znodes that the recipe creates get the ACL of their parent instead of the open ACL. (true or
-    # false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -956,9 +950,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -1015,9 +1006,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Znodes that the recipe creates get the ACL of their parent instead of the open ACL. (true or
-    # false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -1040,9 +1028,8 @@ components:
     # A task that fits no worker may displace a task of lower priority, which starts again later.
     # (true or false; members must agree)
     preempt: false
-    # Reject clients' direct writes to the scheduler's own records. Changes of ACLs, repairs of
-    # corrupt records and deletions below MOUNT/once remain allowed. (true or false; members must
-    # agree)
+    # Reject direct writes to the scheduler's own records, except repairs of corrupt ones. Such a
+    # write always needs `admin` on the mount. (true or false; members must agree)
     protect: true
     # The URL of an Alertmanager, or a compatible receiver, for alerts about failed and missed
     # runs, and missed SLAs. (text)
@@ -1072,9 +1059,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -1116,9 +1100,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
@@ -1168,9 +1149,6 @@ components:
     # of tree.znode limits). If it is exceeded, the process logs the handler and exits, so that
     # another server can lead; 0s turns the watchdog off. (duration, from 0s to 1h)
     watchdog: 10s
-    # Has no effect here: the znodes of this recipe get the ACL of their parent, unless the recipe
-    # sets another. (true or false; members must agree)
-    inherit_acl: false
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B

@@ -19,6 +19,6 @@ components:
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 100s } }
   clients:
     type: gateway.zookeeper
-    listen: "0.0.0.0:2181"
+    listen: "127.0.0.1:2181"
     keeper_extensions: true
     max_packet_bytes: 32MiB  # An insert into a KeeperMap sends a whole block of rows in one packet.

@@ -1,5 +1,5 @@
-# One server with mutual TLS on every port, encryption at rest and an audit log. Only clients with a
-# certificate from its CA can connect. docs/operate/security.md explains it.
+# One server with mutual TLS on every port, encryption at rest and an audit log. It serves other
+# hosts, but only clients with a certificate from its CA. docs/operate/security.md explains it.
 #   troupe init-security DIR
 #   TROUPE_SECURITY_DIR=DIR troupe run configs/secure.yaml
 
@@ -48,8 +48,8 @@ components:
 
   # The recipes. They use only /troupe.
   local:     { type: gateway.local }
-  locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
-  tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  locks:     { type: recipe.lock, mount: /troupe/locks }
+  tasks:     { type: recipe.scheduler, mount: /troupe/tasks }
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

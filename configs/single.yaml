@@ -1,4 +1,5 @@
 # One server with all recipes and its data on disk. `./dev run` starts this file.
+# It serves only this machine; docs/operate/install.md says how to serve other hosts.
 # all-options.yaml lists all options with their defaults.
 
 troupe: 1
@@ -14,14 +15,14 @@ components:
   tree:      { type: tree.znode }
   broadcast: { type: broadcast.local }
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
-  clients:   { type: gateway.zookeeper, listen: "0.0.0.0:2181" }
+  clients:   { type: gateway.zookeeper, listen: "127.0.0.1:2181" }
   native:    { type: gateway.rpc, listen: "127.0.0.1:2190" }  # docs/internals/native-protocol.md
   http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }   # /v1 /metrics /health /status /commands
 
   # The recipes. They use only /troupe.
   local:     { type: gateway.local }
-  locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
-  tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  locks:     { type: recipe.lock, mount: /troupe/locks }
+  tasks:     { type: recipe.scheduler, mount: /troupe/tasks }
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

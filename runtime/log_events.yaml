@@ -29,10 +29,6 @@ sections:
       action: Follow `do`.
     keepalive_not_set:
       meaning: The server could not enable TCP keepalive on a port.
-    no_authentication:
-      meaning: >-
-        At start: other hosts can use the named `ports` without authentication.
-      action: Follow `do`.
   TLS:
     tls_handshake_failed:
       meaning: An incoming connection failed its handshake, timed out, or was plain on a port that requires TLS.
@@ -129,7 +125,9 @@ sections:
       meaning: The server could not raise its soft limit of open files.
       action: Raise it yourself.
     listening:
-      meaning: A port is open, for the named `protocol`.
+      meaning: >-
+        A port is open, for the named `protocol`. The field `scope` marks a loopback port, which
+        [other hosts cannot reach](../operate/troubleshooting.md#connection-refused).
     log_lines_dropped:
       meaning: The reader or the disk of standard error, or an application's log sink, had stalled or was too slow, and `lines` lines before this one are missing.
       action: Check the program that collects the log, or the log file's disk.

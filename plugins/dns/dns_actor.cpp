@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include <kj/debug.h>
 
@@ -85,10 +86,13 @@ void dns_actor::listen() {
       // The simulator's network has no UDP.
       if (error.getType() != kj::Exception::Type::UNIMPLEMENTED) throw;
     }
-    sdk::log::info("listening", {{"component", component_},
-                                 {"protocol", "dns"},
-                                 {"address", sdk::to_string(address_)},
-                                 {"port", address_.port}});
+    std::vector<sdk::log::field> fields{{"component", component_},
+                                        {"protocol", "dns"},
+                                        {"address", sdk::to_string(address_)},
+                                        {"port", address_.port}};
+    if (sdk::is_loopback(address_))
+      fields.emplace_back("scope", "this host only; set " + component_ + ".listen to serve others");
+    sdk::log::write(sdk::log::level::info, "listening", fields);
     report_ready();
   }));
 }

@@ -16,7 +16,7 @@ from .servers import four_letter, wait_until
 START_DEADLINE_S = 30.0
 LEADING = ("leader", "standalone")
 # The addresses of single.yaml, as the ensembles' files write them.
-SINGLE_ADDRESSES = {"0.0.0.0:2181": "127.0.0.1:218${node.id}",
+SINGLE_ADDRESSES = {"127.0.0.1:2181": "127.0.0.1:218${node.id}",
                     "127.0.0.1:2180": "127.0.0.1:217${node.id}",
                     "127.0.0.1:2190": "127.0.0.1:219${node.id}"}
 

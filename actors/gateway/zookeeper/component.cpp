@@ -99,8 +99,9 @@ std::vector<option_spec> limits() {
 
 std::vector<option_spec> options() {
   std::vector<option_spec> all = {
-      option_spec::address("listen", "Address and port for clients; port 0 takes any free port.")
-          .by_default("0.0.0.0:2181")};
+      option_spec::address("listen", "Address and port for clients. The host 0.0.0.0 or [::] also "
+                                     "serves other hosts, and port 0 takes any free port.")
+          .by_default("127.0.0.1:2181")};
   sdk::tls_options::declare(all);
   for (auto& one : limits())
     all.push_back(std::move(one));

@@ -43,19 +43,16 @@ complaint no_address(std::string_view text) {
     return {quoted(text) + " is not an address",
             "write IPv6 addresses in brackets and quotes: \"[::1]:2181\""};
   }
-  if (!text.empty() && std::all_of(text.begin(), text.end(), is_address_digit)) {
+  const bool is_port = !text.empty() && std::all_of(text.begin(), text.end(), is_address_digit);
+  if (is_port || text.starts_with(':') || text.starts_with("*:")) {
     return {quoted(text) + " is not an address: the host is missing",
-            "write host:port; to listen on all interfaces, use the host 0.0.0.0"};
-  }
-  if (text.starts_with(':') || text.starts_with("*:")) {
-    return {quoted(text) + " is not an address: the host is missing",
-            "write host:port; to listen on all interfaces, use the host 0.0.0.0"};
+            "write host:port; a port on 127.0.0.1 serves only this host, and on 0.0.0.0 all hosts"};
   }
   if (is_host(text) || (text.starts_with('[') && text.ends_with(']'))) {
     return {quoted(text) + " is not an address: the port is missing",
             "write host:port, such as " + std::string(is_host(text) ? text : "[::1]") + ":2181"};
   }
-  return {quoted(text) + " is not an address", "write host:port, such as 0.0.0.0:2181"};
+  return {quoted(text) + " is not an address", "write host:port, such as 127.0.0.1:2181"};
 }
 
 }  // namespace

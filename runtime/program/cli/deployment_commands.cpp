@@ -191,7 +191,6 @@ int run_shipped(deployment_request request, bool is_temporary, const surrounding
     auto deployment = load(request, around);
     return deployment ? serve(request, *deployment, around, &temporary) : exit_usage;
   }
-  add_default_settings(request, {"clients.listen=127.0.0.1:2181"});
   auto deployment = load(request, around);
   if (!deployment) return exit_usage;
   around.err << "troupe: starting " << request.path << "; the data directory is "

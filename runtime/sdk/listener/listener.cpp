@@ -108,6 +108,10 @@ private:
                                    {"port", owner_.bound_.port}};
     if (credentials_)
       fields.emplace_back("tls", mode == tls_mode::required ? "required" : "optional");
+    if (settings_.member_host.empty() && is_loopback(owner_.bound_)) {
+      fields.emplace_back("scope",
+                          "this host only; set " + owner_.component_ + ".listen to serve others");
+    }
     log::write(log::level::info, "listening", fields);
     events_.ready();
   }

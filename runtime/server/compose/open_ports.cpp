@@ -10,15 +10,4 @@ bool is_open(const plan& deployment, const planned_component& component,
                             !deployment.find(wire->second)->has_trait(sdk::trait::authentication));
 }
 
-std::vector<std::string> open_ports(const plan& deployment) {
-  std::vector<std::string> ports;
-  for (const auto& component : deployment.components) {
-    for (const auto& port : component.declared.ports) {
-      if (is_open(deployment, component, port))
-        ports.push_back(component.name + " (" + sdk::to_string(port.where) + ")");
-    }
-  }
-  return ports;
-}
-
 }  // namespace troupe::compose

@@ -16,20 +16,16 @@ components:
   broadcast: { type: broadcast.local }
   sessions:  { type: session.replicated, timeout: { min: 4s, max: 40s } }
 
-  # Listens only on this machine, because any client that reaches the port can read and change all
-  # znodes that no ACL protects. To serve other machines, use "0.0.0.0:2181" behind a firewall.
+  # These ports serve only this machine. See "Serve other hosts" in
+  # /usr/share/doc/troupe/operate/install.md.
   clients:   { type: gateway.zookeeper, listen: "127.0.0.1:2181" }
-
-  # Troupe's native protocol. The same warning applies.
   native:    { type: gateway.rpc, listen: "127.0.0.1:2190" }
-
-  # /metrics /health /status /commands need no login, so keep them on the loopback address.
   http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }
 
   # The recipes. They use only /troupe.
   local:     { type: gateway.local }
-  locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
-  tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  locks:     { type: recipe.lock, mount: /troupe/locks }
+  tasks:     { type: recipe.scheduler, mount: /troupe/tasks }
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

@@ -160,6 +160,23 @@ class References(CompositionCase):
             self.assertRegex(server.log(), f"{start}component=http reason=.*{reason}.* do=")
 
 
+class RetiredOptions(CompositionCase):
+
+    def test_inherit_acl(self):
+        def with_value(value):
+            return {**RECIPE_HOST, "locks": f"recipe.lock, mount: /locks, inherit_acl: {value}"}
+        self.expect_nothing(**with_value("true"))
+        self.expect("warning", "locks", "always inherits", **with_value("false"))
+        self.assertIn("delete the option",
+                      self.expect("error", "locks", "inherit_acl", **with_value("sometimes")))
+        self.expect("error", "tree", "has no option", tree="tree.znode, inherit_acl: true")
+
+    def test_local_admins(self):
+        self.expect_nothing(http="gateway.http, local_admins: []")
+        self.assertIn("`node`", self.expect("error", "http", "local_admins",
+                                            http="gateway.http, local_admins: [ ann ]"))
+
+
 class Ports(CompositionCase):
 
     def test_one_port_twice(self):
@@ -188,7 +205,8 @@ class Ports(CompositionCase):
 
     def test_a_warning_does_not_quote_the_secret_in_its_line(self):
         text = self.expect("warning", "clients", "without authentication",
-                           clients=f"gateway.zookeeper, super_digest: '{servers.SUPER_DIGEST}'")
+                           clients="gateway.zookeeper, listen: '0.0.0.0:2181', "
+                                   f"super_digest: '{servers.SUPER_DIGEST}'")
         self.assertNotIn(servers.SUPER_DIGEST.removeprefix("super:"), text)
 
     def test_an_error_does_not_quote_the_secret_in_its_line(self):
@@ -277,20 +295,19 @@ class Ports(CompositionCase):
     def test_an_exposed_peer_port_needs_a_secret(self):
         remote = 'peer.tcp, members: { 1: "a.example:2888", 2: "b.example:2888" }'
         for peers in (remote, ENSEMBLE["peers"] + ", listen: '0.0.0.0:2881'"):
-            self.expect("warning", "peers", "pose as a member", **{**ENSEMBLE, "peers": peers})
-        for addition in ("secret: s", "listen: '127.0.0.1:2888'"):
+            self.expect("error", "peers", "pose as a member", **{**ENSEMBLE, "peers": peers})
+        for addition in ("secret: s", "trusted_network: true", "secret: s, trusted_network: true"):
             self.expect_nothing(**{**ENSEMBLE, "peers": f"{remote}, {addition}"})
 
     def test_loopback_members_listen_only_on_their_address(self):
         for host in ("127.0.0.1", "localhost"):
             with self.subTest(host):
                 port = free_port()
-                server = self.start(**{**ENSEMBLE, "peers": "peer.tcp, members: "
-                                       f'{{ 1: "{host}:{port}", 2: "{host}:{free_port()}" }}'})
+                self.start(**{**ENSEMBLE, "peers": "peer.tcp, members: "
+                              f'{{ 1: "{host}:{port}", 2: "{host}:{free_port()}" }}'})
                 socket.create_connection((host, port)).close()
                 with self.assertRaises(ConnectionRefusedError):
                     socket.create_connection(("127.0.0.2", port)).close()
-                self.assertNotIn("peers_without_secret", server.log())
 
 
 if __name__ == "__main__":

@@ -27,7 +27,6 @@ ENSEMBLES = {"ensemble-3.yaml": 3, "ensemble-5.yaml": 5, "observers.yaml": 5, "t
 CONFIGS = sorted(file for file in (servers.ROOT / "configs").glob("*.yaml")
                  if file.name not in (*ENSEMBLES, "secure.yaml", "secure-ensemble.yaml"))
 EXIT_OK, EXIT_USAGE, EXIT_TERMINATED_AT_ONCE = 0, 2, 128 + signal.SIGTERM
-OPEN_PORT = re.compile(r".*: warning: .* on 0\.0\.0\.0:21\d\d, .* without authentication\n.*\n")
 COMPONENT = re.compile(r"^  (\S+) \((\S+)\)(?: uses (.*))?$", re.MULTILINE)
 
 
@@ -38,9 +37,9 @@ def troupe(*arguments, cwd=None):
 
 
 def said(*arguments):
-    """What a command prints that must succeed, with no complaint but about open ports."""
+    """What a command prints that must succeed, without a warning."""
     ended = troupe(*arguments)
-    if ended.returncode != EXIT_OK or OPEN_PORT.sub("", ended.stderr):
+    if ended.returncode != EXIT_OK or ended.stderr:
         raise AssertionError(f"troupe {' '.join(map(str, arguments))}: exit code "
                              f"{ended.returncode}: {ended.stderr}")
     return ended.stdout

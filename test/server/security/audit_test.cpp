@@ -308,21 +308,23 @@ TEST_CASE("an error in a tokens file names the line and quotes nothing") {
 
 TEST_CASE("a port is open if other hosts reach it without authentication") {
   const auto [options, is_open] = GENERATE(table<std::string, bool>(
-      {{"gateway.zookeeper", true},
+      {{"gateway.zookeeper", false},
+       {"gateway.zookeeper, listen: '0.0.0.0:1'", true},
        {"gateway.zookeeper, listen: '[::]:1'", true},
        {"gateway.zookeeper, listen: '127.example.org:1'", true},
        {"gateway.zookeeper, listen: '127.0.0.2:1'", false},
        {"gateway.zookeeper, listen: '[::1]:1'", false},
        {"gateway.zookeeper, listen: 'localhost:1'", false},
-       {"gateway.zookeeper, require_authentication: true", false},
-       {"gateway.rpc, tls: required, tls_certificate: c, tls_ca: a, "
+       {"gateway.zookeeper, listen: '0.0.0.0:1', require_authentication: true", false},
+       {"gateway.rpc, listen: '0.0.0.0:1', tls: required, tls_certificate: c, tls_ca: a, "
         "tls_client_certificates: required",
         false},
-       {"gateway.rpc, tls: optional, tls_certificate: c, tls_ca: a, "
+       {"gateway.rpc, listen: '0.0.0.0:1', tls: optional, tls_certificate: c, tls_ca: a, "
         "tls_client_certificates: required",
         true},
-       {"gateway.rpc", true},
-       {"gateway.rpc, accept_connections: false", false},
+       {"gateway.rpc", false},
+       {"gateway.rpc, listen: '0.0.0.0:1'", true},
+       {"gateway.rpc, listen: '0.0.0.0:1', accept_connections: false", false},
        {"gateway.http", false},
        {"gateway.http, listen: '0.0.0.0:1'", true},
        {"gateway.http, listen: '0.0.0.0:1', admins: ['sasl:ops']", false},
@@ -331,5 +333,8 @@ TEST_CASE("a port is open if other hosts reach it without authentication") {
         true}}));
   CAPTURE(options);
   const testing::sim_deployment deployment{deployment_with("  port: { type: " + options + " }\n")};
-  CHECK(compose::open_ports(deployment.plan()).size() == (is_open ? 1U : 0U));
+  const auto& gateway = *deployment.plan().find("port");
+  CHECK(std::ranges::any_of(gateway.declared.ports, [&](const auto& port) {
+          return compose::is_open(deployment.plan(), gateway, port);
+        }) == is_open);
 }

@@ -53,7 +53,7 @@ components:
   http:      {{ type: gateway.http, api: true, tokens_file: FOLDER/tokens,
                 admins: [ "x509:CN=Ops Team", "digest:{ANN_ID}" ] }}
   local:     {{ type: gateway.local }}
-  locks:     {{ type: recipe.lock, mount: /troupe/locks, inherit_acl: true }}
+  locks:     {{ type: recipe.lock, mount: /troupe/locks }}
   sync:      {{ type: recipe.sync, mount: /troupe/sync }}
   audit:     {{ type: audit.file, path: FOLDER/new/audit.log, writes: true }}
 """
@@ -286,13 +286,13 @@ class TokensAndDigests(AuditCase):
             self.assertNotRegex(error, f"{ANN_TOKEN}|{PASSWORD}")
 
     def test_only_a_reachable_port_causes_a_warning(self):
-        self.assertNotIn("no_authentication", self.server.log_tail(10_000))
+        self.assertNotIn("without authentication", self.server.log_tail(10_000))
         port = free_port()
         with servers.Troupe(port=port, options={"clients.listen": f"0.0.0.0:{port}"}) as server:
             warnings = [line for line in server.log_tail().splitlines() if " warning " in line]
         self.assertEqual(len(warnings), 1)
         self.assertRegex(warnings[0],
-                         rf'no_authentication ports="clients \(0.0.0.0:{port}\)" .* do=')
+                         rf"deployment_warning .* on 0.0.0.0:{port}, .* authentication.* do=")
 
 
 class CertificatesAndSasl(AuditCase):
