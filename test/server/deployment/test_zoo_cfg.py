@@ -5,6 +5,7 @@ import json
 import pathlib
 import socket
 import ssl
+import tempfile
 import threading
 import urllib.error
 import urllib.request
@@ -21,8 +22,9 @@ from support.zoo_cfg import AUTH, ENSEMBLE, JAAS, STANDALONE, THREE, Member, Zoo
 AUTH_REQUIRED = -124
 
 
-def get(port, path):
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
+def get(port, path, host="127.0.0.1"):
+    request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", headers={"Host": host})
+    with urllib.request.urlopen(request, timeout=10) as answer:
         return answer.read().decode()
 
 
@@ -55,9 +57,10 @@ class Running(ZooCfgCase):
                 self.assertIn(line, servers.four_letter(server.address, "conf"))
             for name in ("ruok", "monitor", "dump", "set_trace_mask?traceMask=16"):
                 self.assertIsNone(json.loads(get(admin, f"/commands/{name}"))["error"])
+            self.assertIsNone(json.loads(get(admin, "/commands/ruok", "zk-1.example"))["error"])
             self.assertIn("znode_count", get(metrics, "/metrics/zookeeper"))
             for closed in ((admin, "/v1/tree/kept"), (metrics, "/commands/ruok"),
-                           (metrics, "/status")):
+                           (metrics, "/status"), (admin, "/status", "zk-1.example")):
                 with self.assertRaises(urllib.error.HTTPError):
                     get(*closed)
             from_zoo_cfg = options()
@@ -91,6 +94,18 @@ class Running(ZooCfgCase):
         reader = self.client(ports[3])
         reader.sync("/replicated")
         self.assertEqual(reader.get("/replicated")[0], b"data")
+
+    def test_a_secret_from_the_command_line_is_required_of_the_other_members(self):
+        port, admin = free_port(), free_port()
+        file = self.write(
+            "initLimit=5\nsyncLimit=2\nstandaloneEnabled=false\nadmin.serverAddress=127.0.0.1\n"
+            f"admin.serverPort={admin}\n"
+            f"server.1=127.0.0.1:{free_port()}:{free_port()};127.0.0.1:{port}\n", 1)
+        for words, trusted in (((), "true"), (("--set", "peers.secret=of-this-test"), "false")):
+            with Member(file, port, *words):
+                components = json.loads(get(admin, "/status"))["components"]
+            (peers,) = (component for component in components if component["name"] == "peers")
+            self.assertEqual(peers["options"]["trusted_network"], trusted)
 
     def test_a_secure_port_beside_the_plain_one(self):
         port, secure = free_port(), free_port()
@@ -218,6 +233,8 @@ class Translation(ZooCfgCase):
         self.assertEqual(components["clients"]["max_connections_per_address"], 60)
         single = yaml.safe_load(pathlib.Path(servers.troupe_config("single.yaml")).read_text())
         self.assertEqual(sorted(self.deployment["plugins"]), sorted(single["plugins"]))
+        self.assertIs(components["tree"].pop("enforce_quota"), False)
+        self.assertRegex(components["clients"]["listen"], r"^(0\.0\.0\.0|\[::\]):2181$")
         for name in single["components"].keys() - {"sessions", "clients"}:
             self.assertEqual(components[name], single["components"][name])
         self.assertEqual(components.keys(), single["components"].keys())
@@ -240,6 +257,22 @@ class Translation(ZooCfgCase):
                          {"type": "broadcast.zab", "init_limit": "20s", "sync_limit": "10s"})
         self.assertIn("zoo.cfg:7: warning: Troupe uses only the first address", self.warnings)
         self.assertIn("peerType has no effect", self.warnings)
+
+    def test_members_without_a_secret_or_mutual_tls_trust_their_network(self):
+        jaas = self.home / "jaas.conf"
+        jaas.write_text(f'QuorumServer {{ {AUTH}DigestLoginModule required user_peer="pw"; }};')
+        tls = "sslQuorum=true\n" + self.stores("ssl.quorum")
+        for text, trusted in (("", True), (tls, None), (tls + "portUnification=true\n", True),
+                              (tls + "ssl.quorum.clientAuth=want\n", True),
+                              ("quorum.auth.enableSasl=true\n", None)):
+            with self.subTest(text):
+                file = self.write(ENSEMBLE + THREE.replace("zk1", "127.0.0.1") + text, 1,
+                                  java_env=f"JVMFLAGS=-Djava.security.auth.login.config={jaas}")
+                self.assertEqual(troupe("check", file).returncode, 0)
+                written = troupe("convert", file, "--secrets-dir",
+                                 self.enterContext(tempfile.TemporaryDirectory())).stdout
+                peers = yaml.safe_load(written)["components"]["peers"]
+                self.assertIs(peers.get("trusted_network"), trusted)
 
     def test_reconfig_and_read_only_mode(self):
         text = ENSEMBLE + "server.1=a:2888:3888;2181\nserver.2=b:2888:3999\n"

@@ -96,7 +96,7 @@ class Security(ZooCfgCase):
                        java_env="CLIENT_JVMFLAGS=-Djava.security.auth.login.config=/client\n"),
             ZK_OPTS="-Dzookeeper.enforceQuota=true",
             JVMFLAGS="-Dzookeeper.server.principal=zk")["tree"]
-        self.assertNotIn("enforce_quota", tree)
+        self.assertIs(tree["enforce_quota"], False)
         for text in ("zoo.cfg:4: warning: no client can log in with SASL", "in CLIENT_JVMFLAGS",
                      '"enforceQuota" in ZK_OPTS has no effect', "server.principal"):
             self.assertIn(text, self.warnings)

@@ -30,6 +30,7 @@ translate_into(const std::string& directory, const configuration_input& input,
   zoo_cfg::translate_options options;
   options.process = input.process;
   options.migration_dir = directory;
+  options.has_peer_secret = zoo_cfg::sets_peer_secret(input.zoo_cfg.settings);
   std::vector<std::string> overlays;
   for (const auto& setting : input.zoo_cfg.settings) {
     // The id is ZooKeeper's, which the translation may renumber.

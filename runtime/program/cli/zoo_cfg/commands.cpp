@@ -37,6 +37,7 @@ compose::load_result load_contents(const deployment_request& request, const std:
   diagnostics report;
   translate_options options;
   options.id = id_from_settings(request.settings);
+  options.has_peer_secret = sets_peer_secret(request.settings);
   auto translated = translate(request.path, contents, options, host, report);
   around.err << report.warnings_text();
   if (!translated) return {std::nullopt, report.errors().text()};

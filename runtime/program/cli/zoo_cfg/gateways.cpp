@@ -238,6 +238,7 @@ private:
     }
     // ZooKeeper applies 4lw.commands.whitelist only to its client port.
     put(gateway, "all_commands", scalar("true", where));
+    put(gateway, "commands_for_any_host", scalar("true", where));
     put(components_, "admin", std::move(gateway));
   }
 

@@ -81,7 +81,9 @@ void add_skip_acl(settings& from, located_value& tree) {
 located_value tree_component(settings& from) {
   auto tree = component("tree.znode", from.whole_file());
   add_switch(from, "extendedTypesEnabled", tree, "extended_types");
-  add_switch(from, "enforceQuota", tree, "enforce_quota");
+  const auto* quotas = from.enabled("enforceQuota");
+  put(tree, "enforce_quota",
+      quotas != nullptr ? scalar("true", quotas->where) : scalar("false", from.whole_file()));
   add_skip_acl(from, tree);
   add_duration(from, "znode.container.checkIntervalMs", tree, "reap_interval");
   if (const auto rate = from.number("znode.container.maxPerMinute", 1, max_setting))
@@ -98,6 +100,15 @@ located_number tick_limit(settings& from, const std::string& key, const located_
   }
   const auto ticks = from.number(key, 1, max_setting).value_or(located_number{1, tick.where});
   return {std::min(ticks.value * tick.value, hour_ms), ticks.where};
+}
+
+bool authenticates_members(const located_value& peers) {
+  const auto is_required = [&](const char* option) {
+    const auto* entry = peers.find(option);
+    return entry != nullptr && entry->value.text == "required";
+  };
+  return peers.find("secret_file") != nullptr ||
+         (is_required("tls") && is_required("tls_client_certificates"));
 }
 
 void add_replication(settings& from, const membership& members, const logins& access,
@@ -120,6 +131,9 @@ void add_replication(settings& from, const membership& members, const logins& ac
     put(peers, "tls", scalar(unified != nullptr ? "optional" : "required", tls->where));
     put_all(peers, tls_file_options(from, "ssl.quorum.", tls->where, stores));
   }
+  // ZooKeeper's quorum port accepts every host unless SASL or TLS is configured.
+  if (!authenticates_members(peers) && !from.options().has_peer_secret)
+    put(peers, "trusted_network", scalar("true", from.whole_file()));
   put(components, "peers", std::move(peers));
   put(components, "election", component("election.fast", from.whole_file()));
 
@@ -304,6 +318,12 @@ std::optional<translation> translate_trial(settings& from, const membership& mem
 }
 
 }  // namespace
+
+bool sets_peer_secret(const std::vector<std::string>& assignments) {
+  return std::ranges::any_of(assignments, [](const std::string& assignment) {
+    return assignment.starts_with("peers.secret=") || assignment.starts_with("peers.secret_file=");
+  });
+}
 
 std::optional<translation> translate(const std::string& path, std::string_view bytes,
                                      const translate_options& options, machine& host,

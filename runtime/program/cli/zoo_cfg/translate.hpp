@@ -37,7 +37,12 @@ struct translate_options {
   /// The deployment follows the running ensemble, and has no recipes. Its gateways still have
   /// ZooKeeper's addresses, which the caller must replace. Needs `migration_dir`.
   bool is_trial = false;
+  /// The caller adds a secret to `peers`, which `trusted_network` would make optional.
+  bool has_peer_secret = false;
 };
+
+/// Whether one of the assignments of `--set` gives `peers` a secret.
+bool sets_peer_secret(const std::vector<std::string>& assignments);
 
 /// A Java key store that the caller must convert to PKCS#12 before the deployment can be loaded.
 struct store_conversion {
