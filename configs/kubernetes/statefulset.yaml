@@ -52,6 +52,10 @@ data:
         listen: "${TROUPE_LISTEN_HOST:-0.0.0.0}:2180"
         api: true
         allowed_hosts:
+          - troupe-peers
+          - "troupe-peers.${NAMESPACE:-default}"
+          - "troupe-peers.${NAMESPACE:-default}.svc"
+          - "troupe-peers.${NAMESPACE:-default}.svc.cluster.local"
           - "${POD:-troupe-0}.troupe-peers"
           - "${POD:-troupe-0}.troupe-peers.${NAMESPACE:-default}"
           - "${POD:-troupe-0}.troupe-peers.${NAMESPACE:-default}.svc"
@@ -59,8 +63,8 @@ data:
 
       # The recipes. They use only /troupe.
       local:     { type: gateway.local }
-      locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
-      tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+      locks:     { type: recipe.lock, mount: /troupe/locks }
+      tasks:     { type: recipe.scheduler, mount: /troupe/tasks }
       queues:    { type: recipe.queue, mount: /troupe/queues }
       topics:    { type: recipe.topic, mount: /troupe/topics }
       triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

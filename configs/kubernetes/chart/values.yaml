@@ -42,7 +42,7 @@ tls:
 
 console:
   enabled: true   # Serves /ui/ and the HTTP API.
-  hosts: []       # DNS names that reach them, besides those of the Services and pods, and localhost.
+  hosts: []       # DNS names for them, /status and /commands, besides those of the Services and pods.
 
 # Pods that run the scheduler's tasks.
 workers:

@@ -87,6 +87,15 @@ class Objects(unittest.TestCase):
                               if service["spec"]["selector"].items() <= labels.items()},
                              {owner, "" if kind == "voters" else f"{owner}-observer"} & pods.keys())
 
+    def test_the_clients_state_plain_text_unless_the_chart_has_tls(self):
+        for secret, variable in (("", "TROUPE_TLS"), ("tls", "TROUPE_TLS_CA")):
+            text = self.render(**{**EVERYTHING, "tls__secret": secret, "restore": "latest"})
+            self.assertEqual(re.findall(r"name: (TROUPE_TLS\w*)", text),
+                             [variable] * text.count("name: TROUPE_SERVER"))
+
+    def test_the_status_page_keeps_the_services_names_without_the_console(self):
+        self.assertIn("- fresh-peers\n", self.render(console__enabled=False))
+
     def test_scaling_restarts_no_member(self):
         def pods(**values):
             return [item["spec"]["template"] for item in yaml.safe_load_all(self.render(**values))

@@ -211,7 +211,8 @@ class Pods(unittest.TestCase):
         """Runs a command from outside the pods, as the administrator."""
         return subprocess.check_output(
             [servers.troupe_program(), "--server", f"{self.host(0)}:{PORTS['native']}",
-             "--auth", VARIABLES["TROUPE_AUTH"], *words], text=True)
+             "--auth", VARIABLES["TROUPE_AUTH"], *words], text=True,
+            env={**os.environ, "TROUPE_TLS": "false"})
 
     def test_first_start_rolling_update_and_loss_of_the_quorum_and_the_volumes(self):
         self.network = network.Network(range(1, 5))

@@ -114,9 +114,12 @@ command:
     configMapKeyRef: { name: {{ .Release.Name }}-restored, key: id, optional: true }
 {{- end }}
 
+{{/* A client sends a token to another host in plain text only if TROUPE_TLS is false. */}}
 {{- define "troupe.tlsEnv" -}}
 {{- if .Values.tls.secret -}}
 - { name: TROUPE_TLS_CA, value: /etc/troupe-tls/ca.crt }
+{{- else -}}
+- { name: TROUPE_TLS, value: "false" }
 {{- end }}
 {{- end }}
 
@@ -160,14 +163,12 @@ command:
 {{- end }}
 {{- $_ := set $parts.peers "members" $members }}
 {{- $_ := set $parts.http "api" .Values.console.enabled }}
-{{- if .Values.console.enabled }}
-  {{- $hosts := list }}
-  {{- range $name := list .Release.Name (print .Release.Name "-peers") (printf "${POD}.%s-peers" .Release.Name) }}
-    {{- $long := printf "%s.%s" $name $.Release.Namespace }}
-    {{- $hosts = concat $hosts (list $name $long (print $long ".svc") (print $long ".svc.cluster.local")) }}
-  {{- end }}
-  {{- $_ := set $parts.http "allowed_hosts" (concat $hosts .Values.console.hosts) }}
+{{- $hosts := list }}
+{{- range $name := list .Release.Name (print .Release.Name "-peers") (printf "${POD}.%s-peers" .Release.Name) }}
+  {{- $long := printf "%s.%s" $name $.Release.Namespace }}
+  {{- $hosts = concat $hosts (list $name $long (print $long ".svc") (print $long ".svc.cluster.local")) }}
 {{- end }}
+{{- $_ := set $parts.http "allowed_hosts" (concat $hosts .Values.console.hosts) }}
 {{- if .Values.tls.secret }}
   {{- range $name := list "peers" "clients" "native" "http" }}
     {{- $part := get $parts $name }}
