@@ -78,6 +78,7 @@ struct Change {
     user @10 :Data;            # The caller, such as "user:ann". From feature level 4 on, and only
                                # before all other changes but a clock step.
   }
+  needsAdmin @11 :Bool;        # In the first change: the audit log of the origin records the write.
 }
 
 # A step of the calendar time, which the transaction's own time includes.
@@ -112,7 +113,7 @@ struct RetryRecord {
 struct CallResults {
   rest @0 :Data;
   references @1 :List(Reference);
-  grants @2 :List(Grant);      # What a retry needs. Empty if access control was off.
+  grants @2 :List(Grant);      # What a retry needs. Without access control, only `admin`.
 
   struct Grant {
     path @0 :Data;

@@ -25,7 +25,7 @@ void lane_outputs::put(std::uint32_t lane, Item item) {
 
 void lane_outputs::add_one(effect::write_outcome& e) {
   put(e.lane, role::tree::write_reply{e.sequence, e.zxid, std::move(e.results), e.is_multi,
-                                      std::move(e.reply)});
+                                      std::move(e.reply), e.needs_admin});
 }
 
 void lane_outputs::add_one(effect::session_outcome& e) {

@@ -77,8 +77,6 @@ void recipe_actor::support_quotas(std::vector<object_parts> parts) {
   driver_->declared().parts = std::move(parts);
 }
 
-void recipe_actor::inherit_acls() noexcept { driver_->declared().inherits_acls = true; }
-
 void recipe_actor::on_restore(restore_step step) {
   driver_->restores().set_hook([body = std::move(step)](decision_tree& tree, txn&,
                                                         const restore_info& restore,
@@ -103,8 +101,8 @@ bool recipe_actor::require_grants(std::uint64_t call, std::vector<required_grant
   return driver_->responder().require_grants(call, std::move(grants));
 }
 
-void recipe_actor::audit_as(std::uint64_t call, std::string object) {
-  driver_->responder().audit_as(call, std::move(object));
+void recipe_actor::audit_as(std::uint64_t call, std::string object, bool needs_admin) {
+  driver_->responder().audit_as(call, std::move(object), needs_admin);
 }
 
 void recipe_actor::note_effect(std::uint64_t call) { driver_->responder().note_effect(call); }

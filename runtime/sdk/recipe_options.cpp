@@ -48,11 +48,6 @@ std::vector<option_spec> recipe_options() {
                             "can lead; 0s turns the watchdog off.")
           .by_default(10s)
           .between(0s, 1h),
-      option_spec::boolean("inherit_acl",
-                           "Znodes that the recipe creates get the ACL of their parent instead of "
-                           "the open ACL.")
-          .must_agree()
-          .by_default(false),
       option_spec::bytes("max_mount_bytes",
                          "Memory use of the mount's znodes beyond which new work is refused. 0 "
                          "for no limit.")

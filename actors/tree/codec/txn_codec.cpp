@@ -132,6 +132,7 @@ void put_message(std::uint64_t* words, std::size_t size, const txn& decided) {
   if (first > steps) changes[steps].setUser(bytes_of(decided.user));
   for (unsigned i = 0; i < decided.changes.size(); ++i)
     std::visit([&](const auto& c) { put(changes[first + i], c); }, decided.changes[i]);
+  if (decided.needs_admin && changes.size() > 0) changes[0].setNeedsAdmin(true);
   message.requireFilled();
 }
 
@@ -297,6 +298,7 @@ txn get(wire::Txn::Reader from) {
                             program_level, "feature level");
   decided.changes.reserve(from.getChanges().size());
   for (const auto change : from.getChanges()) {
+    if (change.getNeedsAdmin()) decided.needs_admin = true;
     if (change.isClockStep() && decided.changes.empty() && decided.clock_step == milliseconds{0})
       decided.clock_step = milliseconds{change.getClockStep().getSizeMs()};
     else if (change.isUser() && decided.changes.empty() && decided.user.empty())

@@ -18,6 +18,7 @@ struct write_outcome {
   std::vector<write_result> results;
   bool is_multi = false;
   blob reply;  ///< of a decision
+  bool needs_admin = false;
 };
 /// The outcome of a create_session that came from this server.
 struct session_outcome {

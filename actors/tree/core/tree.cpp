@@ -95,7 +95,8 @@ void tree::answer(const txn& decided, std::vector<write_result> results) {
   if (decided.kind != txn_kind::create_session) {
     effects_.emplace_back(effect::write_outcome{from.lane, from.sequence, decided.zxid,
                                                 std::move(results), decided.kind == txn_kind::multi,
-                                                preparer_.replies().take(from, error_code::ok)});
+                                                preparer_.replies().take(from, error_code::ok),
+                                                decided.needs_admin});
     return;
   }
   const auto* session = state_.sessions().find(decided.session);

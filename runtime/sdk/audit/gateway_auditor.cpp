@@ -72,8 +72,9 @@ public:
         const auto entry = writes_.extract(write->sequence);
         if (entry.empty()) continue;
         const auto& request = entry.mapped();
-        audit::describe_write(request.outline, write->results, request.common(write->zxid),
-                              records);
+        auto common = request.common(write->zxid);
+        common.is_mandatory = write->needs_admin;
+        audit::describe_write(request.outline, write->results, common, records);
       }
     }
     submit(std::move(records));

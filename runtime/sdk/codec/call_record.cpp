@@ -175,12 +175,15 @@ blob pack_results(const blob& results, const std::vector<copied_field>& copies,
   return blob{view_of(capnp::Data::Reader{capnp::messageToFlatArray(message).asBytes()})};
 }
 
-blob unpack_results(decision_tree& tree, const blob& packed, const identities& caller) {
+blob unpack_results(decision_tree& tree, const blob& packed, const identities& caller,
+                    std::vector<required_grant>& grants) {
   std::string results;
   read_in_place(packed, [&](capnp::AnyStruct::Reader root) {
     const auto stored = root.as<wire::CallResults>();
-    for (const auto grant : stored.getGrants())
+    for (const auto grant : stored.getGrants()) {
       tree.require(view_of(grant.getPath()), {}, grant.getWanted(), caller);
+      grants.push_back({std::string{view_of(grant.getPath())}, grant.getWanted()});
+    }
     const auto rest = view_of(stored.getRest());
     std::size_t used = 0;
     for (const auto reference : stored.getReferences()) {
@@ -261,13 +264,17 @@ std::optional<blob> call_record::recall() {
     txn::refuse(error_code::key_reused, "the idempotency key or request id belongs to a different "
                                         "request; use a new one for each request");
   }
-  return unpack_results(tree_, first->reply, call_.who);
+  return unpack_results(tree_, first->reply, call_.who, recalled_grants_);
 }
 
 void call_record::remember(const blob& results, std::span<const txn::payload> payloads,
                            std::span<const required_grant> grants) {
   if (!key_) return;
-  if (tree_.policy().mode() == access_mode::off) grants = {};
+  if (tree_.policy().mode() == access_mode::off) {
+    // The audit log still has to learn of a retry that the call has needed `admin`.
+    const auto admin = std::ranges::find(grants, grant_admin, &required_grant::wanted);
+    grants = {admin, admin == grants.end() ? admin : std::next(admin)};
+  }
   store_->add({*key_, fingerprint(), wait_,
                pack_results(results, find_copies(tree_, results, payloads), grants)});
 }

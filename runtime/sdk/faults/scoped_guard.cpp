@@ -23,6 +23,16 @@ quarantine::handler_run guard_run(std::string_view name, std::string_view path) 
   return {handler_kind::guard, name, {{}, std::hash<std::string_view>{}(path)}};
 }
 
+/// A quarantined guard cannot tell whether a deletion destroys an object. A session may still
+/// release its own ephemeral znodes.
+std::optional<std::string> admit_unjudged_deletion(tree_view& tree,
+                                                   const mount_guard::write& what) {
+  const auto node = tree.node(what.path);
+  if (node && node->stat.ephemeral_owner != what.session)
+    tree.require(what.path, {}, grant_admin, what.writer);
+  return std::nullopt;
+}
+
 class scoped_guard final : public mount_guard {
 public:
   scoped_guard(std::shared_ptr<const mount_guard> inner, std::shared_ptr<const handler_owner> owner,
@@ -47,12 +57,12 @@ public:
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
     if (!checks_writes_) return std::nullopt;
     if (has_failed()) {
-      if (what.what == write::kind::remove) return std::nullopt;
+      if (what.what == write::kind::remove) return admit_unjudged_deletion(tree, what);
       return failure_ + "; " + advice;
     }
     const auto run = guard_run("objection", what.path);
     if (auto denied = gate_->check(run)) {
-      if (what.what == write::kind::remove) return std::nullopt;
+      if (what.what == write::kind::remove) return admit_unjudged_deletion(tree, what);
       if (denied->is_stall) throw decision_refused{error_code::throttled, denied->reason};
       return std::move(denied->reason);
     }

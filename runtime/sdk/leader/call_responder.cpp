@@ -11,6 +11,7 @@ void call_responder::answer(std::uint64_t attempt, blob results,
   role::recipe::answered reply{
       open->caller_number, error_code::ok, {}, std::move(results), std::move(capabilities)};
   reply.about.object = std::move(open->object);
+  reply.about.needs_admin = open->needs_admin;
   send_(open->from, std::move(reply));
   calls_.end_attempt(attempt);
 }
@@ -35,6 +36,7 @@ void call_responder::refuse_all(error_code error, const std::string& reason) {
 void call_responder::send_refusal(call_attempt& attempt, error_code error, std::string reason,
                                   refusal_facts about) {
   if (about.object.empty()) about.object = std::move(attempt.object);
+  about.needs_admin = attempt.needs_admin;
   if (attempt.has_effect && may_precede_retry_lookup(error)) {
     error = error_code::operation_timeout;
     reason = "the call may have taken effect before it was ended: " + reason;
@@ -43,8 +45,11 @@ void call_responder::send_refusal(call_attempt& attempt, error_code error, std::
         {attempt.caller_number, error, std::move(reason), {}, {}, {}, std::move(about)});
 }
 
-void call_responder::audit_as(std::uint64_t attempt, std::string object) {
-  if (auto* const open = calls_.find_attempt(attempt)) open->object = std::move(object);
+void call_responder::audit_as(std::uint64_t attempt, std::string object, bool needs_admin) {
+  auto* const open = calls_.find_attempt(attempt);
+  if (open == nullptr) return;
+  open->object = std::move(object);
+  open->needs_admin = open->needs_admin || needs_admin;
 }
 
 void call_responder::note_effect(std::uint64_t attempt) {
@@ -55,6 +60,7 @@ bool call_responder::require_grants(std::uint64_t attempt, std::vector<required_
   auto* const open = calls_.find_attempt(attempt);
   if (open == nullptr) return false;
   open->grants = std::move(grants);
+  open->needs_admin = open->needs_admin || includes_admin(open->grants);
   if (open->object.empty() && !open->grants.empty()) open->object = open->grants.front().path;
   return check_grants(attempt);
 }

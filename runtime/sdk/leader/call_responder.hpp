@@ -30,7 +30,7 @@ public:
               refusal_facts about = {});
   /// Ends every attempt, and wakes no call.
   void refuse_all(error_code error, const std::string& reason);
-  void audit_as(std::uint64_t attempt, std::string object);
+  void audit_as(std::uint64_t attempt, std::string object, bool needs_admin = false);
   void note_effect(std::uint64_t attempt);
   /// `refuse` with this error takes its details from `about`, until `clear_failed_decision`.
   void note_failed_decision(error_code error, const refusal_facts& about) {

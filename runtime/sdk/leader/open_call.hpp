@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -72,6 +73,10 @@ constexpr std::optional<call_state> next_state(call_state from, call_event event
   return std::nullopt;
 }
 
+inline bool includes_admin(std::span<const required_grant> grants) {
+  return std::ranges::count(grants, grant_admin, &required_grant::wanted) > 0;
+}
+
 /// One arrival of a call at the leader. It is answered once, unless it is forgotten.
 struct call_attempt {
   recipe_call call;  ///< As its handler sees it. `call.number` names the attempt.
@@ -82,6 +87,7 @@ struct call_attempt {
   call_identity identity;                   ///< Names it in the notices of faults.
   std::vector<required_grant> grants = {};  ///< Checked again whenever the policy changes.
   std::string object = {};                  ///< Names it in the audit log.
+  bool needs_admin = false;                 ///< It has required that grant, and so is audited.
   bool has_effect = false;  ///< A change has committed, so no error may say that nothing happened.
   bool cancelled = false;   ///< It is answered when the decision in progress has ended.
   timer deadline = {};      ///< Ends the call's wait.

@@ -23,14 +23,12 @@ struct recipe_declarations {
   bool repeats_stalled_calls = false;
   bool decisions_check_gate = false;
   bool handlers_check_permissions = false;
-  bool inherits_acls = false;
   std::vector<path_alias> aliases = {};
   std::vector<std::string> object_parents = {};
   std::optional<std::vector<object_parts>> parts = {};  ///< See `support_quotas`.
 
   /// Returns what the tree enforces at `mount`, given the recipe's options.
-  [[nodiscard]] mount_limits limits(const std::string& mount, std::uint64_t max_bytes,
-                                    bool inherit_acl) const {
+  [[nodiscard]] mount_limits limits(const std::string& mount, std::uint64_t max_bytes) const {
     auto all = parts.value_or(std::vector<object_parts>{});
     if (!parts) {
       for (const auto& kind : object_parents)
@@ -41,9 +39,8 @@ struct recipe_declarations {
       all.push_back({alias.parts.substr(mount.size() + 1), alias.objects.substr(mount.size() + 1)});
     all.push_back(
         {.parent = private_znodes::relative(private_znodes::timers), .named_by_data = true});
-    return {max_bytes,      holds_bulk_data,  inherits_acls || inherit_acl,
-            aliases,        hidden_child,     object_parents,
-            std::move(all), parts.has_value()};
+    return {max_bytes,      holds_bulk_data, aliases,          hidden_child,
+            object_parents, std::move(all),  parts.has_value()};
   }
 };
 

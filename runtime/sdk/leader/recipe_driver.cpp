@@ -8,7 +8,6 @@
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/txn.hpp>
 
-#include "runtime/sdk/acl_inheritance.hpp"
 #include "runtime/sdk/faults/exception_text.hpp"
 #include "runtime/sdk/faults/scoped_guard.hpp"
 #include "runtime/sdk/leader/release_ticket.hpp"
@@ -31,7 +30,6 @@ recipe_driver::recipe_driver(recipe_actor& actor, component_context& context, bl
       decision_prefix_(context.name + " at " + mount_ + ": "),
       owner_(make_handler_owner(context, context.options.duration("watchdog"))),
       declared_{std::move(schema), std::move(console_page)},
-      option_inherit_acl_(context.options.boolean("inherit_acl")),
       max_decisions_(static_cast<std::size_t>(context.options.integer("max_decisions"))),
       max_mount_bytes_(context.options.bytes("max_mount_bytes")),
       coordinator_(context.wire<role::coordinator::actor>("coordinator")),
@@ -338,7 +336,6 @@ void recipe_driver::submit(std::shared_ptr<const decision> what,
             gate_->check({handler_kind::decision, name, {}, {}, asked_by_ == call_identity{}}))
       return reject(denied->for_decision(), denied->reason);
   }
-  if (option_inherit_acl_) what = with_inherited_acls(std::move(what));
   coordinator_.send(role::coordinator::transact{
       client_, token, {}, std::move(what), decider, std::exchange(unweighed_bytes_, 0), caller_});
 }
@@ -401,7 +398,7 @@ void recipe_driver::attached(std::uint64_t client) {
 }
 
 void recipe_driver::claim_mount() {
-  const auto limits = declared_.limits(mount_, max_mount_bytes_, option_inherit_acl_);
+  const auto limits = declared_.limits(mount_, max_mount_bytes_);
   coordinator_.send(role::coordinator::guard_mount{
       client_, mount_, guard_, limits, actor_.self<handle<role::coordinator::policy_changed>>(),
       actor_.self<handle<role::coordinator::txn_applied>>()});

@@ -111,7 +111,6 @@ private:
   const std::string decision_prefix_;  ///< The component and the mount, for logs.
   const std::shared_ptr<const handler_owner> owner_;
   recipe_declarations declared_;
-  const bool option_inherit_acl_;
   std::size_t max_decisions_;
   std::uint64_t max_mount_bytes_;
   const role::coordinator::actor coordinator_;

@@ -95,14 +95,17 @@ void call_runner::succeeded(open_call& call, const run_result& result) {
   auto& progress = call.progress;
   progress.note = result.note;
   progress.keeps_results = result.keeps_results;
-  for (auto& [number, attempt] : call.attempts)
+  for (auto& [number, attempt] : call.attempts) {
     attempt.has_effect = attempt.has_effect || result.changed;
+    attempt.needs_admin = attempt.needs_admin || leader::includes_admin(result.grants);
+  }
   if (result.runs_again) return run(call);
   progress.results = results_.share(result.results);
   progress.grants = result.grants;
   if (result.recalled) {
     // Each attempt asks the retry store itself, which checks its grants.
     const auto id = call.id;
+    if (!result.grants.empty()) responder_.audit_as(progress.runner, result.grants.front().path);
     responder_.answer(progress.runner, progress.results);
     return run_if_open(id);
   }
@@ -133,7 +136,7 @@ void call_runner::failed(open_call& call, const decided<run_result>& outcome) {
   const auto id = call.id, runner = call.progress.runner;
   for (const auto attempt : call.attempt_numbers()) {
     if (concerns_runner && attempt != runner) continue;
-    responder_.audit_as(attempt, outcome.about.object);
+    responder_.audit_as(attempt, outcome.about.object, outcome.about.needs_admin);
     if (outcome.about.results.size() == 0)
       responder_.refuse(attempt, outcome.error, outcome.why);
     else

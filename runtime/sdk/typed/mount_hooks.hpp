@@ -63,10 +63,11 @@ public:
 
   [[nodiscard]] bool checks_writes() const noexcept override {
     return handlers_->message_handler || handlers_->child_guard || handlers_->descendant_guard ||
-           handlers_->deletion_observer || handlers_->data_guard;
+           handlers_->deletion_observer || handlers_->data_guard || handlers_->write_authorizer;
   }
 
   std::optional<std::string> objection(tree_view& tree, const write& what) const override {
+    authorize(tree, what);
     if (what.what == write::kind::create || what.what == write::kind::set_data)
       check_data(tree, what);
     if (what.what != write::kind::remove || what.path == mount_) return std::nullopt;
@@ -117,6 +118,13 @@ public:
   std::string_view name() const noexcept override { return mount_; }
 
 private:
+  void authorize(tree_view& tree, const write& what) const {
+    if (!handlers_->write_authorizer) return;
+    read_only_tree view{tree};
+    txn in{view, mount_, {}, what.writer};
+    handlers_->write_authorizer(in, what);
+  }
+
   /// The tree passes the reason of a refusal with `no_auth` on to the client.
   void check_data(tree_view& tree, const write& what) const {
     if (!handlers_->data_guard || what.path == mount_ || what.path == versions_->path()) return;

@@ -34,8 +34,9 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
     throw decision_refused{
         denied->for_call(), denied->reason, {.path = gate.profile().mount, .after_lookup = true}};
   const auto with_object = [&in](refusal_facts about) {
-    if (auto grants = in.take_grants(); about.object.empty() && !grants.empty())
-      about.object = std::move(grants.front().path);
+    auto grants = in.take_grants();
+    about.needs_admin = leader::includes_admin(grants);
+    if (about.object.empty() && !grants.empty()) about.object = std::move(grants.front().path);
     return about;
   };
   try {
@@ -78,7 +79,6 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
   use_retry_store();
   check_gate_in_decisions();
   check_permissions_in_handlers();
-  inherit_acls();
   if (handlers_->bulk) hold_bulk_data();
   if (handlers_->hides_private_znode) hide_child(std::string{private_znodes::root_name});
   declare_object_kinds(handlers_->object_kinds);
@@ -132,7 +132,9 @@ void typed_actor::decide_call(const leader::open_call& open) {
         call_record record{tree, top, method->method, call};
         auto earlier = record.recall();
         if (!earlier) earlier = legacy_calls::recall(in, record.options_id());
-        if (earlier) return run_result{.results = *earlier, .recalled = true};
+        if (earlier)
+          return run_result{
+              .results = *earlier, .grants = record.recalled_grants(), .recalled = true};
         rules->admit_call(tree, awaits_handover);
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired,
@@ -367,9 +369,6 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   type.needs = recipe_needs();
   type.needs.push_back({"tree", {role::tree::name, role::tree::version}});
   type.options = recipe_options();
-  std::ranges::find(type.options, "inherit_acl", &option_spec::name)->doc =
-      "Has no effect here: the znodes of this recipe get the ACL of their parent, unless the "
-      "recipe sets another.";
   type.options.push_back(
       option_spec::bytes(
           "remembered_bytes",

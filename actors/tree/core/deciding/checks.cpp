@@ -61,7 +61,7 @@ void give_acl(const check_context& in, node_view& to, const acl& list) {
 bool takes_parent_acl(const check_context& in, std::string_view path, const acl& given,
                       const acl& parent) {
   const auto* const mount = in.committed.mounts().find(path);
-  if (mount == nullptr || !mount->limits.inherits_acls || path == mount->path) return false;
+  if (mount == nullptr || path == mount->path) return false;
   return in.who != server_itself() && given.size() == 1 &&
          allowed_to_anyone(given) == permission_all && given != parent;
 }
@@ -101,20 +101,32 @@ session_id writer_of(const check_context& in) {
   return has_address ? client_without_session : session_id{};
 }
 
+/// A client that created a recipe's private znode before the recipe did would choose its ACL.
+bool may_write_private_znodes(const check_context& in, std::string_view path) {
+  const auto* const mount = in.is_decision ? nullptr : in.committed.mounts().find(path);
+  if (mount == nullptr || !private_znodes::contains(path) ||
+      !is_at_or_below(path, private_znodes::root(mount->path)))
+    return true;
+  in.pending.note_admin_write();
+  return may(in, {in.who, grant_admin, path}, {});
+}
+
 /// Guards are asked last, so that they see only what would happen.
 error_code ask_guards(const check_context& in, mount_guard::write::kind what, std::string_view path,
-                      std::string_view data = {}, const create_op* creation = nullptr) {
+                      std::string_view data = {}, const create_op* creation = nullptr,
+                      bool compares_version = false) {
   if (path.starts_with("/zookeeper/")) [[unlikely]] {
     if (auto reason = system_denial(in, what, path)) {
       in.pending.denial() = *std::move(reason);
       return error_code::no_auth;
     }
   }
+  if (!may_write_private_znodes(in, path)) return error_code::no_auth;
   if (!in.guards) [[likely]]
     return error_code::ok;
   return in.guards->ask({what, path, creation && creation->sequential,
                          creation ? creation->kind : node_kind::persistent, writer_of(in),
-                         in.passed, in.who, data});
+                         in.passed, in.who, data, compares_version});
 }
 
 bool enforces_quotas(const check_context& in) noexcept {
@@ -413,8 +425,8 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
     return error;
   if (!fits_transaction(in, op.path.size() + op.data.size())) return error_code::limit_exceeded;
   if (!version_fits(op.version, node.version)) return error_code::bad_version;
-  if (const auto error =
-          ask_guards(in, mount_guard::write::kind::set_data, op.path, op.data.view());
+  if (const auto error = ask_guards(in, mount_guard::write::kind::set_data, op.path, op.data.view(),
+                                    nullptr, op.version != any_version);
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);

@@ -110,6 +110,7 @@ bool decision_run::allows(std::string_view path, std::int32_t wanted, const iden
 bool decision_run::allows_object(std::string_view object, std::string_view node,
                                  std::int32_t wanted, const identities& who) {
   if (!caller_) caller_ = who;
+  if (wanted == grant_admin && !object.empty()) asks_for_admin_ = true;
   const auto& access = pending_.access();
   if (node.empty()) return object.empty() || access.allows({who, wanted, object});
   // A list filters its entries by their ACLs alone, which copies nothing.
@@ -131,6 +132,8 @@ error_code decision_run::draft(Op& op, session_id owner) {
 
 decision_tree::created decision_run::create(create_op op, session_id owner) {
   spend_bytes(bytes_of(op));
+  // The open ACL would open a part of a closed object. Without an ACL, a znode gets its parent's.
+  if (op.acl.size() == 1 && allowed_to_anyone(op.acl) == permission_all) op.acl.clear();
   const auto error = draft(op, owner);
   if (error != error_code::ok) return {error, {}};
   return {error, std::get<change::create_node>(into_.back()).path};

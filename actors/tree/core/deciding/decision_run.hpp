@@ -90,6 +90,8 @@ public:
   [[nodiscard]] bool is_postponed() const noexcept { return is_postponed_; }
   /// The first identities whose permissions the decision has checked. May be null.
   [[nodiscard]] const identities& caller() const noexcept { return caller_; }
+  /// Whether the run has checked the grant `admin` on an object.
+  [[nodiscard]] bool asks_for_admin() const noexcept { return asks_for_admin_; }
   [[nodiscard]] bool lingers() const noexcept { return lingers_; }
   [[nodiscard]] bool spares_reserve() const noexcept { return spares_reserve_; }
   [[nodiscard]] bool respects_quotas() const noexcept { return respects_quotas_; }
@@ -113,7 +115,7 @@ private:
   identities caller_;
   std::size_t accesses_ = 0, bytes_ = 0, acl_checks_ = 0;
   std::size_t sortable_names_ = child_order::names_per_decision;
-  bool is_postponed_ = false;
+  bool is_postponed_ = false, asks_for_admin_ = false;
   bool exceeded_ = false, lingers_ = false, spares_reserve_ = false, respects_quotas_ = false;
 };
 

@@ -56,6 +56,7 @@ auto mount_guards::answer_of(const mount_guard& guard, session_id session, std::
   std::optional<std::invoke_result_t<F, tree_view&>> answer;
   try {
     answer.emplace(question(static_cast<tree_view&>(view)));
+    if (view.asks_for_admin()) pending_.note_admin_write();
     if (!view.exceeded()) return answer;
     failed(guard, session, path, "the handler exceeded its budget of accesses to the tree");
   } catch (const std::exception& e) {

@@ -63,6 +63,7 @@ public:
     if (now != draft_time_) counted_nodes_ = 0;
     permissions_.clear();
     denial_.clear();
+    needs_admin_ = false;
     draft_at_ = at;
     draft_time_ = now;
     draft_bytes_ = 0;
@@ -117,6 +118,9 @@ public:
   /// Why the draft's newest check has answered `no_auth`. Empty if there is nothing to add.
   [[nodiscard]] std::string& denial() noexcept { return denial_; }
   [[nodiscard]] const std::string& denial() const noexcept { return denial_; }
+  /// A guard has required the grant `admin` for a write of the draft.
+  void note_admin_write() noexcept { needs_admin_ = true; }
+  [[nodiscard]] bool needs_admin() const noexcept { return needs_admin_; }
 
   /// The node as the draft sees it.
   [[nodiscard]] node_view look(std::string_view path) const;
@@ -239,6 +243,7 @@ private:
   std::size_t counted_nodes_ = 0;
   known_permissions permissions_;
   std::string denial_;
+  bool needs_admin_ = false;
   const authorizer* access_;  ///< `pending_access_`, or else the committed one.
   std::unique_ptr<authorizer> pending_access_;  ///< Null unless a change of it is in flight.
   zxid pending_access_at_;                      ///< The newest such change.

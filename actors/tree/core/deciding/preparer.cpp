@@ -397,6 +397,7 @@ void preparer::finish(txn& decided) {
   last_proposed_ = last_;
   decided.zxid = last_;
   decided.time = overlay_.draft_time();
+  decided.needs_admin = overlay_.needs_admin();
   if (!decided.changes.empty())
     if (const auto* told = std::get_if<change::answered>(&decided.changes.back());
         told && told->remembered)

@@ -242,7 +242,8 @@ error_code script_run::step(add_op& op) {
     refused_.number = *known;
     return error_code::limit_exceeded;
   }
-  set_data_op set{std::move(op.path), blob{std::string_view{std::to_string(sum)}}, any_version};
+  set_data_op set{std::move(op.path), blob{std::string_view{std::to_string(sum)}},
+                  before->stat.version};
   const auto error = check_and_draft(in_, set, into_);
   return error == error_code::ok ? done(sum) : error;
 }

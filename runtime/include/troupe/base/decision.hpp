@@ -33,6 +33,8 @@ struct refusal_facts {
   bool result_gone = false;
   /// The recipe has looked for the call's retry record before this refusal, and has found none.
   bool after_lookup = false;
+  /// For the audit log: the call has required the grant `admin`. A successful answer has it too.
+  bool needs_admin = false;
 };
 
 /// A call needs a grant of at least one of the `permission` bits `wanted` on `path`.
@@ -295,8 +297,6 @@ struct object_parts {
 struct mount_limits {
   std::uint64_t max_bytes = 0;  ///< Zero: no limit.
   bool bulk = false;            ///< The mount holds messages, which must leave room for the rest.
-  /// A znode that a client creates with the open ACL gets its parent's instead.
-  bool inherits_acls = false;
   std::vector<path_alias> aliases = {};
   /// A child of the mount that lists and `num_children` omit for callers that cannot read it.
   std::string hidden_child = {};
@@ -327,6 +327,7 @@ public:
     const std::vector<guard_op>* passed = nullptr;
     identities writer = {};
     std::string_view data = {};  ///< The new data of `create` and `set_data`.
+    bool compares_version = false;  ///< A `set_data` names the version that it replaces.
   };
   /// What stands in the place of a node that went with its session.
   struct remnant {
@@ -341,7 +342,8 @@ public:
 
   /// Nothing lets the write pass; else it is refused with `no_auth`, and this text, which says why
   /// and what to do, is logged with session and path. What it throws refuses, too. Ephemeral nodes
-  /// of sessions that end are not asked about.
+  /// of sessions that end are not asked about. If the write redefines or destroys an object, call
+  /// `tree.require(object, {}, grant_admin, what.writer)`: the audit log then records the write.
   [[nodiscard]] virtual std::optional<std::string> objection(tree_view& tree,
                                                              const write& what) const = 0;
   /// Whether this is the token of a present holder of the lock at `path`, or of the holder with the

@@ -110,6 +110,7 @@ struct txn {
   milliseconds clock_step{0};  ///< A step of calendar time, which `time` includes. Needs level 4.
   /// The caller's `shown_user`; at the end of a session, the session's user. Needs level 4.
   std::string user = {};
+  bool needs_admin = false;  ///< For the origin's audit log: a guard has required that grant.
 };
 
 /// How many results the origin of a transaction is told.

@@ -28,7 +28,7 @@ namespace troupe::role::members {
 ///             {"name": "locks", "type": "recipe.lock", "role": "recipe", "plugin": "lock",
 ///              "mount": "/troupe/locks", "schema_hash": "9f0c1d2e3a4b5c6d",
 ///              "ready": true, "answered": true, "restarts": 0,
-///              "options": {"inherit_acl": "true"}, "status": {"leading": "true"}}]}},
+///              "options": {"dialect": "curator"}, "status": {"leading": "true"}}]}},
 ///        {"id": 2, "connected": true, "version": "0.2.0"},
 ///        {"id": 3, "connected": false}],
 ///      "differences": [

@@ -91,6 +91,7 @@ struct write_reply {
   std::vector<write_result> results;  ///< one, or one per operation of a multi
   bool is_multi = false;
   blob reply;  ///< of a decision that this server made and that came to pass
+  bool needs_admin = false;  ///< As in `txn`.
 };
 /// A session that this lane asked for exists now.
 struct session_reply {

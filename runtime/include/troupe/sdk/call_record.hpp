@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include <troupe/sdk/recipe.hpp>
 #include <troupe/sdk/txn.hpp>
@@ -23,6 +24,10 @@ public:
   ///         `operation_timeout` if the first results are no longer kept, and with `no_auth` if
   ///         the caller has lost one of the grants that `remember` got.
   [[nodiscard]] std::optional<blob> recall();
+  /// The grants that the first run of a recalled call has required.
+  [[nodiscard]] const std::vector<required_grant>& recalled_grants() const noexcept {
+    return recalled_grants_;
+  }
   /// Stores the results with the decision. A long field that is a copy from one of `payloads` is
   /// stored as a reference to that znode.
   void remember(const blob& results, std::span<const txn::payload> payloads = {},
@@ -45,6 +50,7 @@ private:
   std::optional<retry_key> key_;
   std::uint64_t options_id_ = 0;
   milliseconds wait_{0};  ///< How long the client may wait before it notices a lost answer.
+  std::vector<required_grant> recalled_grants_;
 };
 
 }  // namespace troupe::sdk

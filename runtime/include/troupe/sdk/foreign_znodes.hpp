@@ -1,8 +1,9 @@
-/// Protects the data that clients keep below a recipe's public znodes.
+/// Protects a recipe's public znodes from clients, and the data that clients keep below them.
 #pragma once
 
 #include <string>
 
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/txn.hpp>
 
 namespace troupe::sdk {
@@ -24,6 +25,14 @@ inline void require_no_children(txn& in, const znode& node) {
 inline bool remove_leaf(txn& in, const znode& node) {
   require_no_children(in, node);
   return in.remove(node);
+}
+
+/// For `recipe::authorize_writes`, if each child of the mount is an object: a client needs the
+/// grant `admin` to delete or overwrite that znode.
+inline void require_admin_for_objects(txn& in, const mount_guard::write& write) {
+  if (write.what != mount_guard::write::kind::create &&
+      parent_path(write.path) == in.mount().path())
+    in.require_grant(znode{std::string{write.path}}, grant_admin);
 }
 
 }  // namespace troupe::sdk

@@ -171,7 +171,8 @@ public:
   /// The same with the ACL of the parent, which governs creating and deleting `node`.
   void require_at_parent(const znode& node, permission wanted);
   /// Asks only for a grant, with any of these bits. For a method that acts only on what the
-  /// caller's session holds.
+  /// caller's session holds. A method that redefines or destroys an object asks for `grant_admin`
+  /// before its `require`; the audit log then records the call.
   void require_grant(const znode& node, std::int32_t wanted);
   /// Whether `require` would pass for these identities.
   [[nodiscard]] bool allows(const znode& node, permission wanted, const identities& who);

@@ -236,6 +236,13 @@ public:
     handlers_.data_guard = std::move(handler);
   }
 
+  /// Requires further grants of a client that writes a znode at or below the mount directly, so
+  /// that it can do no more than through the methods. The txn's caller is that client. The handler
+  /// only reads and calls `txn::require_grant`, before the other guards run.
+  void authorize_writes(std::function<void(txn&, const mount_guard::write&)> handler) {
+    handlers_.write_authorizer = std::move(handler);
+  }
+
   /// Lets a transaction's `guard` accept the recipe's fencing tokens. `check` may only read, and
   /// `path` need not be a znode. After false, the guard compares the token with the path's czxid.
   void check_tokens(std::function<bool(txn&, std::string_view path, std::uint64_t token)> check) {
@@ -302,6 +309,7 @@ public:
     std::function<std::string(txn&, const restore_info&, const std::string&)> restore_handler = {};
     std::vector<upgrade_step> upgrades = {};  ///< To version 2, 3 and so on.
     std::function<void(txn&, const znode&, std::string_view)> data_guard = {};
+    std::function<void(txn&, const mount_guard::write&)> write_authorizer = {};
   };
   [[nodiscard]] handlers take() { return std::move(handlers_); }
 
