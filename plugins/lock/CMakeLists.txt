@@ -15,7 +15,7 @@ endif()
 
 troupe_add_plugin(
   lock
-  DEFAULT_COMPONENT "locks: { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }"
+  DEFAULT_COMPONENT "locks: { type: recipe.lock, mount: /troupe/locks }"
   GUARD_VARIABLES TROUPE_LOCK_PATH TROUPE_LOCK_TOKEN
   SOURCES component.cpp
           idle_semaphores.cpp

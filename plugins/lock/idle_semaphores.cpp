@@ -18,7 +18,7 @@ bool can_expire(troupe::sdk::txn& in, const mount_rules& rules, troupe::sdk::idl
       !idle.is_idle(in, node) || troupe::sdk::has_own_quota(in, node) ||
       in.find(troupe::sdk::znode{layout_of(rules.how, node.path()).queue}))
     return false;
-  // Without `inherit_acl`, the recipe's znodes are open whatever the ACL of their parent is.
+  // Releases before 0.9.0 could create a semaphore with the open ACL below a closed parent.
   const troupe::acl open{{troupe::permission_all, {"world", "anyone"}}};
   return in.acl_of(node) == open || !troupe::sdk::has_own_acl(in, node);
 }

@@ -128,7 +128,7 @@ void lock_actor::on_leader(bool leading) {
   releasing_now_.clear();
   sweep_ = nullptr;
   if (leading && sweeper_) sweep_later(troupe::sdk::idle_sweeper::poll_pause);
-  if (!leading || !context().options.boolean("inherit_acl")) return;
+  if (!leading) return;
   // An operator can set the mount's ACL before the first lock. If this decision fails, the first
   // lock or the next leader creates the mount.
   transact(

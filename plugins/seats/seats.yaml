@@ -13,5 +13,5 @@ components:
   http:      { type: gateway.http, listen: "127.0.0.1:2180", api: true }
   local:     { type: gateway.local }
   queues:    { type: recipe.queue, mount: /troupe/queues }
-  tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  tasks:     { type: recipe.scheduler, mount: /troupe/tasks }
   seats:     { type: recipe.seats, mount: /troupe/seats, queue: cinema-expiries, job: cinema-remind }

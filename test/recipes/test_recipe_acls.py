@@ -147,13 +147,23 @@ class ContainerMount(AclCase):
         self.troupe("lock", "a", "--", "true", code=3)
 
 
-class WithoutInheritance(AclCase):
-    options = {"tasks.inherit_acl": "false"}
+class RetiredOption(AclCase):
+    options = {"tasks.inherit_acl": "false", "locks.inherit_acl": "false"}
 
-    def test_new_znodes_are_open(self):
-        self.close_mount("/troupe/tasks")
-        self.troupe(*ADMIN, "tasks", "define", "-", stdin="{name: pay, tasks: [{name: a}]}")
-        self.assertIn("world:anyone", self.troupe("acl", "/troupe/tasks/jobs/pay").stdout)
+    def test_the_later_runs_of_a_closed_job_are_closed(self):
+        self.define("pay", {"name": "a"})
+        self.troupe("tasks", "run", "pay", "--key", "1")
+        for kind in ("jobs", "runs"):
+            self.close_mount(f"/troupe/tasks/{kind}/pay")
+        self.troupe(*ADMIN, "tasks", "run", "pay", "--key", "2")
+        self.assertEqual(self.open_znodes(self.admin_client(), "/troupe/tasks/runs/pay"), [])
+        self.troupe("get", "/troupe/tasks/runs/pay/k-2", code=3)
+
+    def test_the_claims_of_a_closed_lock_are_closed(self):
+        self.troupe("create", "-p", "/troupe/locks/team")
+        self.close_mount("/troupe/locks/team")
+        self.hold(*ADMIN, "lock", "team/a")
+        self.assertEqual(self.open_znodes(self.admin_client(), "/troupe/locks/team"), [])
 
 
 class LockPage(AclCase):

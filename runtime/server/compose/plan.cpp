@@ -5,6 +5,7 @@
 #include "runtime/server/compose/composition.hpp"
 #include "runtime/server/compose/plan_order.hpp"
 #include "runtime/server/compose/plan_wires.hpp"
+#include "runtime/server/compose/retired_options.hpp"
 #include "runtime/base/config/option_reader.hpp"
 
 namespace troupe::compose {
@@ -102,8 +103,10 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
     component.type = member.type;
     component.reactor = static_cast<std::size_t>(member.entry->reactor);
     if (member.type != nullptr) {
+      findings found{file, errors, result.warnings};
       component.options =
-          config::read_options(*member.entry, *member.type, server_id{result.node_id}, errors);
+          config::read_options(without_retired_options(*member.entry, component, found),
+                               *member.type, server_id{result.node_id}, errors);
     }
     for (const auto& [wire, target] : member.wires) {
       component.wires[wire] = members[target].entry->name.text;

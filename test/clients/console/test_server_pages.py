@@ -103,7 +103,7 @@ class Pages(SingleServerCase):
         self.assertGreater(len(self.browser.texts(".graph .edge")), 10)
         self.browser.screenshot("components")
         self.browser.click("locks")
-        self.browser.see("inherit_acl", "/troupe/locks", "ready", within=".properties")
+        self.browser.see("dialect", "/troupe/locks", "ready", within=".properties")
         self.browser.screenshot("component")
 
     def test_create_edit_and_delete_a_znode_with_a_hostile_name(self):

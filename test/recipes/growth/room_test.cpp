@@ -17,7 +17,7 @@ constexpr std::string_view every_kind = "locks queues services config groups syn
 options_by_component without_keep_idle(options_by_component options) {
   for (const auto* component : {"queues", "topics", "services", "config", "groups", "sync"})
     options.emplace(component, "");
-  options.emplace("locks", "inherit_acl=true");
+  options.emplace("locks", "");
   options.emplace("tree", "enforce_quota=true max_bytes=64MiB reap_interval=1s");
   return options;
 }
@@ -244,7 +244,7 @@ TEST_CASE("room: an abandoned service stays and its finding ends after a day") {
 }
 
 TEST_CASE("room: the history of jobs displaces no idle object below nine tenths") {
-  default_site at{{{"tasks", "inherit_acl=true"}}, 128 << 10};
+  default_site at{{{"tasks", ""}}, 128 << 10};
   at.use_every_kind("a-old");
   at.let_a_day_pass();
   at.run(R"(tasks define_job {"job": {"name": "a-job", "tasks": [{"name": "t"}]}})", {""});

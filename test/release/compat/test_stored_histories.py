@@ -80,8 +80,11 @@ class Import(ImportCase):
 class Names(unittest.TestCase):
 
     def test_commands_flags_and_options_remain(self):
+        # A file may still set these: see runtime/server/compose/retired_options.cpp.
+        retired = (" options inherit_acl", "gateway.http options local_admins")
         for name, listed in (("commands", interfaces.commands), ("options", interfaces.options)):
-            self.assertEqual(released(name) - set(listed(troupe_program())), set())
+            missing = released(name) - set(listed(troupe_program()))
+            self.assertEqual({entry for entry in missing if not entry.endswith(retired)}, set())
 
 
 if __name__ == "__main__":

@@ -57,8 +57,8 @@ components:
 
   # The recipes. They use only /troupe.
   local:     { type: gateway.local }
-  locks:     { type: recipe.lock, mount: /troupe/locks, inherit_acl: true }
-  tasks:     { type: recipe.scheduler, mount: /troupe/tasks, inherit_acl: true }
+  locks:     { type: recipe.lock, mount: /troupe/locks }
+  tasks:     { type: recipe.scheduler, mount: /troupe/tasks }
   queues:    { type: recipe.queue, mount: /troupe/queues }
   topics:    { type: recipe.topic, mount: /troupe/topics }
   triggers:  { type: recipe.trigger, mount: /troupe/triggers, webhook_hosts: [] }

@@ -52,5 +52,5 @@ components:
       - /data=/elsewhere/data
       - /data=/guarded//data
   same:       { type: recipe.lock, mount: /guarded }
-  below:      { type: recipe.lock, mount: /guarded/locks, max_mount_bytes: much, inherit_acl: sometimes }
+  below:      { type: recipe.lock, mount: /guarded/locks, max_mount_bytes: much }
   ageing: { type: recipe.lock, mount: /ageing, keep_idle: 9000h }

@@ -34,5 +34,5 @@ components:
   relative:   { type: recipe.scheduler, mount: tasks }
   trailing:   { type: recipe.scheduler, mount: /tasks/ }
   deaf:       { type: recipe.scheduler, mount: /deaf, alerts: alertmanager }
-  unsure:     { type: recipe.scheduler, mount: /unsure, max_mount_bytes: much, inherit_acl: sometimes }
+  unsure:     { type: recipe.scheduler, mount: /unsure, max_mount_bytes: much }
   cas:        { type: recipe.scheduler, mount: /cas, alerts_ca_file: [ a.pem, b.pem ] }

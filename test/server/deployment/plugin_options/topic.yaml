@@ -15,7 +15,6 @@ components:
     max_calls_per_session: ten
     max_decisions: -1
     watchdog: 2h
-    inherit_acl: sometimes
     max_mount_bytes: much
     remembered_bytes: much
   ranges:
