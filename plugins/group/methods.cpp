@@ -391,6 +391,8 @@ void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader par
 void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader params,
            Groups::DeleteResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
+  if (params.getWithStates() && count_states(txn, group.name()) > 0)
+    txn.require_grant(group.root(), troupe::grant_admin);
   txn.require(group.root(), troupe::permission_delete);
   txn.require_at_parent(group.root(), troupe::permission_delete);
   require_exists(txn, group);

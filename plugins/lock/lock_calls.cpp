@@ -141,7 +141,7 @@ void lock_actor::transfer(const recipe_call& call) {
 
 void lock_actor::resize(const recipe_call& call) {
   const auto ask = read_resize(call);
-  if (!check_grant(call.number, ask.path, troupe::grant_write)) return;
+  if (!check_grant(call.number, ask.path, troupe::grant_admin)) return;
   using outcome = std::optional<refusal>;
   transact(
       "resize",

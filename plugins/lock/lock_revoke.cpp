@@ -14,7 +14,7 @@ using troupe::sdk::recipe_call;
 
 void lock_actor::revoke(const recipe_call& call) {
   const auto ask = read_revoke(call);
-  audit_as(call.number, ask.path);
+  audit_as(call.number, ask.path, ask.force);
   if (!ask.force) return request_release(call, ask);
   if (ask.grace_ms <= 0) return take_away(call.number, ask, call.session);
   begin_grace(call, ask);

@@ -175,6 +175,7 @@ void list(sdk::txn& txn, const settings& options, Queues::ListParams::Reader par
 void purge(sdk::txn& txn, const settings& options, Queues::PurgeParams::Reader params,
            Queues::PurgeResults::Builder results) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
+  txn.require_grant(queue.root(), troupe::grant_admin);
   queue.require(troupe::permission_delete);
   queue.require_exists();
   const auto counted = count_messages(txn, queue);
@@ -222,6 +223,7 @@ std::vector<std::string> oldest_dead_ids(sdk::txn& txn, const settings& options,
 void redrive(sdk::txn& txn, const settings& options, Queues::RedriveParams::Reader params,
              Queues::RedriveResults::Builder results) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
+  txn.require_grant(queue.root(), troupe::grant_admin);
   queue.require(troupe::permission_delete);
   queue.require(troupe::permission_create);
   queue.require_exists();
@@ -244,6 +246,7 @@ void redrive(sdk::txn& txn, const settings& options, Queues::RedriveParams::Read
 void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader params,
            Queues::DeleteResults::Builder /*results*/) {
   queue_store queue{txn, options, sdk::view_of(params.getQueue())};
+  txn.require_grant(queue.root(), troupe::grant_admin);
   txn.require_at_parent(queue.root(), troupe::permission_delete);
   queue.require(troupe::permission_delete);
   queue.require_exists();

@@ -30,6 +30,28 @@ std::pair<std::string, std::string> split_key(std::string_view key) {
           std::string{key.substr(std::min(slash + 1, key.size()))}};
 }
 
+// ---------------------------------------------------------------- direct writes
+
+/// A ZooKeeper client puts with `write`. It takes a message by claiming and deleting its znode,
+/// which needs `read` too. Any other change redefines or destroys the queue.
+void authorize_write(sdk::txn& txn, const troupe::mount_guard::write& write) {
+  using kind = troupe::mount_guard::write::kind;
+  const auto& mount = txn.mount().path();
+  if (write.path == mount) return;
+  const auto [name, rest] = split_key(write.path.substr(mount.size() + 1));
+  const auto queue = existing_child(txn.mount(), name);
+  if (write.what == kind::create) {
+    if (rest.starts_with("taken/")) txn.require_grant(queue, troupe::grant_read);
+    return;
+  }
+  if (write.what != kind::remove || rest.empty() || rest == "entries" || rest == "taken")
+    return txn.require_grant(queue, troupe::grant_admin);
+  const auto removed = txn.find(sdk::znode{std::string{write.path}});
+  // Curator's consumers may keep their locks anywhere.
+  const bool is_own = removed && removed->stat.ephemeral_owner == write.session;
+  if (!is_own) txn.require_grant(queue, troupe::grant_read);
+}
+
 // ---------------------------------------------------------------- timers and sessions
 
 void end_visibility(sdk::txn& txn, const settings& options, const std::string& key) {
@@ -315,6 +337,7 @@ void define_upkeep(sdk::recipe& recipe, const shared_settings& options) {
       [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
         return start_reviewer(context, options, mount);
       });
+  recipe.authorize_writes(authorize_write);
   recipe.guard_children(
       [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
         if (queue_store{txn, *options, name}.size() == 0) return std::nullopt;

@@ -1,3 +1,4 @@
+#include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 
 #include "core/counter_value.hpp"
@@ -153,6 +154,7 @@ void add(sdk::txn& txn, const settings& options, Sync::AddParams::Reader params,
 
 void set_counter(sdk::txn& txn, const settings& options, Sync::SetCounterParams::Reader params,
                  Sync::SetCounterResults::Builder results) {
+  txn.require_grant(txn.mount() / counters_znode / params.getName(), troupe::grant_admin);
   counter_store counter{txn, options, params, troupe::permission_write};
   results.setPrevious(counter.value());
   counter.set(params.getValue());
@@ -182,6 +184,7 @@ void reserve(sdk::txn& txn, const settings& options, Sync::ReserveParams::Reader
 void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
                     Sync::DeleteCounterResults::Builder /*results*/) {
   const auto node = txn.mount() / counters_znode / params.getName();
+  txn.require_grant(node, troupe::grant_admin);
   require_delete(txn, node);
   sdk::require_no_children(txn, node);
   const auto record = encoding_record(txn, node.name());
@@ -203,6 +206,15 @@ void list_counters(sdk::txn& txn, const settings& options, Sync::ListCountersPar
                 });
 }
 
+/// A ZooKeeper client changes a counter with a compare-and-set, as `compare_and_set` does.
+void authorize_counter_write(sdk::txn& txn, const troupe::mount_guard::write& write) {
+  if (write.what == troupe::mount_guard::write::kind::create ||
+      troupe::parent_path(write.path) != (txn.mount() / counters_znode).path())
+    return;
+  txn.require_grant(sdk::znode{std::string{write.path}},
+                    write.compares_version ? troupe::grant_read : troupe::grant_admin);
+}
+
 }  // namespace
 
 void forget_deleted_counter(sdk::txn& txn, std::string_view name) {
@@ -219,6 +231,7 @@ void serve_counters(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::reserveRequest, options, reserve);
   recipe.serve(&methods::deleteCounterRequest, delete_counter);
   recipe.serve(&methods::listCountersRequest, options, list_counters);
+  recipe.authorize_writes(authorize_counter_write);
 }
 
 }  // namespace synchronization

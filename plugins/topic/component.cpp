@@ -6,6 +6,7 @@
 
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/findings.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
@@ -204,6 +205,7 @@ void define(sdk::recipe& recipe) {
     return txn.remove_some(contents_of(txn, generation)) ? sdk::progress::done
                                                          : sdk::progress::more;
   });
+  recipe.authorize_writes(sdk::require_admin_for_objects);
   recipe.guard_children(
       [options](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
         const topic_store topic{txn, *options, name};

@@ -30,8 +30,26 @@ topic_store open_topic(sdk::txn& txn, const settings& options, capnp::Text::Read
   return topic;
 }
 
-topic_store open_for_group(sdk::txn& txn, const settings& options, capnp::Text::Reader name) {
-  return open_topic(txn, options, name, {troupe::permission_read, troupe::permission_write});
+/// A group has the path `TOPIC/GROUP` for grants, and the ACL of its topic.
+template <class Params>
+topic_store open_for_group(sdk::txn& txn, const settings& options, Params params) {
+  topic_store topic{txn, options, view_of(params.getTopic())};
+  txn.require(topic.root(), troupe::permission_read);
+  txn.require_at_parent(topic.root() / params.getGroup(), troupe::permission_write);
+  topic.require_valid();
+  return topic;
+}
+
+/// For a call that skips or repeats a group's messages. It asks for no grant on the topic.
+template <class Params>
+topic_store open_for_group_admin(sdk::txn& txn, const settings& options, Params params) {
+  topic_store topic{txn, options, view_of(params.getTopic())};
+  const auto group = topic.root() / params.getGroup();
+  txn.require_grant(group, troupe::grant_admin);
+  txn.require_at_parent(group, troupe::permission_read);
+  txn.require_at_parent(group, troupe::permission_write);
+  topic.require_valid();
+  return topic;
 }
 
 void check_offset(const topic_store& topic, std::int64_t offset) {
@@ -185,12 +203,14 @@ void fence(sdk::txn& txn, topic_store& topic, std::string_view group) {
 
 void join(sdk::txn& txn, const settings& options, Topics::JoinParams::Reader params,
           Topics::JoinResults::Builder results) {
-  auto topic = open_for_group(txn, options, params.getTopic());
+  auto topic = open_for_group(txn, options, params);
   const auto group = view_of(params.getGroup());
   sdk::txn::check_limit("the maximum length of a consumer's name", params.getConsumer().size(),
                         max_text_bytes, topic.root());
   const auto name = params.getConsumer().size() > 0 ? std::string{view_of(params.getConsumer())}
                                                     : "session " + troupe::to_string(txn.session());
+  // A consumer may start before the first publisher.
+  if (!topic.exists()) txn.require_at_parent(topic.root() / group, troupe::permission_create);
   topic.ensure_exists();
   if (!topic.cursor(group)) {
     topic.set_cursor(group, params.getFrom() == api::Start::LATEST ? topic.next() : topic.first());
@@ -221,7 +241,7 @@ void fetch(sdk::txn& txn, const settings& options, Topics::FetchParams::Reader p
 
 void commit(sdk::txn& txn, const settings& options, Topics::CommitParams::Reader params,
             Topics::CommitResults::Builder /*results*/) {
-  auto topic = open_for_group(txn, options, params.getTopic());
+  auto topic = open_for_group(txn, options, params);
   const auto cursor = require_active(txn, topic, view_of(params.getGroup()), params.getToken());
   check_offset(topic, params.getOffset());
   if (params.getOffset() <= cursor) return;
@@ -231,7 +251,7 @@ void commit(sdk::txn& txn, const settings& options, Topics::CommitParams::Reader
 
 void leave(sdk::txn& txn, const settings& options, Topics::LeaveParams::Reader params,
            Topics::LeaveResults::Builder /*results*/) {
-  const auto topic = open_for_group(txn, options, params.getTopic());
+  const auto topic = open_for_group(txn, options, params);
   const auto group = view_of(params.getGroup());
   if (is_active(txn, topic, group, params.getToken())) txn.remove(topic.consumer(group));
 }
@@ -255,7 +275,7 @@ std::int64_t seek_target(topic_store& topic, std::string_view to, std::int64_t t
 
 void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader params,
           Topics::SeekResults::Builder results) {
-  auto topic = open_for_group(txn, options, params.getTopic());
+  auto topic = open_for_group_admin(txn, options, params);
   topic.require_exists();
   results.setOffset(seek_target(topic, view_of(params.getTo()), params.getTimeMs()));
   topic.set_cursor(view_of(params.getGroup()), results.getOffset());
@@ -265,7 +285,7 @@ void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader par
 
 void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupParams::Reader params,
                   Topics::DeleteGroupResults::Builder /*results*/) {
-  auto topic = open_for_group(txn, options, params.getTopic());
+  auto topic = open_for_group_admin(txn, options, params);
   const std::string group{view_of(params.getGroup())};
   topic.require_exists();
   if (!txn.find(topic.groups() / group))
@@ -322,6 +342,7 @@ void configure(sdk::txn& txn, const settings& options, Topics::ConfigureParams::
     return value;
   };
   const auto given = params.getRetention();
+  if (!topic.exists()) txn.require(topic.root(), troupe::permission_create);
   topic.ensure_exists();
   topic.set_retention(
       {checked("the mount's max_messages", given.getMaxMessages(), options.limits.max_messages),
@@ -342,6 +363,7 @@ void list(sdk::txn& txn, const settings& options, Topics::ListParams::Reader par
 void erase(sdk::txn& txn, const settings& options, Topics::DeleteParams::Reader params,
            Topics::DeleteResults::Builder /*results*/) {
   topic_store topic{txn, options, view_of(params.getTopic())};
+  txn.require_grant(topic.root(), troupe::grant_admin);
   txn.require(topic.root(), troupe::permission_delete);
   txn.require_at_parent(topic.root(), troupe::permission_delete);
   if (!topic.is_corrupt()) topic.require_exists();

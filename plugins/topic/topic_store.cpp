@@ -168,7 +168,6 @@ void topic_store::require_exists() const {
 
 void topic_store::ensure_exists() {
   if (!exists()) {
-    txn_.require(root_, troupe::permission_create);
     txn_.require_room();
     sdk::require_share(txn_, topic_limit(txn_, options_));
     // One transaction can create several topics.

@@ -78,7 +78,7 @@ public:
   void require_valid() const;
   /// Refuses the call with `no_node` if the topic is missing.
   void require_exists() const;
-  /// Needs the permission CREATE if the topic is missing.
+  /// If the topic is missing, the handler must have required the permission CREATE.
   void ensure_exists();
   /// Stores the topic's name in the znode of its contents, so that the topic's quotas count them.
   void name_contents();

@@ -7,6 +7,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/findings.hpp>
+#include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/http_client.hpp>
 #include <troupe/sdk/plugin.hpp>
 
@@ -253,6 +254,7 @@ void define(sdk::recipe& recipe) {
       [options, mount = recipe.options().text("mount")](sdk::leader_context& context) {
         return std::make_unique<dispatcher>(context, options, mount);
       });
+  recipe.authorize_writes(sdk::require_admin_for_objects);
   recipe.guard_children([](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
     if (!find_rule(txn, name)) return std::nullopt;
     return "this znode holds the ACL of a rule; use `troupe trigger delete`";

@@ -29,7 +29,9 @@ class Grants(RecipeAccessCase):
     def test_one_grant_is_enough_for_the_life_of_an_object(self):
         objects = {"queues": "queues/q", "topics": "topics/t", "config": "config/team/key",
                    "services": "services/s", "sync": "sync/barriers/b", "groups": "groups/g"}
-        ann = self.access.api(self.user("solo", *objects.values())).session()
+        grants = (f"{'admin' if kind in ('queues', 'topics') else 'read,write'} /troupe/{path}"
+                  for kind, path in objects.items())
+        ann = self.access.api(self.access.add_user("solo", *grants)).session()
         for component, method, parameters in (
                 ("queues", "put", {"queue": "q", "data": "x", "delay_ms": 60_000}),
                 ("queues", "purge", {"queue": "q"}), ("queues", "delete", {"queue": "q"}),
@@ -75,7 +77,8 @@ class Grants(RecipeAccessCase):
             self.assertIn("stranger", self.access.troupe("tasks", kind, token=token, code=3).stderr)
 
     def test_a_job_needs_one_grant_and_its_worker_another(self):
-        token = self.user("builder", "tasks/jobs/build-*", "tasks/workers/builder")
+        token = self.access.add_user("builder", "admin /troupe/tasks/jobs/build-*",
+                                     "read,write /troupe/tasks/workers/builder")
         ann = self.access.api(token)
         self.define_job(self.root, "foreign").ok()
         self.start_job(self.root, "foreign").ok()
@@ -145,14 +148,15 @@ class Grants(RecipeAccessCase):
         self.assert_denied(ann.call("locks", "release", path="/troupe/locks/held", token=held))
 
     def test_a_retry_needs_the_grant_again(self):
-        ann = self.access.api(self.user("retrier", "queues/retried", "tasks/jobs/retried"))
+        ann = self.access.api(self.access.add_user("retrier", "read,write /troupe/queues/retried",
+                                                   "admin /troupe/tasks/jobs/retried"))
         ann.call("queues", "put", queue="retried", data="secret").ok()
         calls = (lambda: ann.with_key("take").call("queues", "take", queue="retried"),
                  lambda: self.define_job(ann.with_key("define"), "retried"))
         for call in calls:
             self.assertEqual(call().ok().body, call().ok().body)
-        for path in ("/troupe/queues/retried", "/troupe/tasks/jobs/retried"):
-            self.revoke("retrier", path)
+        self.revoke("retrier", "/troupe/queues/retried")
+        self.revoke("retrier", "/troupe/tasks/jobs/retried", "admin")
         for call in calls:
             self.assert_denied(call())
 
@@ -160,7 +164,7 @@ class Grants(RecipeAccessCase):
         return self.root.call("triggers", "describe", name=name).ok().json
 
     def test_a_rule_sees_only_what_its_owner_may_read_now(self):
-        ann = self.access.api(self.access.add_user("reader", "write /troupe/triggers/reading",
+        ann = self.access.api(self.access.add_user("reader", "admin /troupe/triggers/reading",
                                                    "read /shop/own"))
         self.assert_denied(ann.call("triggers", "define", name="reading", path="/vault/**",
                                     webhook=self.receiver.url))
@@ -181,7 +185,7 @@ class Grants(RecipeAccessCase):
                          [("/shop/own", "1")])
 
     def test_a_rule_stops_with_its_token_until_its_owner_resumes_it(self):
-        token = self.access.add_user("sender", "write /troupe/triggers/sending", "read /source",
+        token = self.access.add_user("sender", "admin /troupe/triggers/sending", "read /source",
                                      "write /troupe/queues/sent")
         self.access.api(token).call("triggers", "define", name="sending", path="/source",
                                     queue="sent").ok()
@@ -203,7 +207,7 @@ class Grants(RecipeAccessCase):
         self.assertEqual(self.root.call("queues", "stats", queue="sent").json["ready"], 2)
 
     def test_a_paused_rule_reports_what_it_loses_without_permission(self):
-        token = self.access.add_user("pauser", "write /troupe/triggers/pausing", "read /paused")
+        token = self.access.add_user("pauser", "admin /troupe/triggers/pausing", "read /paused")
         ann = self.access.api(token)
         ann.call("triggers", "define", name="pausing", path="/paused",
                  webhook=self.receiver.url).ok()
@@ -216,7 +220,8 @@ class Grants(RecipeAccessCase):
         self.assertEqual([self.rule("pausing")[key] for key in ("gaps", "pending")], [1, 1])
 
     def test_a_failure_is_announced_with_the_grants_of_the_jobs_definer(self):
-        token = self.user("definer", "tasks/jobs/nightly", "tasks/workers/definer")
+        token = self.access.add_user("definer", "admin /troupe/tasks/jobs/nightly",
+                                     "read,write /troupe/tasks/workers/definer")
         ann, rule = self.access.api(token), "on_failure:tasks:nightly"
         self.assert_denied(self.define_job(ann, "nightly", on_failure={"queue": "foreign"}))
         self.define_job(ann, "nightly", on_failure={"webhook": self.receiver.url}, tasks=[

@@ -8,6 +8,11 @@ void demand(troupe::tree_view& tree, std::string_view path, troupe::permission w
     tree.require(path, tree.node(path) ? path : std::string_view{}, wanted, rights);
 }
 
+void require_admin(troupe::tree_view& tree, std::string_view path,
+                   const troupe::identities& caller) {
+  tree.require(path, {}, troupe::grant_admin, caller);
+}
+
 void require_list(troupe::tree_view& tree, std::string_view path,
                   const troupe::identities& caller) {
   const bool has_part =

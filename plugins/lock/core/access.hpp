@@ -12,6 +12,10 @@ namespace locks {
 void demand(troupe::tree_view& tree, std::string_view path, troupe::permission wanted,
             const troupe::identities& rights);
 
+/// Throws unless the caller has the grant `admin`, which resizing and revoking by force need.
+void require_admin(troupe::tree_view& tree, std::string_view path,
+                   const troupe::identities& caller);
+
 /// Like `demand` for READ, but a grant below `path` suffices, because the list is filtered.
 void require_list(troupe::tree_view& tree, std::string_view path, const troupe::identities& caller);
 

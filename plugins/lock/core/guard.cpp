@@ -2,12 +2,34 @@
 
 #include <troupe/base/znode_path.hpp>
 
+#include "core/access.hpp"
 #include "core/folders.hpp"
 #include "core/holding.hpp"
+#include "core/release.hpp"
 #include "core/semaphore.hpp"
 #include "core/token_floor.hpp"
 
 namespace locks {
+namespace {
+
+/// Deleting another session's claim revokes it by force, and replacing a size resizes a semaphore.
+void authorize_direct_write(troupe::tree_view& tree, const troupe::mount_guard::write& write) {
+  using kind = troupe::mount_guard::write::kind;
+  if (write.what != kind::remove && write.what != kind::set_data) return;
+  const auto node = tree.node(write.path);
+  if (!node) return;
+  if (const auto owner = node->stat.ephemeral_owner) {
+    if (owner != write.session && write.data != revoke_request)
+      require_admin(tree, troupe::parent_path(write.path), write.writer);
+    return;
+  }
+  // Two kazoo clients that use a new semaphore at once both store its size.
+  const auto permits = parse_permits(node->data.view());
+  if (permits != 0 && parse_permits(write.data) != permits)
+    require_admin(tree, write.path, write.writer);
+}
+
+}  // namespace
 
 std::string_view to_string(dialect how) noexcept {
   switch (how) {
@@ -84,6 +106,7 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
   for (const auto& one : subtrees_)
     if (auto why = fence_off(tree, rules_, one, what)) return why;
   if (!is_below(rules_, what.path)) return std::nullopt;
+  authorize_direct_write(tree, what);
   if (what.what == write::kind::create || what.what == write::kind::set_data)
     if (const auto reserved = check_not_reserved(rules_, what.path)) return reserved->why;
   if (what.what == write::kind::set_data) {

@@ -159,7 +159,10 @@ answer_or_refusal<release_done> release(troupe::decision_tree& tree, const mount
 answer_or_refusal<release_done> take_away(troupe::decision_tree& tree, const mount_rules& rules,
                                           const std::string& path, troupe::zxid token,
                                           const troupe::identities& rights) {
-  if (is_below(rules, path)) demand(tree, path, troupe::permission_delete, rights);
+  if (is_below(rules, path)) {
+    require_admin(tree, path, rights);
+    demand(tree, path, troupe::permission_delete, rights);
+  }
   auto now = find_holder(tree, rules, path, token);
   if (!now) return now.error();
   return give_back(tree, rules, path, std::move(now).value());
@@ -283,6 +286,7 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
 answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules& rules,
                                  const std::string& path, troupe::zxid token, bool force,
                                  const troupe::identities& rights) {
+  if (force && is_below(rules, path)) require_admin(tree, path, rights);
   if (is_below(rules, path))
     demand(tree, path, force ? troupe::permission_delete : troupe::permission_read, rights);
   const auto found = find_holder(tree, rules, path, token);

@@ -364,6 +364,7 @@ std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& ru
     return refusal{refusal_kind::over_limit, "a semaphore of this mount must have 1 to " +
                                                  std::to_string(rules.max_permits) +
                                                  " permits (max_permits)"};
+  require_admin(tree, path, rights);
   if (auto wrong = cannot_set(tree, rules, path, rights)) return wrong;
   set_permits(tree, path, permits);
   forget_size(tree, rules, path);
