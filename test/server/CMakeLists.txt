@@ -51,6 +51,7 @@ if(TARGET plugin_scheduler)
 endif()
 
 troupe_process_test(server:directory_in_use storage/test_directory_in_use.py 120)
+troupe_process_test(server:directory_owner storage/test_directory_owner.py 60)
 troupe_process_test(server:failing_disk storage/test_failing_disk.py 180)
 troupe_process_test(server:foreign_files storage/test_foreign_files.py 60)
 troupe_process_test(server:import storage/test_import.py 180 TIER long
@@ -85,6 +86,7 @@ troupe_process_test(server:foreign_member ensemble/test_foreign_member.py 240 TI
 troupe_process_test(server:leaderless ensemble/test_leaderless.py 120)
 troupe_process_test(server:member_identity ensemble/test_member_identity.py 240)
 troupe_process_test(server:older_history ensemble/test_older_history.py 240 TIER long)
+troupe_process_test(server:peer_secret ensemble/test_peer_secret.py 240)
 troupe_process_test(server:read_only ensemble/test_read_only.py 180 TIER long)
 troupe_process_test(server:observers ensemble/test_observers.py 180)
 troupe_process_test(server:reconfig ensemble/test_reconfig.py 240)
@@ -119,6 +121,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(server:streams security/test_streams.py 60)
   troupe_process_test(server:grants security/test_grants.py 120
                       SPLIT integration test_curator_takes_a_lock_below_missing_ancestors)
+  troupe_process_test(server:permissions security/test_permissions.py 480 BUSY)
   troupe_process_test(server:two_teams security/test_two_teams.py 240 BUSY
                       SPLIT long
                             test_9_team_a_gets_no_error_beside_team_bs_floods_and_full_quotas)

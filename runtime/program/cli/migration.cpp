@@ -11,6 +11,7 @@
 #include <troupe/commands/exit_codes.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "runtime/program/cli/own_directory.hpp"
 #include "runtime/program/cli/readiness.hpp"
 #include "runtime/server/compose/plan.hpp"
 #include "runtime/server/offline/import_notes.hpp"
@@ -39,7 +40,9 @@ const char* digest_status(const migration::import_summary& summary) {
 
 int import_offline(migration::import_options options, standalone_workplace& at) {
   if (!options.key_file.empty()) options.key_file = std::filesystem::absolute(options.key_file);
-  const auto summary = migration::import_directory(options, report_to(at.err));
+  const auto foreign = check_own_directory(options.data_dir);
+  const auto summary = foreign ? result<migration::import_summary>{*foreign}
+                               : migration::import_directory(options, report_to(at.err));
   if (!summary) {
     at.err << "troupe import: " << harmless(summary.error().message) << '\n';
     return exit_failure;

@@ -29,6 +29,7 @@
 #include "runtime/base/exit_deadline.hpp"
 #include "runtime/program/cli/block_cache.hpp"
 #include "runtime/program/cli/migration.hpp"
+#include "runtime/program/cli/own_directory.hpp"
 #include "runtime/program/cli/port_conflict.hpp"
 #include "runtime/program/cli/readiness.hpp"
 #include "runtime/program/cli/reload_signal.hpp"
@@ -215,6 +216,10 @@ role::overview::values report_package_risks(const compose::plan& plan) {
 int run_deployment(const compose::plan& plan, compose::plan_source read_again,
                    temporary_server* temporary) {
   block_nonfatal_signals();
+  if (const auto foreign = check_own_directory(plan.data_dir, plan.zookeeper_data_dir)) {
+    report(plan, {.clean = false, .reason = foreign->message});
+    return exit_failure;
+  }
   if (const auto conflict = check_port_conflict(plan)) {
     compose::outcome refused;
     refused.reason = conflict->message;

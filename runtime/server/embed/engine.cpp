@@ -17,6 +17,7 @@
 #include "runtime/server/embed/operation/callbacks.hpp"
 #include "runtime/base/internal/c_locale.hpp"
 #include "runtime/base/observe/process_facts.hpp"
+#include "runtime/server/offline/directory_owner.hpp"
 #include "runtime/server/offline/restore_at_start.hpp"
 
 namespace troupe::embed {
@@ -164,6 +165,8 @@ void engine::work() {
 outcome engine::run() {
   try {
     const internal::server_thread_locale locale;
+    if (const auto bad = offline::check_directory_owner(plan_.data_dir, "APPLICATION ..."))
+      return {false, false, bad->message};
     if (const auto bad = offline::restore_at_start(plan_)) return {false, false, bad->message};
     std::optional<host> here;
     {

@@ -11,6 +11,7 @@
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/commands.hpp"
+#include "runtime/program/cli/own_directory.hpp"
 #include "runtime/program/cli/supersede_option.hpp"
 #include "runtime/server/offline/restore.hpp"
 #include "runtime/server/offline/restore_at_start.hpp"
@@ -93,6 +94,7 @@ int run_restore(restore_request request, const runners& run, standalone_workplac
     if (!deployment) return exit_usage;
     if (const auto bad = offline::adopt_deployment(*deployment, options)) throw_failure(*bad);
   }
+  if (const auto bad = check_own_directory(options.directory)) throw_failure(*bad);
   options.supersedes = parse_ensemble_id(request.supersede).value_or(0);
   const backup_input input{options.file};
   options.file = input.path();

@@ -18,6 +18,7 @@
 #include "runtime/program/cli/migrate/assessment.hpp"
 #include "runtime/program/cli/migrate/keytool.hpp"
 #include "runtime/program/cli/migrate/output_directory.hpp"
+#include "runtime/program/cli/own_directory.hpp"
 #include "runtime/program/cli/port_conflict.hpp"
 #include "runtime/program/cli/run.hpp"
 #include "runtime/program/cli/security/new_files.hpp"
@@ -108,6 +109,7 @@ public:
       around_.err << "troupe follow: warning: " << harmless(found.message) << "; " << found.advice
                   << '\n';
     }
+    if (const auto bad = check_own_directory(data_dir_)) return trial_failure(bad->message);
     if (auto bad = check_exposure(*plan)) return *bad;
     if (auto bad = check_resources(*plan)) return *bad;
     if (auto bad = check_version()) return *bad;
