@@ -11,10 +11,12 @@ struct options : caf::actor_system_config {
     opt_group{custom_options_, "global"}
         .add(server, "server", "the native address of a Troupe server")
         .add(host, "host", "the name at which the other hosts reach this one")
+        .add(tcp.trusted_network, "trusted-network", "only trusted hosts can reach this one")
         .add(quiet_seconds, "quiet-seconds", "a lot closes after this time without a bid");
   }
   std::string server = "127.0.0.1:2190";
   std::string host = "127.0.0.1";
+  groups::tcp_settings tcp;
   std::int64_t quiet_seconds = 60;
 };
 
@@ -39,8 +41,9 @@ void handle_line(caf::event_based_actor* self, const caf::actor& lots, const std
 void caf_main(caf::actor_system& system, const options& given) {
   const troupe::endpoint servers{given.server};
   const auto rules = auction_rules(system, std::chrono::seconds{given.quiet_seconds});
-  const auto lots = groups::spawn_entities(
-      system, servers, {.group = "lots", .network = groups::tcp(system, given.host, 4243)}, rules);
+  const auto network = groups::tcp(system, given.host, 4243, given.tcp);
+  const auto lots =
+      groups::spawn_entities(system, servers, {.group = "lots", .network = network}, rules);
 
   for (std::string line; std::getline(std::cin, line);)
     system.spawn(handle_line, lots, line);

@@ -162,10 +162,12 @@ struct options : caf::actor_system_config {
     add_message_type<receipt>("receipt");
     opt_group{custom_options_, "global"}
         .add(id, "id", "the id of this process's server")
-        .add(host, "host", "the name at which the other hosts reach this one");
+        .add(host, "host", "the name at which the other hosts reach this one")
+        .add(tcp.trusted_network, "trusted-network", "only trusted hosts can reach this one");
   }
   std::string id = "1";
   std::string host = "127.0.0.1";
+  groups::tcp_settings tcp;
 };
 
 void teller(caf::event_based_actor* self, const caf::actor& accounts, const std::string& line) {
@@ -193,7 +195,7 @@ void caf_main(caf::actor_system& system, const options& given) {
       groups::stateful<ledger>(system, {encode, decode}, get_balance, pay, take_payment,
                                take_receipt, add_interest_and_repeat_payments);
   const groups::entities_options group{.group = "accounts",
-                                       .network = groups::tcp(system, given.host, 4242)};
+                                       .network = groups::tcp(system, given.host, 4242, given.tcp)};
   const auto accounts = groups::spawn_entities(system, server, group, rules);
 
   for (std::string line; std::getline(std::cin, line);)

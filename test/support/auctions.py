@@ -37,7 +37,7 @@ class Auctions:
         host = self.hosts[number] = Host(
             [*self.bank.network.inside(number), str(PROGRAM.with_name(program)),
              f"--server=127.0.0.1:219{number}", f"--host=host-{number}",
-             f"--quiet-seconds={QUIET_PERIOD_S}"],
+             "--trusted-network", f"--quiet-seconds={QUIET_PERIOD_S}"],
             self.bank.folder / f"auction-{number}.log", self.failures, self._observe)
         self.case.addCleanup(host.kill)
 

@@ -171,7 +171,8 @@ class Bank:
     def start(self, number: int, program: str = "bank") -> None:
         host = self.hosts[number] = Host(
             [*self.network.inside(number), str(PROGRAM.with_name(program)), f"--id={number}",
-             f"--host=host-{number}"], self.folder / f"{number}.log", self.failures)
+             f"--host=host-{number}", "--trusted-network"],
+            self.folder / f"{number}.log", self.failures)
         self.case.addCleanup(host.kill)
 
     def stop(self, number: int) -> None:

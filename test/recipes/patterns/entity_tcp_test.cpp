@@ -175,8 +175,19 @@ TEST_CASE("tcp: a member at all addresses advertises the machine's name") {
   tcp_node ann{"ann"};
   std::array<char, 256> name{};
   REQUIRE(::gethostname(name.data(), name.size() - 1) == 0);
-  const auto address = groups::tcp(ann.system, "0.0.0.0", 0)->listen(ann.member).value();
+  const auto network = groups::tcp(ann.system, "0.0.0.0", 0, {.trusted_network = true});
+  const auto address = network->listen(ann.member).value();
   CHECK_THAT(address, Catch::StartsWith(name.data() + std::string{":"}));
+}
+
+TEST_CASE("tcp: a member beyond loopback needs trusted_network") {
+  tcp_node ann{"ann"};
+  for (const auto* const host : {"0.0.0.0", "::", "192.0.2.1", "host-7", "127.0.0.1.example"}) {
+    CHECK_THROWS_WITH(groups::tcp(ann.system, host, 4242),
+                      Catch::Contains(host) && Catch::Contains("{.trusted_network = true}"));
+  }
+  for (const auto* const host : {"127.0.0.1", "127.0.0.2", "::1", "localhost"})
+    CHECK_NOTHROW(groups::tcp(ann.system, host, 4242));
 }
 
 TEST_CASE("tcp: mistakes are named") {

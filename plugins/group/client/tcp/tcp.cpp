@@ -135,10 +135,18 @@ private:
 
 }  // namespace
 
-std::shared_ptr<network> tcp(caf::actor_system& system, std::string host, std::uint16_t port) {
+std::shared_ptr<network> tcp(caf::actor_system& system, std::string host, std::uint16_t port,
+                             tcp_settings settings) {
   if (host.empty())
     throw std::invalid_argument{"groups::tcp needs a host; \"0.0.0.0\" stands for all addresses"};
-  return std::make_shared<tcp_network>(system, sdk::address{std::move(host), port});
+  sdk::address own{std::move(host), port};
+  if (!sdk::is_loopback(own) && !settings.trusted_network) {
+    throw std::invalid_argument{
+        "groups::tcp refuses to listen at " + to_string(own) +
+        ", because any host that reaches this port could call the entities. Listen at 127.0.0.1, "
+        "or let only your own hosts reach the port and pass {.trusted_network = true}"};
+  }
+  return std::make_shared<tcp_network>(system, std::move(own));
 }
 
 std::shared_ptr<network> tcp(caf::actor_system& system) {
