@@ -35,7 +35,7 @@ struct client_world {
                         .plugins = "{ path: " LOCK_PLUGIN " }"}) {
     troupe::sdk::log::set_level(troupe::sdk::log::level::none);
     REQUIRE((ensemble.start() && ensemble.client(1).open()));
-    client::settings how;
+    client::settings how{.servers = {}, .allow_plain_text = true};
     for (std::uint32_t i = 1; i <= members; ++i)
       how.servers.push_back(host_of(i) + ":2190");
     auto& world = ensemble.world();

@@ -130,7 +130,7 @@ kj::Promise<void> session_state_machine::attempt() {
 kj::Promise<answering_server> session_state_machine::send_hello(const std::string& server,
                                                                 kj::Own<kj::AsyncIoStream> stream) {
   if (over()) return why_over();  // since it began to connect
-  const auto credentials = credentials_for(how_, server);
+  const auto credentials = credentials_for(how_);
   if (!credentials) return attempt_error(credentials.error().message);
   has_reached_server_ = true;
   auto connection = codec::new_connection(kj::mv(stream), *this);

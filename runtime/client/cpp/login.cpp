@@ -2,13 +2,12 @@
 
 #include <arpa/inet.h>
 
-#include <atomic>
-#include <cstdio>
-#include <string>
+#include <cstdlib>
+#include <string_view>
 
-#include <troupe/base/access_policy.hpp>
 #include <troupe/client/token.hpp>
 
+#include "runtime/client/cpp/address_advice.hpp"
 #include "runtime/client/cpp/host_name.hpp"
 
 namespace troupe::client {
@@ -21,32 +20,36 @@ bool is_on_this_machine(std::string_view server) {
   return host == "localhost" || host == "::1" || server.starts_with("unix:");
 }
 
+bool is_tls_switched_off() {
+  const char* const variable = std::getenv("TROUPE_TLS");
+  const std::string_view value = variable == nullptr ? "" : variable;
+  return value == "false" || value == "0";
+}
+
 }  // namespace
 
-bool exposes_token(const credential& login, const settings& options, std::string_view server) {
-  const bool has_token = login.scheme == token_scheme || !find_token(login.secret).empty();
-  return has_token && !options.tls && !is_on_this_machine(server);
+std::optional<std::string> plain_text_objection(const settings& options) {
+  if (options.tls || options.allow_plain_text) return std::nullopt;
+  for (const auto& server : options.servers) {
+    // A URL cannot be dialled, and has an explanation of its own.
+    if (is_on_this_machine(server) || !explain_url(server).empty()) continue;
+    if (is_tls_switched_off()) break;
+    return "a token or password is not sent to " + server +
+           " without TLS, because it could be read on the network; connect with TLS, or set "
+           "TROUPE_TLS=false to allow plain text";
+  }
+  return std::nullopt;
 }
 
-void warn_of_exposed_token(const credential& login, const settings& options,
-                           std::string_view server) {
-  static std::atomic<bool> has_warned = false;
-  if (!exposes_token(login, options, server) || has_warned.exchange(true)) return;
-  std::fprintf(stderr,
-               "troupe: warning: the token is sent to %s without TLS, so it can be read on the "
-               "network. Connect with TLS: see docs/operate/security.md\n",
-               std::string{server}.c_str());
-}
-
-result<std::vector<credential>> credentials_for(const settings& options, std::string_view server) {
+result<std::vector<credential>> credentials_for(const settings& options) {
+  if (const auto objection = has_login(options) ? plain_text_objection(options) : std::nullopt)
+    return failure{*objection};
   auto logins = options.credentials;
   if (!options.token_file.empty()) {
     const auto token = read_token_file(options.token_file);
     if (!token) return token.error();
     logins.push_back({"token", *token});
   }
-  for (const auto& login : logins)
-    warn_of_exposed_token(login, options, server);
   return logins;
 }
 

@@ -1,7 +1,8 @@
 /// The credentials that a client sends on one connection.
 #pragma once
 
-#include <string_view>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include <troupe/base/result.hpp>
@@ -9,15 +10,16 @@
 
 namespace troupe::client {
 
-/// Whether sending `login` to `server` lets a token leave this machine without TLS.
-bool exposes_token(const credential& login, const settings& options, std::string_view server);
+/// Returns why no token or password may be sent with these settings: one of the servers is beyond
+/// loopback, there is no TLS, and neither `allow_plain_text` nor TROUPE_TLS=false permits that.
+std::optional<std::string> plain_text_objection(const settings& options);
 
-/// Prints a warning on stderr if `exposes_token`, at most once in a process.
-void warn_of_exposed_token(const credential& login, const settings& options,
-                           std::string_view server);
+/// Returns `options.credentials` and the current token of `options.token_file`. Fails if there is a
+/// login and a `plain_text_objection`.
+result<std::vector<credential>> credentials_for(const settings& options);
 
-/// Returns `options.credentials` and the current token of `options.token_file`, and warns of an
-/// exposed token.
-result<std::vector<credential>> credentials_for(const settings& options, std::string_view server);
+inline bool has_login(const settings& options) {
+  return !options.credentials.empty() || !options.token_file.empty();
+}
 
 }  // namespace troupe::client

@@ -52,7 +52,12 @@ session_state_machine::session_state_machine(environment around, settings how, l
       recipes_(std::make_shared<codec::recipe_calls>(static_cast<codec::recipe_host&>(*this))),
       tasks_(*this) {
   wanted_.timeout = how_.session_timeout;
-  life_ = kj::evalLater([this] { return keep_connected(); }).eagerlyEvaluate(nullptr);
+  auto live = [this] {
+    if (auto objection = has_login(how_) ? plain_text_objection(how_) : std::nullopt)
+      lose({fault::auth_failed, {}, 0, 0, *std::move(objection)});
+    return keep_connected();
+  };
+  life_ = kj::evalLater(kj::mv(live)).eagerlyEvaluate(nullptr);
 }
 
 session_state_machine::~session_state_machine() noexcept {
@@ -264,10 +269,12 @@ void session_state_machine::give_up(flight& batch) {
 
 kj::Promise<problem> session_state_machine::authenticate(credential who) {
   if (over()) return problem{fault::session_lost, {}, 0, 0, why_lost_.text};
+  // The login is repeated on every later connection, so all servers count.
+  if (auto objection = plain_text_objection(how_))
+    return problem{fault::auth_failed, {}, 0, 0, *std::move(objection)};
   return when_connected()
       .then([this, who]() -> kj::Promise<problem> {
         if (connection_.get() == nullptr) return problem{fault::connection_lost, {}, 0, 0, {}};
-        warn_of_exposed_token(who, how_, server_);
         return connection_->authenticate(who);
       })
       .then(

@@ -53,6 +53,7 @@ kj::Own<kj::AsyncIoStream> dial_any_address(kj::AsyncIoContext& io, kj::Network&
 
 /// Asks the first server that accepts a connection, and no other: a reload concerns one server.
 reload_answer request_reload(const client::settings& settings, bool dry_run) {
+  const auto credentials = backup::value_or_throw(client::credentials_for(settings));
   const client::quiet_lookups quiet;
   auto io = kj::setupAsyncIo();
   auto& timer = io.provider->getTimer();
@@ -67,7 +68,6 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
       failures += "; " + address + ": " + reload_error_text(error);
       continue;
     }
-    const auto credentials = backup::value_or_throw(client::credentials_for(settings, address));
     try {
       auto call = client::codec::call_reload(kj::mv(stream), credentials, dry_run);
       return {address,

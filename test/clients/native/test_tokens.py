@@ -1,14 +1,14 @@
 #!/usr/bin/python3
-"""Each of Troupe's own clients finds its token, warns without TLS, and stops when it is revoked."""
+"""Each of Troupe's clients finds its token, guards it without TLS, and stops at a revocation."""
 
 import importlib
 import os
 import pathlib
+import socket
 import subprocess
 import tempfile
 import threading
 import unittest
-import warnings
 from unittest import mock
 
 from support.access import closed_server
@@ -21,6 +21,7 @@ Server = importlib.import_module("troupe.api.server").Server
 EXIT_USAGE, EXIT_REFUSED = 2, 3
 # Linux connects this address to the test's own server on loopback, but clients do not know that.
 NOT_LOOPBACK = "0.0.0.0"
+REFUSAL = r"is not sent to 0\.0\.0\.0:\d+ without TLS.*TROUPE_TLS=false"
 
 
 class TokenCase(unittest.TestCase):
@@ -78,10 +79,33 @@ class Commands(TokenCase):
                 self.assertIn(text, message)
                 self.assertNotIn(self.token, message)
 
-    def test_a_token_without_tls_gets_one_warning(self):
+    def test_a_login_without_tls_is_refused_before_any_connection(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.setblocking(False)
+        servers = f"127.0.0.1:{self.native_port},{NOT_LOOPBACK}:{listener.getsockname()[1]}"
+        for login in ({"TROUPE_AUTH_TOKEN": self.token}, {"TROUPE_AUTH_TOKEN_FILE": self.file},
+                      {"TROUPE_AUTH": "digest:ann:password"}):
+            for command in (["whoami"], ["status"], ["reload"], ["worker", "--shell"]):
+                with self.subTest(command=command, login=list(login)):
+                    done = run_troupe("--server", servers, *command, variables=login, code=None)
+                    self.assertNotEqual(done.returncode, 0)
+                    self.assertRegex(done.stderr, REFUSAL)
+        self.assertRaises(BlockingIOError, listener.accept)
+
+    def test_the_shell_and_the_doctor_send_no_login_without_tls(self):
+        server = ("--server", f"{NOT_LOOPBACK}:{self.native_port}")
+        done = run_troupe(*server, "shell", stdin=f"addauth token {self.token}\nwhoami\n",
+                          code=None)
+        self.assertRegex(done.stderr, REFUSAL)
+        self.assertNotIn("ann", done.stdout)
+        done = run_troupe(*server, "doctor", "--token-file", self.file, code=None)
+        self.assertRegex(" ".join((done.stdout + done.stderr).split()), REFUSAL)
+
+    def test_plain_text_can_be_stated(self):
         self.assertEqual(self.whoami(host=NOT_LOOPBACK).stderr, "")
-        self.assertRegex(self.whoami(host=NOT_LOOPBACK, TROUPE_AUTH_TOKEN=self.token).stderr,
-                         r"\Atroupe: warning: the token is sent to \S+ without TLS.*\n\Z")
+        done = self.whoami(host=NOT_LOOPBACK, TROUPE_AUTH_TOKEN=self.token, TROUPE_TLS="false")
+        self.assertRegex(done.stdout, r"user\W+ann")
+        self.assertEqual(done.stderr, "")
 
     def test_commands_that_wait_stop_after_a_revocation(self):
         self.access.troupe("create", "/troupe/watched")
@@ -137,8 +161,8 @@ class Cpp(TokenCase):
     def test_a_session_changes_its_token_and_ends_without_one(self):
         client = self.enterContext(subprocess.Popen(
             [os.environ["NATIVE_CLIENT_PROGRAM"], f"{NOT_LOOPBACK}:{self.native_port}"], text=True,
-            env=environment({"TROUPE_AUTH_TOKEN_FILE": self.file}), stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+            env=environment({"TROUPE_AUTH_TOKEN_FILE": self.file, "TROUPE_TLS": "false"}),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
 
         def ask(line):
             print(line, file=client.stdin, flush=True)
@@ -150,7 +174,7 @@ class Cpp(TokenCase):
         self.assertEqual(ask("rejected"), "no")
         self.access.troupe("token", "revoke", replacement)
         wait_until(lambda: ask("rejected") == "yes", "the end of the session")
-        self.assertEqual(client.communicate(timeout=DEADLINE_S)[1].count("without TLS"), 1)
+        self.assertNotIn("without TLS", client.communicate(timeout=DEADLINE_S)[1])
 
 
 class Python(TokenCase):
@@ -169,12 +193,14 @@ class Python(TokenCase):
         with self.assertRaisesRegex(ValueError, "cannot be read: No such file or directory$"):
             self.connect(token_file=self.token)
 
-    def test_a_token_without_tls_gets_a_warning(self):
-        with warnings.catch_warnings():
-            warnings.simplefilter("error", troupe.CleartextTokenWarning)
-            self.connect("localhost", token=self.token)
-            with self.assertRaisesRegex(troupe.CleartextTokenWarning, "0.0.0.0.* without TLS"):
-                self.connect(NOT_LOOPBACK, token=self.token)
+    def test_a_login_without_tls_needs_a_statement(self):
+        for login in ({"token": self.token}, {"token_file": self.file}, {"auth": ("ann", "x")}):
+            with self.assertRaisesRegex(ValueError, REFUSAL):
+                self.connect(NOT_LOOPBACK, **login)
+        self.connect("localhost", token=self.token).children("/troupe")
+        self.connect(f"http://{NOT_LOOPBACK}", token=self.token).children("/troupe")
+        with mock.patch.dict(os.environ, TROUPE_TLS="false"):
+            self.connect(NOT_LOOPBACK, token=self.token).children("/troupe")
 
     def test_a_session_and_a_watch_outlast_the_replacement_of_the_token_file(self):
         client = self.connect(token_file=self.file)

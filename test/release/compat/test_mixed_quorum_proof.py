@@ -28,7 +28,7 @@ class Mixed:
         if self.ensemble.wait() != LEADER:
             server = f"{self.network.host(LEADER)}:{self.ensemble.native_ports[LEADER]}"
             run_troupe("--server", server, "--auth", f"digest:{servers.SUPER_LOGIN}", "member",
-                       "transfer-leader", LEADER, code=None)
+                       "transfer-leader", LEADER, code=None, variables={"TROUPE_TLS": "false"})
         return self.ensemble.wait() == LEADER
 
     def test_idle_members_keep_live_sessions_and_expire_abandoned_ones(self):

@@ -100,7 +100,7 @@ struct client_world {
   }
 
   testing::simulation sim;
-  client::settings how;
+  client::settings how{.servers = {}, .allow_plain_text = true};
   std::vector<std::unique_ptr<testing::sim_deployment>> plans;
   std::vector<testing::sim_server*> servers;
   std::vector<session_state> states;

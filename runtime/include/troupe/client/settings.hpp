@@ -54,6 +54,9 @@ struct settings {
   std::string token_file = {};
   /// Names the program in the server's list of sessions: up to 100 ASCII characters.
   std::string client_name = "troupe::client";
+  /// Allows a token or a password to go to a server beyond loopback without `tls`, as does the
+  /// variable TROUPE_TLS=false. Otherwise the session refuses such a login before it sends it.
+  bool allow_plain_text = false;
 };
 
 /// Where a session stands.
