@@ -109,9 +109,18 @@ class Logins(TeamCase):
         shown, _ = self.identities(TROUPE_TLS_CERTIFICATE=self.alice.certificate,
                                    TROUPE_TLS_KEY=self.alice.key)
         self.assertEqual(shown.count("CN=alice"), 2, shown)
-        shown, errors = self.identities(TROUPE_SECURITY_DIR=self.server.keys)
+        shown, errors = self.identities(*self.server.admin.flags,
+                                        TROUPE_SECURITY_DIR=self.server.keys)
         self.assertEqual(shown.count("CN=admin"), 2, shown)
-        self.assertIn("every task can act as the administrator", errors)
+        self.assertNotIn("warning", errors)
+
+    def test_a_worker_refuses_the_implicit_certificate_of_the_administrator(self):
+        for words, stdin in ((["worker", "--shell"], ""), (["worker", "--", "true"], ""),
+                             (["shell"], "worker --shell\n")):
+            done = run_troupe(*words, variables={"TROUPE_SECURITY_DIR": "keys"}, cwd=self.home,
+                              stdin=stdin, code=2)
+            self.assertRegex(done.stderr, "does not take the administrator's certificate.*"
+                                          "--token-file.*--tls-certificate")
 
 
 class Secrets(TeamCase):
@@ -122,7 +131,7 @@ class Secrets(TeamCase):
              {"name": "stars", "command": "echo 'spool/***.tmp'", "secrets": ["NAME"]},
              {"name": "warned", "command": "echo done", "depends_on": ["masked", "stars"]},
              {"name": "quiet", "command": "echo done", "depends_on": ["stars"]}],
-            "--secrets-dir=secrets")
+            "--secrets-dir=secrets", *self.server.admin.flags)
         self.assertRegex(logs["warned"],
                          r"^\[troupe: warning: the result of task masked has \*\*\* .*\]\ndone\n$")
         self.assertEqual(logs["quiet"], "done\n")

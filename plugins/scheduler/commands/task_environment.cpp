@@ -64,13 +64,7 @@ void task_environment::check_certificate_variable(const tls::settings& own) {
 void task_environment::check_security_directory(const client::settings& connection) {
   const std::filesystem::path directory = inherited_value("TROUPE_SECURITY_DIR");
   if (directory.empty()) return;
-  if (connection.tls && is_own_certificate(directory / "admin.pem", *connection.tls)) {
-    warnings_.push_back("this worker has the administrator's certificate " +
-                        config::quoted(connection.tls->certificate) +
-                        ", so every task can act as the administrator; give the worker a team's "
-                        "token, and unset TROUPE_SECURITY_DIR");
-    return;
-  }
+  if (connection.tls && is_own_certificate(directory / "admin.pem", *connection.tls)) return;
   warn_if_readable(directory / "admin-key.pem");
   hide("TROUPE_SECURITY_DIR");
   if (!connection.tls) return;

@@ -196,6 +196,17 @@ std::vector<std::string> allowed_env_of(const worker_options& options) {
   return names;
 }
 
+/// Every user that may define or start a job could otherwise act as the administrator.
+void require_own_login(const client::settings& connection) {
+  if (!connection.tls || !has_implicit_certificate()) return;
+  throw usage_error(
+      "a worker does not take the administrator's certificate " +
+      config::quoted(connection.tls->certificate) +
+      " from TROUPE_SECURITY_DIR, because its tasks would have that login. Give it a token "
+      "(`troupe token create USER`) with --token-file, or a certificate of its own (`troupe "
+      "init-security DIR --issue-client NAME`) with --tls-certificate and --tls-key");
+}
+
 /// A team owns only the names that begin with its own. Returns the default name with the user's in
 /// front if the user needs that, and otherwise the default name.
 std::string permitted_worker_name(client::blocking_session& session, const std::string& mount) {
@@ -254,6 +265,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   const auto secrets_directory = checked_secrets_directory(options.secrets_directory);
   const auto log_directory = prepare_log_directory(options.log_directory);
   settings.connection = at.connection();
+  require_own_login(settings.connection);
   settings.max_outage = outage_limit(options.max_outage_s);
   settings.kill_after = static_cast<scheduler::duration>(options.kill_after_s * 1000);
   settings.takeover_key = workers::random_takeover_key();
@@ -283,7 +295,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
       io.unixEventPort,
       timer,
       signals.blocked()};
-  worker_output output{settings, options.shell, log};
+  worker_output output{settings, log};
   workers::worker worker{settings, {*network, timer, std::random_device{}()}, launcher, output};
   const auto draining = fault.promise.then([&worker] { worker.drain(); }).eagerlyEvaluate(nullptr);
   kj::UnixEventPort::FdObserver observer{io.unixEventPort, signals.descriptor(),

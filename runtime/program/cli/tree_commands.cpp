@@ -44,6 +44,9 @@ connect_request connection_of(const tree_request& request, const surroundings& a
   wish.token_file = token.file;
   const bool has_token = !token.value.empty() || !token.file.empty();
   wish.tls = security::resolve_tls(request.tls, has_token, around.variables);
+  this_invocation().has_implicit_certificate =
+      wish.tls && !wish.tls->certificate.empty() && request.tls.files.certificate.empty() &&
+      around.variables("TROUPE_TLS_CERTIFICATE").value_or("").empty();
   return wish;
 }
 

@@ -102,6 +102,8 @@ std::string rejection_text(const client::settings& connection, const std::string
   return text + (is_about_token ? remedy : "");
 }
 
+bool has_implicit_certificate() { return this_invocation().has_implicit_certificate; }
+
 bool wait_for_connection(client::blocking_session& session, const client::settings& connection,
                          std::string& reason, const std::function<void()>& while_waiting) {
   using clock = std::chrono::steady_clock;

@@ -19,6 +19,8 @@ struct invocation {
   std::atomic<bool> is_shell = false;
   std::atomic<bool> has_stdin_ended = false;
   std::atomic<bool> prints_json = false;
+  /// The client certificate is the administrator's from TROUPE_SECURITY_DIR, and was not named.
+  std::atomic<bool> has_implicit_certificate = false;
   std::atomic<bool> has_warned_of_newline = false;
   /// A session was opened. The `reconnector` explains later waits for a server.
   std::atomic<bool> has_connected = false;

@@ -73,7 +73,9 @@ class Story:
     def work(self, flag):
         """Takes a lock, sets a flag, and runs a worker until it has made a new payout."""
         began, earlier = time.time(), len(self.payouts())
-        with subprocess.Popen(["troupe", "worker", "--shell"], stderr=subprocess.DEVNULL,
+        login = ["--tls-certificate", self.home / "site/admin/admin.pem",
+                 "--tls-key", self.home / "site/admin/admin-key.pem"]
+        with subprocess.Popen(["troupe", "worker", "--shell", *login], stderr=subprocess.DEVNULL,
                               stdout=subprocess.DEVNULL, env=self.hosts.page.environment) as worker:
             try:
                 self.tokens.append(int(self.hosts.run(

@@ -297,8 +297,8 @@ class Clients(unittest.TestCase):
 
     def test_a_worker_survives_a_restart_and_the_disk_is_encrypted(self):
         worker = self.enterContext(subprocess.Popen(
-            [servers.troupe_program(), "worker", "--shell"], env=environment(self.variables),
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+            [servers.troupe_program(), "worker", "--shell", *self.server.admin.flags],
+            env=environment(self.variables), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
         self.addCleanup(worker.terminate)
         job = {"name": "etl", "tasks": [{"name": "a", "command": "echo confidential"}]}
         self.troupe("tasks", "define", "-", stdin=json.dumps(job))

@@ -18,4 +18,8 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
 /// Returns the message for a session that the server refuses, or has ended for its credentials.
 std::string rejection_text(const client::settings& connection, const std::string& reason);
 
+/// Whether the connection settings that this command has obtained log in with the administrator's
+/// certificate of TROUPE_SECURITY_DIR, although no option or variable names that certificate.
+bool has_implicit_certificate();
+
 }  // namespace troupe::cli
