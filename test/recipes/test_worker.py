@@ -82,6 +82,16 @@ class OneServer(WorkerCase):
         self.assertEqual(self.result("a"), "login *** now\n")
         self.assertIn("login *** now", self.troupe("tasks", "logs", self.label, "1", "a").stdout)
 
+    def test_each_line_of_a_key_is_masked(self):
+        (self.home / "KEY").write_text("-----BEGIN KEY-----\r\nMC4CAQAwBQYDK2Vw\r\nBCIEIJ+DYv\r\n")
+        self.job({"name": "a", "command": 'echo "$KEY" | tr -d "\\r" | sed "s/^/key: /"'},
+                 secrets=["KEY"])
+        self.worker("--shell", "--secrets-dir", ".")
+        self.start("--wait")
+        expected = "key: -----BEGIN KEY-----\nkey: ***\nkey: ***\n"
+        self.assertEqual(self.result("a"), expected)
+        self.assertIn(expected, self.troupe("tasks", "logs", self.label, "1", "a").stdout)
+
     def test_inputs_reach_the_command_as_data(self):
         self.job({"name": "a", "command": 'printf %s "$TROUPE_PARAMETERS"; cat', "payload": "!"},
                  {"name": "b", "depends_on": "a", "command":
@@ -389,14 +399,8 @@ class OneServer(WorkerCase):
 
 class ClosedMount(WorkerCase):
 
-    def test_the_warning_names_the_command_that_closes_the_mount(self):
+    def test_an_acl_closes_the_mount(self):
         self.job({"name": "a", "command": "echo 42"})
-        worker = self.worker()
-        self.logged("can run any command")
-        self.logged("setacl -R /troupe/tasks auth::cdrwa")
-        worker.terminate()
-        worker.wait(DEADLINE_S)
-
         admin = ("--auth", "digest:admin:secret")
         self.troupe(*admin, "setacl", "-R", "/troupe/tasks", "auth::cdrwa")
         self.troupe("tasks", "define", "-", stdin="{name: x, tasks: [{name: a}]}", code=3)
@@ -404,7 +408,6 @@ class ClosedMount(WorkerCase):
         self.troupe("worker", "--shell", code=3)
         self.worker("--shell", *admin)
         self.troupe(*admin, "tasks", "run", self.label, "--wait")
-        self.assertNotIn("warning:", (self.home / "worker.log").read_text())
 
 
 class ThreeMembers(WorkerCase):

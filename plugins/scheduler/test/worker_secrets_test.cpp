@@ -78,6 +78,21 @@ TEST_CASE("worker: a secret is masked without its white space too", "[worker]") 
   CHECK(masked("a b", {{"BLANK", "\n\n"}}).text == "a b");
 }
 
+TEST_CASE("worker: each line of a secret is masked, unless it is trivial", "[worker]") {
+  const auto is_masked = [](const std::string& line) {
+    return masked("> " + line + "\n", {{"KEY", "first\r\n\t" + line + ",\r\nlast"}}).text ==
+           "> ***\n";
+  };
+  for (const auto* const line : {"MC4CAQAwBQYDK2Vw", "hunter", "password: x", R"("key": "abc")",
+                                 "größe", "s3cret:", R"(["abcdef"])", "-----END A-----x-----"})
+    CHECK(is_masked(line));
+  for (const auto* const line : {"-----BEGIN PRIVATE KEY-----", "-----END CERTIFICATE-----", "}",
+                                 "false", "########", "- cluster:", R"("web": {)", "[default]"})
+    CHECK_FALSE(is_masked(line));
+  const variables key_file{{"KEY", R"({"key": "-----BEGIN KEY-----\nMC4CAQAw\r\nBQYDK2Vw\n"})"}};
+  CHECK(masked("1 MC4CAQAw\n2 BQYDK2Vw\n", key_file).text == "1 ***\n2 ***\n");
+}
+
 TEST_CASE("worker: the masker knows how far it has changed the text", "[worker]") {
   const auto extent = [](const char* text) { return masked(text, {{"USER", "app"}}).extent; };
   CHECK(extent("a***b\n***\nap p") == masking::none);

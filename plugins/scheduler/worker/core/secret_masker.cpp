@@ -3,7 +3,41 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace scheduler::worker {
+namespace {
+
+/// Whether a line of a secret is likely to appear in ordinary output, and reveals nothing.
+bool is_trivial_line(std::string_view line) {
+  constexpr std::size_t min_line_bytes = 6;
+  const auto is_symbol = [](char byte) {
+    return static_cast<unsigned char>(byte) < 0x80 && !troupe::ascii::is_alnum(byte);
+  };
+  if (line.size() < min_line_bytes || std::ranges::all_of(line, is_symbol)) return true;
+  if (line.starts_with("-----BEGIN ") || line.starts_with("-----END "))
+    return line.ends_with("-----") && line.find('-', 5) == line.size() - 5;
+  // A heading of YAML, JSON or INI, such as `users:`, `"web": {` or `[default]`.
+  constexpr std::string_view heading_bytes =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_- ";
+  const auto start = std::min(line.find_first_not_of("\"["), line.size());
+  const auto end = line.substr(std::min(line.find_first_not_of(heading_bytes, start), line.size()));
+  return end == ":" || end == "\": {" || end == "\": [" || (line.starts_with('[') && end == "]");
+}
+
+/// Escaped line ends count too, because a JSON key file holds a whole PEM key in one string.
+void add_secret_lines(std::string value, std::set<std::string>& forms) {
+  for (std::size_t i = 0; i + 1 < value.size(); ++i)
+    if (value[i] == '\\' && (value[i + 1] == 'n' || value[i + 1] == 'r'))
+      value[i] = value[i + 1] = '\n';
+  for (auto line : troupe::split(value, "\r\n")) {
+    line = line.substr(0, line.find_last_not_of(" \t,") + 1);
+    line.remove_prefix(std::min(line.find_first_not_of(" \t,"), line.size()));
+    if (!is_trivial_line(line)) forms.emplace(line);
+  }
+}
+
+}  // namespace
 
 void masking_meter::add_text(std::string_view bytes) {
   for (const char byte : bytes) {
@@ -45,6 +79,7 @@ std::set<std::string> printed_forms(const variables& secrets) {
         words += ' ';
     }
     forms.insert({value, trimmed, words});
+    add_secret_lines(value, forms);
   }
   forms.erase("");
   return forms;
@@ -59,6 +94,7 @@ secret_masker::secret_masker(const variables& secrets) {
     }
     automaton.matched = 0;
     matchers_.push_back(std::move(automaton));
+    first_bytes_ += value.front();
   }
 }
 
@@ -66,20 +102,26 @@ std::string secret_masker::add(std::string_view bytes) {
   if (matchers_.empty()) return std::string{bytes};
   auto end = offset_ + pending_.size();
   pending_ += bytes;
-  for (const char byte : bytes) {
-    ++end;
-    for (auto& automaton : matchers_) {
-      automaton.advance(byte);
-      if (automaton.matched < automaton.value.size()) continue;
-      hide({end - automaton.matched, end});
-      automaton.matched = automaton.border[automaton.matched];
-    }
-  }
+  for (const char byte : bytes)
+    advance(byte, ++end);
   std::size_t held = 0;
-  for (const auto& automaton : matchers_)
-    held = std::max(held, automaton.matched);
+  for (const auto index : active_)
+    held = std::max(held, matchers_[index].matched);
   // After `finish`, a partial match is no longer pending.
   return emit(pending_.size() - std::min(held, pending_.size()));
+}
+
+void secret_masker::advance(char byte, std::size_t end) {
+  for (auto i = first_bytes_.find(byte); i < first_bytes_.size() && first_bytes_[i] == byte; ++i)
+    if (matchers_[i].matched == 0) active_.push_back(i);
+  for (const auto index : active_) {
+    auto& automaton = matchers_[index];
+    automaton.advance(byte);
+    if (automaton.matched < automaton.value.size()) continue;
+    hide({end - automaton.matched, end});
+    automaton.matched = automaton.border[automaton.matched];
+  }
+  std::erase_if(active_, [this](std::size_t index) { return matchers_[index].matched == 0; });
 }
 
 void secret_masker::hide(range occurrence) {

@@ -35,7 +35,8 @@ struct masked_text {
 };
 
 /// Returns the values to hide: each secret as it is, without the white space around it, and with
-/// single spaces between its words, as `echo $SECRET` prints it. None is empty.
+/// single spaces between its words, as `echo $SECRET` prints it; and each of its lines that is not
+/// trivial (docs/reference/workers.md). None is empty.
 [[nodiscard]] std::set<std::string> printed_forms(const variables& secrets);
 
 /// Masks one stream. A byte is hidden if it is part of any occurrence of any value, and each run of
@@ -66,11 +67,16 @@ private:
     std::size_t begin = 0, end = 0;
   };
 
+  /// Takes the byte that ends at the offset `end`.
+  void advance(char byte, std::size_t end);
   void hide(range occurrence);
   /// Removes `count` bytes from `pending_`, and returns their output.
   std::string emit(std::size_t count);
 
-  std::vector<matcher> matchers_;
+  std::vector<matcher> matchers_;  ///< Sorted by value. A key has one for each of its lines.
+  std::string first_bytes_;        ///< Of the values, in the same order.
+  /// The indexes of the matchers whose `matched` is not zero.
+  std::vector<std::size_t> active_;
   masking_meter meter_;
   std::string pending_;
   std::size_t offset_ = 0;       ///< The offset of `pending_` in the stream.
