@@ -2,6 +2,7 @@
 """The config recipe on one server, through the shell, Python and kazoo."""
 
 import json
+import os
 import pathlib
 import queue
 
@@ -68,6 +69,15 @@ class Configuration(MessagingCase):
                          {"in/a": b"1", "in/b": b"x=y", "in/deep/binary": BINARY})
         self.assertEqual(self.config.get("in/a").zxid, self.config.get("in/b").zxid)
         self.troupe("config", "import", "missing", code=2)
+
+    def test_only_the_owner_can_read_an_export(self):
+        self.addCleanup(os.umask, os.umask(0))
+        self.config.set(f"{self.name}/db/.password", b"hunter2")
+        self.troupe("config", "export", "private/out", "--prefix", self.name)
+        top = self.home / "private"
+        modes = {path.name: path.stat().st_mode & 0o777 for path in (top, *top.rglob("*"))}
+        self.assertEqual(modes, {"private": 0o700, "out": 0o700, "db": 0o700, ".password": 0o600,
+                                 ".troupe-keys": 0o600})
 
     def test_keys_that_start_with_a_dot_survive_export_and_import(self):
         values = {".env": b"A=1", ".ssh/config": b"Host *", "app/..rc": b"x", "plain": b"y"}

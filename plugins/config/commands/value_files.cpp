@@ -1,5 +1,7 @@
 #include "value_files.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -43,6 +45,19 @@ std::set<fs::path> read_dot_keys(const fs::path& directory) {
   if (!file.eof()) throw usage_error{list, "cannot read this file; check its permissions"};
   return paths;
 }
+
+/// While it exists, new files get the mode 0600 and new directories 0700, because values may be
+/// secret. No other thread of a command creates files.
+class private_umask {
+public:
+  private_umask() = default;
+  ~private_umask() { ::umask(previous_); }
+  private_umask(const private_umask&) = delete;
+  private_umask& operator=(const private_umask&) = delete;
+
+private:
+  mode_t previous_ = ::umask(S_IRWXG | S_IRWXO);
+};
 
 void write_value_file(const fs::path& path, const std::string& data) {
   fs::create_directories(path.parent_path());
@@ -111,6 +126,7 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
 }
 
 void write_value_files(const std::string& directory, const value_files& files) try {
+  const private_umask only_for_the_owner;
   fs::create_directories(directory);
   if (!fs::is_empty(directory))
     throw usage_error{directory, "the directory is not empty; choose a new or empty directory"};
