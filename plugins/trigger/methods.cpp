@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/masked_url.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "capture.hpp"
@@ -11,7 +12,6 @@
 #include "ownership.hpp"
 #include "pacing.hpp"
 #include "rule.hpp"
-#include "webhook.hpp"
 
 namespace triggers {
 namespace {
@@ -62,6 +62,7 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
                  Triggers::DefineResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getRule().getName();
   auto defined = find_rule(txn, node.name());
+  txn.require_grant(node, troupe::grant_admin);
   txn.require(node, defined ? troupe::permission_write : troupe::permission_create);
   if (defined ? defined->announces : node.name().starts_with(announcement_prefix)) {
     sdk::txn::refuse(error_code::bad_arguments,
@@ -96,10 +97,8 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
 }
 
 void write_status(sdk::txn& txn, const settings& options, rule shown, api::Status::Builder status) {
-  if (is_posted(shown.kind) && !is_owner(txn, shown)) {
-    if (shown.kind == action::webhook) shown.target = webhook_origin(shown.target);
-    shown.last_error.clear();
-  }
+  if (shown.kind == action::webhook) shown.target = troupe::masked_url(shown.target);
+  if (is_posted(shown.kind) && !is_owner(txn, shown)) shown.last_error.clear();
   if (auto objection = owner_objection(txn, options, shown); !objection.empty()) {
     shown.paused = std::move(objection);
     if (!shown.announces)
@@ -271,7 +270,9 @@ void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
   const auto node = txn.mount() / params.getName();
   // A corrupt rule can be deleted too.
   const auto found = find_rule(txn, node.name());
-  txn.require(found ? governing_znode(txn, *found) : node, troupe::permission_delete);
+  const auto governing = found ? governing_znode(txn, *found) : node;
+  txn.require_grant(governing, troupe::grant_admin);
+  txn.require(governing, troupe::permission_delete);
   const auto record = rule_record(txn, node.name());
   if (!txn.find(record)) {
     sdk::txn::refuse(error_code::no_node,

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include <troupe/base/masked_url.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -84,6 +85,10 @@ void check_action(sdk::txn& txn, const settings& options, const rule& of) {
     auto message = of.message(options);
     message.check_only = true;
     txn.send(message);
+  } else if (of.target.ends_with(troupe::url_mask)) {
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     "the webhook's URL ends in /***, which only stands for a hidden path; write "
+                     "the whole URL, or use a receiver");
   } else if (const auto objection = webhook_objection(options, of.target)) {
     sdk::txn::refuse(troupe::error_code::bad_arguments, *objection);
   }

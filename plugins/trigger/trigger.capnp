@@ -60,7 +60,7 @@ struct DeadLetter {
 interface Triggers {
   # Stored rules that turn changes of znodes into messages, runs of jobs, and calls of webhooks.
 
-  define @0 (rule :Rule $Recipe.jsonInline) -> () $Recipe.sessionless $Recipe.audited;
+  define @0 (rule :Rule $Recipe.jsonInline) -> () $Recipe.sessionless;
   # Creates or replaces a rule. The rule reads and acts with the caller's identities.
 
   describe @1 (name :Text $Recipe.jsonRequired)
@@ -68,8 +68,9 @@ interface Triggers {
   # Returns a rule and its counts.
 
   list @2 (after :Text) -> (rules :List(Status), next :Text) $Recipe.sessionless;
-  # Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and its
-  # last error. Unless `next` is empty, pass it as `after` to get the next page.
+  # Lists the rules following the name `after`. A webhook's path and query appear as `/***`, and
+  # only the rule's owner sees its last error. Unless `next` is empty, pass it as `after` to get the
+  # next page.
 
   pause @3 (name :Text $Recipe.jsonRequired) -> () $Recipe.sessionless;
   # Stops a rule's actions. Its events are kept.
@@ -92,7 +93,7 @@ interface Triggers {
   # Deletes a rule's pending events, or its dead letters.
 
   delete @8 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
-         -> () $Recipe.sessionless $Recipe.audited;
+         -> () $Recipe.sessionless;
   # Deletes a rule with its events.
 
   testReceiver @9 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, poll :Bool)

@@ -45,10 +45,6 @@ std::optional<std::string> webhook_objection(const settings& options, const std:
          " is not allowed; add it to webhook_hosts of recipe.trigger in the deployment file";
 }
 
-std::string webhook_origin(const std::string& url) {
-  return url.substr(0, url.find_first_of("/?", url.find("//") + 2));
-}
-
 kj::Promise<action_outcome> webhook_client::post(const std::string& url, const std::string& id,
                                                  const std::string& event) {
   // The deployment file may have changed since the rule was defined.

@@ -16,8 +16,6 @@ namespace triggers {
 /// Returns why the URL must not be called, or nothing.
 [[nodiscard]] std::optional<std::string> webhook_objection(const settings& options,
                                                            const std::string& url);
-/// Returns the scheme, host and port. The rest of a webhook's URL is often a secret.
-[[nodiscard]] std::string webhook_origin(const std::string& url);
 
 struct action_outcome {
   std::string error;                      ///< Empty after a success.

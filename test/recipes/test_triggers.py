@@ -291,11 +291,13 @@ class Webhooks(TriggerCase):
         with self.refused("bad_request", "user name"):
             self.define(webhook=f"http://{self.receiver.host}@{other.host}/")
 
-    def test_only_the_owner_sees_the_whole_url(self):
-        owner = self.connect(auth=OWNER).triggers
+    def test_no_caller_sees_the_whole_url_or_stores_its_mask(self):
+        owner, masked = self.connect(auth=OWNER).triggers, f"http://{self.receiver.host}/***"
         owner.define(self.name, self.root, webhook=self.receiver.url)
-        self.assertEqual(owner.describe(self.name).webhook, self.receiver.url)
-        self.assertEqual(self.triggers.describe(self.name).webhook, f"http://{self.receiver.host}")
+        for caller in (owner, self.triggers):
+            self.assertEqual(caller.describe(self.name).webhook, masked)
+        with self.refused("bad_request", "write the whole URL"):
+            owner.define(self.name, self.root, webhook=masked)
 
     def test_a_loop_through_a_webhook_pauses_the_rule(self):
         def write_again(event):

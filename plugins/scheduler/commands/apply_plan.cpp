@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include <troupe/base/masked_url.hpp>
+
 #include "codec/job_codec.hpp"
 #include "commands/codec/job_file.hpp"
 #include "commands/job_set.hpp"
@@ -91,8 +93,11 @@ std::vector<std::string> job_differences(const scheduler::job_definition& before
     const auto& path = entry.first;
     const bool was_set = removed.contains(path), is_set = added.contains(path);
     if (was_set && is_set && removed.at(path) == added.at(path)) continue;
-    if (was_set) lines.push_back("- " + path + ": " + removed.at(path));
-    if (is_set) lines.push_back("+ " + path + ": " + added.at(path));
+    const auto shown = [&path](const std::string& value) {
+      return path + ": " + (path == "on_failure.webhook" ? masked_url(value) : value);
+    };
+    if (was_set) lines.push_back("- " + shown(removed.at(path)));
+    if (is_set) lines.push_back("+ " + shown(added.at(path)));
   }
   return lines;
 }
