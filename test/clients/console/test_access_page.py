@@ -64,7 +64,7 @@ class AccessPage(BrowserCase):
         browser.confirm("Cancel")
         browser.click("ann")
         self.submit("Remove user", "Remove")
-        self.submit("Change mode", "Set mode", mode="audit-only")
+        self.submit("Change mode", "Set mode", mode="off")
         browser.see("Grants are not enforced")
         browser.see_no("sasl:ann")
         access.troupe("auth", "enable")

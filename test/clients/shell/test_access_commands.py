@@ -219,9 +219,13 @@ class Modes(unittest.TestCase):
         self.assertIn("Access control is off",
                       access.troupe("auth", "explain", "root", "read", "/open").stdout)
 
-    def test_audit_only_warns_when_it_opens_a_closed_server(self):
+    def test_audit_only_does_not_open_a_closed_server(self):
         _, access = self.enterContext(closed_server())
-        self.assertIn("enforces no grants", access.troupe("auth", "enable", "--audit-only").stderr)
+        self.assertIn("run `troupe auth disable` and then",
+                      access.troupe("auth", "enable", "--audit-only", code=EXIT_REFUSED).stderr)
+        access.troupe("create", "/open", token=ANONYMOUS, code=EXIT_REFUSED)
+        access.troupe("auth", "disable")
+        access.troupe("auth", "enable", "--audit-only")
 
     def test_the_last_administrator_stays(self):
         _, access = self.enterContext(closed_server())

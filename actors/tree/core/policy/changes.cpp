@@ -294,6 +294,11 @@ result<record_change, write_result> plan_change(const access_policy& policy, con
         "this would lock out the last administrator; first give another user a login and a "
         "separate role with the grant admin on /. To replace a token, create the new one first");
   }
+  if (op.mode == access_mode::audit_only && policy.mode() == access_mode::on) {
+    return invalid_argument("access control is on, and the mode audit-only enforces no grants. To "
+                            "open the tree on purpose, run `troupe auth disable` and then `troupe "
+                            "auth enable --audit-only`");
+  }
   if (op.mode == access_mode::on && !policy.is_admin(caller)) {
     return invalid_argument("access control would lock out " + policy.describe(caller) +
                             "; log in as a user with the grant admin on /, or with an identity "

@@ -269,15 +269,6 @@ int revoke_token(const access_arguments& given, workplace& at) {
 int enable_access_control(const access_arguments& given, workplace& at) {
   auto op = given.request(action::set_mode);
   op.mode = given.audit_only ? access_mode::audit_only : access_mode::on;
-  if (given.audit_only) {
-    const auto warn = [&at](const std::string& status) {
-      if (json::parse(status).at("mode") != "on") return;
-      at.err << "troupe: warning: access control was on, and --audit-only enforces no grants; run "
-                "`troupe auth enable` to enforce them again\n";
-    };
-    if (const int code = ask_leader(at, given.request(action::status), warn); code != exit_ok)
-      return code;
-  }
   return change_policy(at, std::move(op));
 }
 
