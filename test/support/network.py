@@ -103,6 +103,21 @@ class Network:
         """What a command begins with that runs at the member's."""
         return ["nsenter", "-t", str(self._keepers[member].pid), "-n", "--"]
 
+    @contextlib.contextmanager
+    def at(self, member: int) -> Iterator[None]:
+        """The sockets that this thread makes meanwhile are at the member's."""
+        def move(namespace):
+            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET) != 0:
+                raise OSError(ctypes.get_errno(), f"cannot enter the namespace {namespace.name}")
+
+        with (open("/proc/thread-self/ns/net", "rb") as own,
+              open(f"/proc/{self._keepers[member].pid}/ns/net", "rb") as other):
+            move(other)
+            try:
+                yield
+            finally:
+                move(own)
+
     def cut(self, sender, receiver):
         """Nothing that `sender` sends arrives at `receiver`; each a member, or "clients"."""
         self._route("add", sender, receiver)
@@ -155,7 +170,7 @@ class Network:
             (queue,) = json.loads(self._qdisc(member, direction, "show"))
             return int(queue["backlog"]) / _CONGESTED_BYTES_PER_S
         with (self.throttle(member, direction, _CONGESTED_BYTES_PER_S, 10 * delay_s),
-              Worker(self._open_udp_socket, sender).finish() as bulk):
+              self._open_udp_socket(sender) as bulk):
             congestion = Congestion(bulk, self.host(receiver), delay_s, queued_s)
             try:
                 yield congestion
@@ -169,11 +184,8 @@ class Network:
                               stdout=subprocess.PIPE, text=True, check=True).stdout
 
     def _open_udp_socket(self, member: int) -> socket.socket:
-        """Moves the calling thread into the member's namespace."""
-        with open(f"/proc/{self._keepers[member].pid}/ns/net", "rb") as namespace:
-            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET) != 0:
-                raise OSError(ctypes.get_errno(), f"cannot enter the namespace of member {member}")
-        return socket.socket(type=socket.SOCK_DGRAM)
+        with self.at(member):
+            return socket.socket(type=socket.SOCK_DGRAM)
 
     def remove(self):
         for member in self._bypassed:
