@@ -129,6 +129,22 @@ def keep_level_7(caller: Caller) -> Iterator[None]:
         yield
 
 
+def keep_level_8(caller: Caller) -> Iterator[None]:
+    """A leader below level 8 refuses `start_runs` and `delete_backlog`, and its purge lags."""
+    runs = [{"key": str(number), "delay_ms": 3_600_000} for number in range(3)]
+    caller.call("tasks/define_job", job={"name": "listed", "tasks": [{"name": "t"}]})
+    while True:
+        expect(caller.call("tasks/start_runs", job="listed", runs=runs)["started"], [True] * 3,
+               "the starts of the deleted keys")
+        for _ in range(2):
+            caller.call("queues/put", queue="purged", messages=[{"data": "x"}] * 300)
+        yield
+        expect(caller.call("tasks/delete_backlog", job="listed", all_tenants=True)["runs"], 3,
+               "the deleted runs")
+        expect(caller.call("queues/purge", queue="purged")["messages"], 600, "the purged messages")
+        expect(caller.call("queues/take", queue="purged")["messages"], [], "the purged queue")
+
+
 def keep_lock(caller):
     path = "/troupe/locks/kept"
     token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
@@ -159,6 +175,8 @@ class UpgradeUnderLoad(unittest.TestCase):
             self.kept.append(keep_level_6(self.caller()))
         if PREVIOUS_LEVEL >= 7:
             self.kept.append(keep_level_7(self.caller()))
+        if PREVIOUS_LEVEL >= 8:
+            self.kept.append(keep_level_8(self.caller()))
         self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
         self.in_session, self.sessionless = self.caller(), self.caller()
         self.sessionless.headers = {}
