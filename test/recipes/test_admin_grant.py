@@ -196,7 +196,7 @@ class Znodes(AdminCase):
                          user.txn({"op": "delete_tree", "path": path}),
                          user.txn({"op": "delete", "path": path})):
             self.assertIn(f"permission admin on {path}", self.assert_denied(response))
-        self.assertEqual(user.get(f"/tree{path}?raw").ok().body, b"8")
+        self.assertEqual(user.call("sync", "get_counter", name=self.name).ok().json["value"], 8)
 
     def test_a_counter_takes_only_a_compare_and_set(self):
         path = f"/troupe/sync/counters/{self.name}"

@@ -81,6 +81,7 @@ struct outliner {
   void operator()(const access_op& op) {
     steps.push_back({op.is_query() ? audit_event::read : audit_event::admin, action_name(op.what),
                      bounded_path(arguments_of(op))});
+    steps.back().reads_policy = op.is_query() && op.what != access_op::action::list_quotas;
   }
   void operator()(const check_op& op) { read("check", op.path); }
   void operator()(const check_absent_op& op) { read("check_absent", op.path); }
@@ -152,6 +153,9 @@ const step* describe_steps(const request_outline& steps, std::span<const write_r
       if (!result.path.empty() && current.path != config_path)
         records.back().path = bounded_path(result.path);
     }
+    // The HTTP gateway records its routes itself.
+    if (current.reads_policy && common.protocol != audit_protocol::http)
+      records.emplace_back(record_of(current, error_code::ok, common)).event = audit_event::admin;
     const auto& branch = result.number != 0 ? current.then : current.otherwise;
     if (const auto* failed = describe_steps(branch, results, common, records)) return failed;
   }

@@ -18,6 +18,7 @@ struct step {
   std::string path = {};
   acl new_acl = {};
   std::vector<step> then = {}, otherwise = {};  ///< The branches of a `choose`.
+  bool reads_policy = false;                    ///< A query about users, roles or tokens.
 };
 using request_outline = std::vector<step>;
 
