@@ -75,9 +75,9 @@ func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlR
 // DefineJob: Creates a job, or replaces its definition for later runs. An identical one changes
 // nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as
 // false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
-// `unique_keys`. With `by_program`, the call replaces only a definition that such a call has
-// stored, and an identical definition needs only the permission to read. That needs feature level
-// 7.
+// `unique_keys`. A first or another definition needs the grant `admin`, and an identical one only
+// `read`. With `by_program`, the call replaces only a definition that such a call has stored. That
+// needs feature level 7.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
 	return Send[TasksDefineJobResult](ctx, c.Caller, c.route("define_job", false), p)
 }

@@ -43,8 +43,9 @@ func (c Triggers) Describe(ctx context.Context, p TriggersDescribeParams) (Trigg
 	return Send[TriggersDescribeResult](ctx, c.Caller, c.route("describe", false), p)
 }
 
-// List: Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and
-// its last error. Unless `next` is empty, pass it as `after` to get the next page.
+// List: Lists the rules following the name `after`. A webhook's path and query appear as `/***`,
+// and only the rule's owner sees its last error. Unless `next` is empty, pass it as `after` to get
+// the next page.
 func (c Triggers) List(ctx context.Context, p TriggersListParams) (TriggersListResult, error) {
 	return Send[TriggersListResult](ctx, c.Caller, c.route("list", false), p)
 }

@@ -67,8 +67,9 @@ class Triggers(_api.Calls[_api.CallerT]):
 
     @_api.method
     def list(self, *, after: str | None = None) -> _api.Request[ListResult]:
-        """Lists the rules following the name `after`. Only a rule's owner sees its webhook's path
-        and its last error. Unless `next` is empty, pass it as `after` to get the next page.
+        """Lists the rules following the name `after`. A webhook's path and query appear as `/***`,
+        and only the rule's owner sees its last error. Unless `next` is empty, pass it as `after` to
+        get the next page.
         """
         return _api.recipe(self, "list", ListResult, {"after": after})
 

@@ -45,8 +45,9 @@ public final class Triggers {
   }
 
   /**
-   * Lists the rules following the name `after`. Only a rule's owner sees its webhook's path and its
-   * last error. Unless `next` is empty, pass it as `after` to get the next page.
+   * Lists the rules following the name `after`. A webhook's path and query appear as `/***`, and
+   * only the rule's owner sees its last error. Unless `next` is empty, pass it as `after` to get
+   * the next page.
    */
   public ListResult list(ListParams params) {
     return route("list", false).send(caller, params, ListResult.class);
