@@ -366,6 +366,7 @@ std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& ru
                                                  " permits (max_permits)"};
   require_admin(tree, path, rights);
   if (auto wrong = cannot_set(tree, rules, path, rights)) return wrong;
+  if (!tree.node(path)) tree.spare_reserve();  // Only a new semaphore is new work.
   set_permits(tree, path, permits);
   forget_size(tree, rules, path);
   return std::nullopt;
