@@ -50,8 +50,7 @@ TEST_CASE("each method keeps the recipe contract", "[simulation]") {
   const troupe::testing::recipe_contract contract{.add_types = barrier_recipe::register_types,
                                                   .mount = "/barrier",
                                                   .component = "type: recipe.barrier",
-                                                  .samples = samples,
-                                                  .version = 2};
+                                                  .samples = samples};
   CHECK(contract_violations(contract) == std::vector<std::string>{});
 }
 

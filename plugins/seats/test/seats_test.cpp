@@ -98,7 +98,6 @@ TEST_CASE("each method keeps the recipe contract", "[simulation]") {
       .others = receivers,
       .samples = samples,
       .garbage = {"garbage", "hall/garbage"},
-      .version = 2,
       .setup = {{"tasks", "define_job", job}},
   };
   CHECK(contract_violations(contract) == std::vector<std::string>{});

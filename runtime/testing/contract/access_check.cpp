@@ -7,7 +7,6 @@
 #include <stdexcept>
 
 #include <troupe/base/access_policy.hpp>
-#include <troupe/sdk/log.hpp>
 
 #include "runtime/sdk/typed/timer_store.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
@@ -56,8 +55,8 @@ void enable_access_control(contract_world& world) {
 /// of its own, which repeats the samples up to that state.
 class access_checker {
 public:
-  access_checker(const recipe_contract& contract, std::uint64_t seed)
-      : contract_(contract), seed_(seed) {}
+  access_checker(const recipe_contract& contract, std::uint64_t seed, const contract_log& log)
+      : contract_(contract), seed_(seed), log_(log) {}
 
   std::vector<std::string> run_all() {
     in_new_world(0, [this] { check_callers(); });
@@ -179,14 +178,10 @@ private:
       ensemble.run_for(firing_time);
       if (!ensemble.heal()) throw std::runtime_error{"the ensemble does not recover from a pause"};
       if (!first_remaining(timers)) continue;
-      // Only the server's log has the reason.
-      sdk::log::set_level(sdk::log::level::warning);
       ensemble.run_for(refiring_time);
-      sdk::log::set_level(sdk::log::level::none);
       if (const auto handler = first_remaining(timers)) {
         throw std::runtime_error{"afterwards, the timer `" + *handler +
-                                 "` keeps failing; `recipe_timer_failed` on standard error has the "
-                                 "reason, such as a message without a `sender`"};
+                                 "` keeps failing: " + log_.timer_failure()};
       }
     }
   }
@@ -202,6 +197,7 @@ private:
 
   const recipe_contract& contract_;
   const std::uint64_t seed_;
+  const contract_log& log_;
   std::optional<contract_world> world_;  ///< Set while a check runs.
   mount_image image_;                    ///< The mount before the current sample.
   /// The numbers of samples after which the mount has such work.
@@ -212,8 +208,9 @@ private:
 
 }  // namespace
 
-std::vector<std::string> access_violations(const recipe_contract& contract, std::uint64_t seed) {
-  return access_checker{contract, seed}.run_all();
+std::vector<std::string> access_violations(const recipe_contract& contract, std::uint64_t seed,
+                                           const contract_log& log) {
+  return access_checker{contract, seed, log}.run_all();
 }
 
 }  // namespace troupe::testing

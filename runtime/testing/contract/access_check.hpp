@@ -7,9 +7,11 @@
 
 #include <troupe/testing/recipe_contract.hpp>
 
+#include "runtime/testing/contract/contract_log.hpp"
+
 namespace troupe::testing {
 
-[[nodiscard]] std::vector<std::string> access_violations(const recipe_contract& contract,
-                                                         std::uint64_t seed);
+[[nodiscard]] std::vector<std::string>
+access_violations(const recipe_contract& contract, std::uint64_t seed, const contract_log& log);
 
 }  // namespace troupe::testing

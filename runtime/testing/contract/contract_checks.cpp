@@ -1,6 +1,6 @@
 // Runs all checks of the recipe contract.
 #include <algorithm>
-#include <iostream>
+#include <memory>
 #include <optional>
 #include <set>
 #include <stdexcept>
@@ -11,14 +11,16 @@
 
 #include "runtime/testing/contract/abandoned_calls.hpp"
 #include "runtime/testing/contract/access_check.hpp"
+#include "runtime/testing/contract/contract_log.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
+#include "runtime/testing/contract/growth_check.hpp"
+#include "runtime/testing/contract/message_check.hpp"
 #include "runtime/testing/contract/restore_check.hpp"
 #include "runtime/testing/contract/waiting_order.hpp"
 
 namespace troupe::testing {
 namespace {
 
-constexpr std::size_t full_mount_bytes = std::size_t{64} << 10U;
 /// The keyed calls of the second caller between a call and its last retry.
 constexpr std::size_t intervening_calls = 200;
 
@@ -34,8 +36,8 @@ std::ptrdiff_t count_ephemerals(const mount_image& image) {
 /// Runs each check in a new world, and collects the violations.
 class contract_checker {
 public:
-  contract_checker(const recipe_contract& contract, std::uint64_t seed)
-      : contract_(contract), seed_(seed) {}
+  contract_checker(const recipe_contract& contract, std::uint64_t seed, const contract_log& log)
+      : contract_(contract), seed_(seed), log_(log) {}
 
   std::vector<std::string> run_all() {
     run("samples", [this] { check_samples(); });
@@ -45,37 +47,27 @@ public:
     if (contract_.keeps_retry_records) run("reused key", [this] { check_reused_key(); });
     const auto limit = ", max_mount_bytes: " + std::to_string(full_mount_bytes) + "B";
     run("full mount", [this] { check_full_mount(); }, limit);
+    for (std::size_t index = 0; index < contract_.samples.size(); ++index)
+      if (is_write(contract_.samples[index]))
+        run("growth", [this, index] { check_growth(index); }, limit);
+    run("messages", [this] { check_messages(); }, limit);
     run("garbage", [this] { check_unrelated_garbage(); });
     for (std::size_t index = 0; index < contract_.samples.size(); ++index)
       run("garbage", [this, index] { check_damaged_state(index); });
     run("restore", [this] { check_restores(contract_, *world_, method_); });
     run("denied caller", [this] { check_denied_caller(); });
     run("cancellation", [this] { check_cancellation(); });
-    for (auto& violation : abandoned_call_violations(contract_, *schema_, seed_))
-      violations_.push_back(std::move(violation));
-    since_version(2, [this] {
-      for (auto& violation : access_violations(contract_, seed_))
-        violations_.push_back(std::move(violation));
-      for (auto& violation : waiting_order_violations(contract_, *schema_, seed_))
-        violations_.push_back(std::move(violation));
-    });
+    violations_.append_range(abandoned_call_violations(contract_, *schema_, seed_));
+    violations_.append_range(access_violations(contract_, seed_, log_));
+    violations_.append_range(waiting_order_violations(contract_, *schema_, seed_));
+    for (const auto& receiver : log_.anonymous_receivers())
+      violations_.push_back("sender: (all): a message to " + receiver +
+                            " has no sender; set it to txn.caller(), txn.acting_caller() or "
+                            "sdk::as_server");
     return violations_;
   }
 
 private:
-  /// Runs the checks that `version` of the contract has added. For a recipe with an earlier
-  /// version, their violations become notices.
-  void since_version(unsigned version, const std::function<void()>& checks) {
-    const auto earlier = violations_.size();
-    checks();
-    if (contract_.version >= version) return;
-    for (auto index = earlier; index < violations_.size(); ++index) {
-      std::cerr << "notice: recipe contract of " << contract_.mount << ": " << violations_[index]
-                << " (this fails the test once the contract has `.version = " << version << "`)\n";
-    }
-    violations_.resize(earlier);
-  }
-
   void run(const char* check, const std::function<void()>& body, const std::string& options = {}) {
     check_ = check;
     method_ = "(setup)";
@@ -228,6 +220,22 @@ private:
     }
   }
 
+  /// A sample that `frees` may admit a new consumer, because only consumers empty the mount.
+  void check_growth(std::size_t index) {
+    for (std::size_t earlier = 0; earlier < index; ++earlier)
+      play(contract_.samples[earlier]);
+    const auto& sample = contract_.samples[index];
+    begin(sample);
+    check_call_growth(*world_, sample, sample.effect != call_effect::frees);
+  }
+
+  void check_messages() {
+    for (const auto& sample : contract_.samples)
+      play(sample);
+    method_ = "on_message";
+    check_sample_messages(contract_, *world_);
+  }
+
   void check_unrelated_garbage() {
     auto missing = contract_.garbage;
     for (const auto& sample : contract_.samples) {
@@ -284,6 +292,7 @@ private:
 
   const recipe_contract& contract_;
   const std::uint64_t seed_;
+  const contract_log& log_;
   std::optional<contract_world> world_;       ///< Set while a check runs.
   std::optional<sdk::recipe_schema> schema_;  ///< Set by the first check.
   mount_image image_;                         ///< The mount at the last `settle`.
@@ -296,8 +305,10 @@ private:
 }  // namespace
 
 std::vector<std::string> contract_violations(const recipe_contract& contract, std::uint64_t seed) {
-  sdk::log::set_level(sdk::log::level::none);
-  auto violations = contract_checker{contract, seed}.run_all();
+  const auto log = std::make_shared<contract_log>(contract.mount);
+  const observe::log_route_scope route{observe::log_route{log}};
+  sdk::log::set_level(sdk::log::level::warning);
+  auto violations = contract_checker{contract, seed, *log}.run_all();
   sdk::log::set_level(sdk::log::level::info);
   return violations;
 }

@@ -208,6 +208,7 @@ TEST_CASE("each check finds its planted fault") {
            "reused key: remove: a call with the id of add gets {}",
            "full mount: add: new work gets {}",
            "full mount: remove: a call that accepts no new work gets NOTREADONLY",
+           "growth: add: each call with a new `note` adds znodes",
            "garbage: check: the sample fails",
            "garbage: check: the handler throws",
            "denied caller: check: a caller without permissions gets {}",

@@ -35,7 +35,9 @@ void send_order(sdk::txn& txn, const json& order) {
   const std::string mount = order["mount"], target = order["target"];
   troupe::identities sender;
   if (order["sender"] == "server") sender = sdk::as_server;
-  if (order["sender"] == "caller") sender = txn.acting_caller(order["caller"].get<std::string>());
+  // The contract appends numbers to parameters.
+  if (order["sender"].get<std::string>().starts_with("caller"))
+    sender = txn.acting_caller(order["caller"].get<std::string>());
   for (const auto& id : order["ids"].get<texts>()) {
     const auto data = id + std::string(order["padding"].get<std::size_t>(), ' ');
     txn.log("courier_sent", {{std::string{"target"}, target}, {"bytes", data.size()}});
@@ -46,6 +48,7 @@ void send_order(sdk::txn& txn, const json& order) {
 void serve_send(sdk::txn& txn, Courier::SendParams::Reader params,
                 Courier::SendResults::Builder results) {
   txn.require(txn.mount(), troupe::permission_write);
+  txn.require_room();
   json order{{"mount", params.getMount().cStr()},   {"target", params.getTarget().cStr()},
              {"padding", params.getPadding()},      {"ids", json::array()},
              {"sender", params.getSender().cStr()}, {"caller", txn.stored_caller()}};
@@ -164,8 +167,7 @@ struct courier_world : troupe::testing::recipe_fixture {
   std::uint64_t request_id = 0;
 };
 
-std::string courier_violations(const std::string& when, const std::string& sender,
-                               unsigned version) {
+std::string courier_violations(const std::string& when, const std::string& sender) {
   using enum troupe::testing::call_effect;
   const json order{
       {"mount", "/queues"}, {"target", "q"}, {"ids", {"1"}}, {"sender", sender}, {"when", when}};
@@ -176,8 +178,7 @@ std::string courier_violations(const std::string& when, const std::string& sende
       .component = "type: recipe.courier",
       .others = "  queues: { type: recipe.queue, mount: /queues }\n",
       .samples = {{"send", updates, order.dump()},
-                  {"cancel", updates, when == "timer" ? R"({"timer": "${send/timer}"})" : "{}"}},
-      .version = version};
+                  {"cancel", updates, when == "timer" ? R"({"timer": "${send/timer}"})" : "{}"}}};
   std::string lines;
   for (const auto& violation : contract_violations(contract))
     lines += violation + "\n";
@@ -258,22 +259,11 @@ TEST_CASE("a stored caller is read back, and a corrupt one is refused") {
 TEST_CASE("the contract finds later work whose message has no sender") {
   const std::string when = GENERATE("", "timer", "lease", "session end");
   CAPTURE(when);
-  std::string found;
-  const auto log = logged([&] { found = courier_violations(when, "", 2); });
-  if (when.empty()) {
-    CHECK_THAT(found, Contains("access control: send: the sample fails") && Contains("no sender"));
-  } else {
-    CHECK_THAT(found, Catch::StartsWith("access control: ") && Contains("keeps failing"));
-    CHECK_THAT(log, Contains("recipe_timer_failed") && Contains("has no sender"));
-  }
-  CHECK(courier_violations(when, when == "lease" ? "server" : "caller", 2).empty());
-}
-
-TEST_CASE("a contract of version 1 gets only a notice from the check of access control") {
-  CHECK_THAT(logged([] { CHECK(courier_violations("timer", "", 1).empty()); }),
-             Contains("notice: recipe contract of /courier: access control: send: afterwards, the "
-                      "timer `later` keeps failing") &&
-                 Contains(".version = 2"));
+  CHECK_THAT(courier_violations(when, ""),
+             Contains(when.empty() ? "access control: send: the sample fails" : "keeps failing") &&
+                 Contains("the message from /courier has no sender") &&
+                 Contains("sender: (all): a message to /queues has no sender"));
+  CHECK_THAT(courier_violations(when, when == "lease" ? "server" : "caller"), Catch::Equals(""));
 }
 
 }  // namespace courier

@@ -21,8 +21,7 @@ recipe_contract contract_of(const std::string& plugin, const std::string& option
   return {.plugins = library_of(plugin),
           .mount = "/" + plugin,
           .component = "type: recipe." + plugin + (options.empty() ? "" : ", ") + options,
-          .samples = {},
-          .version = 2};
+          .samples = {}};
 }
 
 void require_contract(const recipe_contract& contract) {
@@ -36,8 +35,7 @@ void require_contract(const recipe_contract& contract) {
 }  // namespace
 
 TEST_CASE("recipe.lock") {
-  auto contract =
-      contract_of("lock", "inherit_acl: true, token_key_file: test/recipes/contract/token_key.txt");
+  auto contract = contract_of("lock", "token_key_file: test/recipes/contract/token_key.txt");
   contract.samples = {
       {"acquire", adds, R"({"locks": [{"path": "/lock/a", "kind": "leader"}]})"},
       {"acquire", waits,
@@ -72,15 +70,16 @@ TEST_CASE("recipe.lock") {
 }
 
 TEST_CASE("recipe.scheduler") {
-  auto contract = contract_of("scheduler", "inherit_acl: true");
+  auto contract = contract_of("scheduler");
   contract.samples = {
       {"define_job", adds, R"({"job": {"name": "etl", "tasks": [{"name": "old"}]}})"},
       {"define_job", adds,
        R"({"job": {"name": "etl", "schedule": "0 0 1 1 *",
            "tasks": [{"name": "load", "max_attempts": 1}]}})"},
+      {"set_pool", adds, R"({"pool": "db", "limit": 1})"},
       {"set_pool", updates, R"({"pool": "db", "limit": 2})"},
-      {"register", updates, R"({"worker": "w1", "slots": 1})"},
-      {"register", updates, R"({"worker": "w1", "slots": 2})"},
+      {"register", frees, R"({"worker": "w1", "slots": 1})"},
+      {"register", frees, R"({"worker": "w1", "slots": 2})"},
       {"poll", waits, R"({"worker": "w1"})"},
       {"start_run", adds, R"({"job": "etl", "key": "first"})"},
       {"poll", reads, R"({"worker": "w1"})"},
@@ -122,6 +121,7 @@ TEST_CASE("recipe.scheduler") {
   contract.garbage = {"garbage", "jobs/bad", "runs/etl/k-bad", "pools/bad", "workers/bad"};
   contract.session_scoped = {"poll", "report", "append_logs"};
   contract.idempotent = {"report"};
+  contract.messages = {{"etl", "{}"}};
   contract.tokens = {"poll/assignments/0/fence"};
   require_contract(contract);
 }
@@ -156,6 +156,7 @@ TEST_CASE("recipe.queue") {
       {"delete", frees, R"({"queue": "old"})"},
   };
   contract.garbage = {"garbage", "jobs/queue-x"};
+  contract.messages = {{"jobs", "e"}};
   require_contract(contract);
 }
 
@@ -173,7 +174,7 @@ TEST_CASE("recipe.topic") {
        R"({"topic": "news", "group": "g", "token": "${join/token}", "offset": 1})"},
       {"fetch", waits, R"({"topic": "news", "group": "g", "token": "${join/token}"})"},
       {"leave", frees, R"({"topic": "news", "group": "g", "token": "${join/token}"})"},
-      {"seek", updates, R"({"topic": "news", "group": "g", "to": "earliest"})"},
+      {"seek", frees, R"({"topic": "news", "group": "g", "to": "earliest"})"},
       {"stats", reads, R"({"topic": "news"})"},
       {"list", reads},
       {"delete_group", frees, R"({"topic": "news", "group": "g"})"},
@@ -181,6 +182,7 @@ TEST_CASE("recipe.topic") {
   };
   contract.garbage = {"garbage", "bad", ".sdk/data/topics/bad"};
   contract.tokens = {"join/token"};
+  contract.messages = {{"news", "b"}};
   contract.garbage_cleanup = {{"delete", frees, R"({"topic": "bad"})"}};
   require_contract(contract);
 }
@@ -215,6 +217,7 @@ TEST_CASE("recipe.trigger") {
   contract.others = "  queues: { type: recipe.queue, mount: /queue, max_message_bytes: 1B }\n";
   contract.plugins += ", " + library_of("queue");
   contract.garbage = {"garbage", "bad", ".sdk/data/rules/bad"};
+  contract.messages = {{"on_failure:etl", R"({"kind": "job", "path": "/trigger/jobs/etl"})"}};
   contract.garbage_cleanup = {{"delete", frees, R"({"name": "bad"})"}};
   require_contract(contract);
 }
@@ -260,7 +263,7 @@ TEST_CASE("recipe.config") {
       {"promote", updates, R"({"key": "size"})"},
       {"stage", adds, R"({"key": "size", "data": "4", "percent": 10})"},
       {"abort", frees, R"({"key": "size"})"},
-      {"acknowledge", updates, R"({"key": "size", "subscriber": "app", "revision": 1})"},
+      {"acknowledge", frees, R"({"key": "size", "subscriber": "app", "revision": 1})"},
       {"status", reads, R"({"key": "size"})"},
       {"unsubscribe", frees, R"({"key": "size", "subscriber": "app"})"},
       {"delete", frees, R"({"key": "mode"})"},

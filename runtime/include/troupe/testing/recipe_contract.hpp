@@ -21,7 +21,7 @@ enum class call_effect : std::uint8_t {
   reads,    ///< Changes nothing.
   adds,     ///< Accepts new work, so a full mount must refuse it.
   updates,  ///< Changes existing state. A full mount may refuse it.
-  frees,    ///< Consumes, releases or deletes, so it must work in a full mount.
+  frees,    ///< Consumes, releases, deletes or admits a consumer: must work in a full mount.
   waits,    ///< Cannot complete yet. It does not count as the sample of its method.
 };
 
@@ -33,6 +33,12 @@ struct sample_call {
   std::string params = "{}";
   /// Runs before the call, as a super user, to write znodes that no method writes.
   std::function<void(sim_client&)> prepare = {};
+};
+
+/// A message from another recipe. The checks choose its id and its sender.
+struct sample_message {
+  std::string target;
+  std::string data = {};
 };
 
 /// A call to one of a contract's other components, such as one that defines a job.
@@ -71,11 +77,10 @@ struct recipe_contract {
   std::vector<std::string> idempotent = {};
   /// Results that are fencing tokens, such as "join/token". They must grow across a restore.
   std::vector<std::string> tokens = {};
-  /// The version of the contract that the recipe must keep. A check of a later version only prints
-  /// a notice to standard error, so that a new release fails no existing test. The latest is 2.
-  unsigned version = 1;
   /// Calls that prepare the `others` before the first sample.
   std::vector<setup_call> setup = {};
+  /// Messages that the recipe accepts after the samples; at least one if it has `on_message`.
+  std::vector<sample_message> messages = {};
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for
