@@ -139,7 +139,8 @@ def report_left_out(known: list[Suite], checkout: Path) -> None:
         path = script.relative_to(checkout)
         if path.is_relative_to("test/frozen"):
             continue
-        check = "upgrade" if script.match("compat/*upgrade*") else suites.check_of(script)
+        is_upgrade = script.match("compat/*upgrade*") or script.match("compat/test_mixed_*")
+        check = "upgrade" if is_upgrade else suites.check_of(script)
         if check is None:
             sys.exit(f"the build has no suite for the release's {path}; register that script again")
         print(f"left out, because it needs ./dev check {check}: {path}", file=sys.stderr)

@@ -10,12 +10,13 @@ import contextlib
 import functools
 import importlib
 import inspect
+import os
 import pathlib
 import runpy
 import sys
 import traceback
 import unittest
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from unittest import mock
 
 import differences
@@ -107,7 +108,7 @@ def missing_lines(listed: set[str]) -> Iterator[None]:
 def main() -> None:
     file, checkout, script = map(pathlib.Path, sys.argv[1:4])
     listed = {(checkout / row.script, row.case): row for row in differences.read(file)}
-    original_run = unittest.TestCase.run
+    original_run, original_execvpe = unittest.TestCase.run, os.execvpe
 
     def run(case: unittest.TestCase, result: unittest.TestResult | None = None) -> object:
         key = pathlib.Path(inspect.getfile(type(case))), ".".join(case.id().split(".")[-2:])
@@ -115,10 +116,17 @@ def main() -> None:
             ListedCase(listed[key], checkout).attach(case)
         return original_run(case, result)
 
+    def execvpe(program: str, words: list[str], environment: Mapping[str, str]) -> None:
+        """A script that runs itself again, in a namespace, must do so through this one."""
+        if words[-len(sys.argv):] == sys.argv:
+            words = [*words[:-len(sys.argv)], *sys.orig_argv[1:]]
+        original_execvpe(program, words, environment)
+
     del sys.argv[:3]
     sys.path[0] = str(script.parent)
     lines = {line for path, line in listed if str(path) in sys.argv[1:]}
     with mock.patch.object(unittest.TestCase, "run", run), contextlib.ExitStack() as stack:
+        stack.enter_context(mock.patch.object(os, "execvpe", execvpe))
         if lines:
             stack.enter_context(missing_lines(lines))
         runpy.run_path(str(script), run_name="__main__")
