@@ -87,7 +87,7 @@ class Addresses(unittest.TestCase):
         hosts.flush()
         run("mount", "--bind", hosts.name, "/etc/hosts")
         self.addCleanup(run, "umount", "/etc/hosts")
-        ensemble = Ensemble()
+        ensemble = Ensemble(settings=["peers.secret=of-this-test"])
         self.addCleanup(ensemble.remove)
         text = ensemble.files[1].read_text()
         for number in ensemble.ports:
