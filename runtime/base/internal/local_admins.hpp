@@ -2,32 +2,31 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
-#include <mutex>
+#include <memory>
 #include <utility>
 #include <vector>
 
 namespace troupe {
 
-/// The user ids of `node.local_admins`. A reload replaces them, and gateways on any thread read
+/// The user ids of `node.local_admins`. A reload replaces them while gateways on other threads read
 /// them.
 class local_admins {
 public:
-  explicit local_admins(std::vector<std::uint32_t> ids) : ids_(std::move(ids)) {}
+  using user_ids = std::vector<std::uint32_t>;
 
-  void replace(std::vector<std::uint32_t> ids) {
-    const std::scoped_lock lock{mutex_};
-    ids_ = std::move(ids);
-  }
+  explicit local_admins(user_ids ids) { replace(std::move(ids)); }
+
+  void replace(user_ids ids) { ids_.store(std::make_shared<const user_ids>(std::move(ids))); }
 
   [[nodiscard]] bool contains(std::uint32_t id) const {
-    const std::scoped_lock lock{mutex_};
-    return std::ranges::contains(ids_, id);
+    const auto ids = ids_.load();
+    return std::ranges::contains(*ids, id);
   }
 
 private:
-  mutable std::mutex mutex_;
-  std::vector<std::uint32_t> ids_;
+  std::atomic<std::shared_ptr<const user_ids>> ids_;
 };
 
 }  // namespace troupe

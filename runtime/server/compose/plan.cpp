@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "runtime/server/compose/composition.hpp"
+#include "runtime/server/compose/findings.hpp"
 #include "runtime/server/compose/plan_order.hpp"
 #include "runtime/server/compose/plan_wires.hpp"
 #include "runtime/server/compose/retired_options.hpp"
@@ -104,9 +105,11 @@ plan make_plan(const config::deployment_file& file, const sdk::catalog& types,
     component.reactor = static_cast<std::size_t>(member.entry->reactor);
     if (member.type != nullptr) {
       findings found{file, errors, result.warnings};
+      auto entry = *member.entry;
+      for (auto& [level, problem] : remove_retired_options(entry, *member.type))
+        found.add(level, component, std::move(problem));
       component.options =
-          config::read_options(without_retired_options(*member.entry, component, found),
-                               *member.type, server_id{result.node_id}, errors);
+          config::read_options(entry, *member.type, server_id{result.node_id}, errors);
     }
     for (const auto& [wire, target] : member.wires) {
       component.wires[wire] = members[target].entry->name.text;

@@ -30,7 +30,8 @@ constexpr std::array retired_options{
                    .accepted = "[]",
                    .tolerated = "",
                    .reason = "one list now applies to all ports",
-                   .advice = "move the option to the section `node`"},
+                   .advice = "move the option to the section `node`, whose default is "
+                             "[troupe-backup]"},
 };
 
 /// Returns null if the option is not retired. A type may declare a retired name for itself.
@@ -50,24 +51,22 @@ bool is_written_as(const config::located_value& value, std::string_view text) {
 
 }  // namespace
 
-config::component_entry without_retired_options(config::component_entry entry,
-                                                const planned_component& component,
-                                                findings& found) {
+std::vector<retired_value> remove_retired_options(config::component_entry& entry,
+                                                  const sdk::component_type& type) {
+  std::vector<retired_value> found;
   std::erase_if(entry.options.entries, [&](const config::located_entry& written) {
     const auto& name = written.key.text;
-    const auto* const retired = find_retired_option(*component.type, name);
+    const auto* const retired = find_retired_option(type, name);
     if (retired == nullptr) return false;
     if (written.value.broken || is_written_as(written.value, retired->accepted)) return true;
     const auto level = is_written_as(written.value, retired->tolerated) ? sdk::severity::warning
                                                                         : sdk::severity::error;
-    found.add(level, component,
-              {name,
-               component.type->name + " no longer has the option " + name + ": " +
-                   std::string{retired->reason},
-               std::string{retired->advice}});
+    const auto message =
+        type.name + " no longer has the option " + name + ": " + std::string{retired->reason};
+    found.push_back({level, {name, message, std::string{retired->advice}}});
     return true;
   });
-  return entry;
+  return found;
 }
 
 }  // namespace troupe::compose

@@ -1,15 +1,22 @@
 /// The options that earlier releases had, and that their deployment files may still set.
 #pragma once
 
+#include <vector>
+
+#include <troupe/sdk/component_type.hpp>
+
 #include "runtime/base/config/deployment_file.hpp"
-#include "runtime/server/compose/findings.hpp"
 
 namespace troupe::compose {
 
-/// Returns `entry` without its retired options, and reports those whose value has no effect any
-/// more. `component` needs only its name and its type.
-config::component_entry without_retired_options(config::component_entry entry,
-                                                const planned_component& component,
-                                                findings& found);
+/// A retired option whose value has no effect any more.
+struct retired_value {
+  sdk::severity level;
+  sdk::option_problem problem;
+};
+
+/// Removes the retired options from `entry`, and returns those that the user must hear of.
+std::vector<retired_value> remove_retired_options(config::component_entry& entry,
+                                                  const sdk::component_type& type);
 
 }  // namespace troupe::compose

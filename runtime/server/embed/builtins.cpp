@@ -13,6 +13,7 @@
 #include "actors/storage/component.hpp"
 #include "actors/storage/core/log_format.hpp"
 #include "actors/tree/component.hpp"
+#include "runtime/server/embed/simulated_peers.hpp"
 
 namespace troupe {
 
@@ -33,6 +34,8 @@ void register_builtin_types(sdk::catalog& types) {
   types.add(http::gateway_type());
   types.add(audit::file_type());
 }
+
+sdk::component_type simulated_peer_type() { return peer::tcp_type(peer::network::simulated); }
 
 std::vector<std::string> preferred_builtin_types() { return {"storage.wal"}; }
 

@@ -141,11 +141,11 @@ struct gateway_rig final : troupe::test::caf_world, sdk::direct_streams {
   reactor::run_queue queue{system, [] {}};
   sent_messages sent;
   const caf::strong_actor_ptr recorder = sdk::spawn_pinned<message_recorder>(queue, sent);
-  const access_control access{sdk::option_values::defaults_of(access_options()), nullptr};
+  const access_control access{sdk::option_values::defaults_of(access_options()), nullptr, nullptr};
   traffic_meter traffic;
   std::array<sdk::counter, 6> answers;
   const std::shared_ptr<sdk::metrics> metrics = sdk::metrics::unseen();
-  api_context api{{{}, {}, 10, 64 << 10}, ports, *metrics};
+  api_context api{{{}, 10, 64 << 10}, ports, *metrics};
   gateway_context gateway{.ports = ports,
                           .access = access,
                           .traffic = traffic,
