@@ -57,6 +57,7 @@ class Grants(RecipeAccessCase):
         first, other = ({"name": name, "tasks": [{"name": "b"}]} for name in ("first", "owned"))
         calls: list[tuple[str, dict[str, Any], str]] = [
             ("define_job", {"job": first}, "jobs/first"),
+            ("check_job", {"job": other}, "jobs/owned"),
             ("delete_backlog", {"job": "owned", "all_tenants": True}, "jobs/owned"),
             ("control", {"action": "hand_over", "job": "owned"}, "jobs/owned"),
             ("define_job", {"job": other, "by_program": True}, "jobs/owned"),
@@ -66,9 +67,8 @@ class Grants(RecipeAccessCase):
             ("set_pool", {"limit": 9}, "jobs"), ("delete_pool", {}, "jobs"),
             ("set_pool", {"pool": "db", "limit": 1}, "pools/db"),
             ("delete_pool", {"pool": "db"}, "pools/db")]
-        for refused in (writer.call("tasks", "check_job", job=other),
-                        control(writer, "dismiss_held", job="owned")):
-            self.assertIn("lacks the permission admin", self.assert_denied(refused))
+        self.assertIn("lacks the permission admin",
+                      self.assert_denied(control(writer, "dismiss_held", job="owned")))
         for method, parameters, path in calls:
             with self.subTest(method=method, **parameters):
                 self.assertIn(f"user writer lacks the permission admin on {MOUNT}/{path}:",

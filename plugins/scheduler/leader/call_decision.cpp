@@ -43,6 +43,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
                     offered_step* offer, const waiter_sets& waiters) {
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
+  reply.needs_admin = plan.needs_admin;
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
   auto before = served.writes ? recall_results(tree, common, record, call, plan) : std::nullopt;
   if (!before) before = answered_before(tree, common.paths, asked);
@@ -50,7 +51,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     book with{tree, common, call.number};
     call_context in{with, call, plan};
     before = answer_identical_definition(in);
-    reply.is_identical_definition = before.has_value();
+    reply.needs_admin = !before;
   }
   if (before) {
     reply.bytes = std::move(*before);
@@ -93,6 +94,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
       }
     }
     reply.awaits = answer_awaits(with, with.seen.ended_runs, waiters);
+    reply.needs_admin = reply.needs_admin || in.needs_admin;
     reply.checks = std::move(in.checks);
     reply.seen = std::move(with.seen);
     reply.inbox = std::move(in.inbox);

@@ -26,7 +26,7 @@ struct call_reply {
   poll_answers polls = {};
   run_checks checks = {};
   await_answers awaits = {};
-  bool is_identical_definition = false;  ///< The call has needed only the grant `read`.
+  bool needs_admin = false;  ///< The call has required that grant, and so is audited.
 };
 
 using call_outcome = troupe::sdk::decided<call_reply>;

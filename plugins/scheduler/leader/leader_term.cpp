@@ -221,8 +221,7 @@ void leader_term::decide_call(const planned_call& planned) {
     }
     if (planned.offer && !end_offer(planned, outcome)) return;
     const auto number = planned.call.number;
-    if (planned.plan.defines_job &&
-        (outcome.value == nullptr || !outcome.value->is_identical_definition))
+    if (outcome.value == nullptr ? planned.plan.needs_admin : outcome.value->needs_admin)
       term_.actor.audit_as(number, planned.plan.object.path(term_.paths), true);
     if (outcome.value == nullptr) {
       if (auto plan = plan_with_fewer_runs(planned.plan, outcome))

@@ -71,6 +71,7 @@ struct call_context {
   inbox_news inbox = {};
   std::optional<batch_reply> assigned = {};  ///< The outcome of the offered step.
   run_checks checks = {};
+  bool needs_admin = false;  ///< The handler has required that grant, although the plan does not.
 
   /// Takes the step that the leader's loop would take next, if the call has the offer.
   void assign() {

@@ -102,6 +102,7 @@ void serve_check_job(call_context& in, calls::CheckJobParams::Reader params,
   if (is_new_definition(in.with, job)) {
     demand_right(in.with.tree(), in.with.paths(), in.call.who, right::to_administer,
                  in.plan.object);
+    in.needs_admin = true;
     require_privilege_for_commands(in, job);
   }
   std::vector<std::string> pending;
