@@ -40,9 +40,9 @@ const char* backup_denial(const acl& root, const role::backup::open& request) {
   if (!meets(root_requirement::all, root, request.caller))
     return "a backup needs all permissions on /, because it contains every znode";
   return "a backup bypasses ACLs, and you are neither an administrator nor a trusted local "
-         "client; add your identity to the option admins of gateway.http, or run "
-         "`troupe backup save` on the server's machine against a loopback address, as root, as "
-         "the server's user or as a user in node.local_admins";
+         "client; connect to a loopback address on the server's machine, as root, as the server's "
+         "user or as a user in node.local_admins, or log in as an administrator: a user with the "
+         "grant admin on /, or an identity in the option admins of gateway.http";
 }
 
 }  // namespace

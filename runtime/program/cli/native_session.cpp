@@ -130,8 +130,10 @@ public:
       throw not_serving(failure + ". It waits for " + awaited + advice, std::move(facts));
     }
     if (why.find("; ") != std::string::npos) throw not_connected(failure);  // It has advice.
-    throw not_connected(failure + ". Check that a server with `gateway.rpc` runs there, or name "
-                                  "another one with --server HOST:PORT or TROUPE_SERVER");
+    throw not_connected(failure + ". Check that a server with `gateway.rpc` runs there, and that "
+                                  "its option `listen` admits this host; by default it listens "
+                                  "only on loopback. Or name another server with --server "
+                                  "HOST:PORT or TROUPE_SERVER");
   }
   ~native_session() override { client_.close(); }
 

@@ -129,8 +129,8 @@ private:
     if (!is_open(plan_, component, port)) return;
     found_.add(severity::warning, component,
                {port.option, listens + ", which other hosts can use without authentication",
-                "listen on 127.0.0.1, or require client certificates, or set "
-                "require_authentication (for gateway.http: set admins there, and "
+                "listen on 127.0.0.1, or require client certificates, or create logins and then "
+                "set require_authentication (for gateway.http: set admins there, and "
                 "require_authentication on gateway.rpc)"});
   }
 
