@@ -131,9 +131,10 @@ TEST_CASE_METHOD(two_users, "logins: the mode on leaves only administrators", "[
   for (const auto action : {admin_action::inspect, admin_action::reload, admin_action::backup}) {
     for (const auto& listed : {std::vector<identity>{}, std::vector{ops}}) {
       const admin_policy rule{listed, before};
-      CHECK(rule.decide(action, caller_with(root)) == admin_access::granted);
-      CHECK(rule.decide(action, caller_with(certificate)) == admin_access::denied);
-      CHECK((rule.decide(action, caller_with(ops)) == admin_access::granted) == !listed.empty());
+      CHECK(rule.decide(action, caller_with(root), true) == admin_access::granted);
+      CHECK(rule.decide(action, caller_with(certificate), true) == admin_access::denied);
+      CHECK((rule.decide(action, caller_with(ops), true) == admin_access::granted) ==
+            !listed.empty());
     }
   }
 }
