@@ -221,7 +221,7 @@ class Backup(BackupCase):
         self.assertEqual(self.snapshot(headers=as_boss).status, 200)
         self.assertEqual(self.snapshot(headers={"Authorization": "digest boss:x"}).status, 403)
         server.stop()
-        self.serve()
+        self.serve({"http.commands_for_any_host": "true"})
         self.assertEqual(self.snapshot(headers={"Host": "example.org"}).status, 401)
 
     def test_a_secure_server_gives_admins_an_encrypted_backup_and_audits_it(self):

@@ -473,9 +473,9 @@ def example_barrier():
     group = calls_on("meetings", group="alpha")
     yield Story("the example plugin", [
         (WRITE,      group("join", member=SECRET)),
-        (WRITE,      group("meet", member="two", size=3)),
+        (READ_WRITE, group("meet", member="two", size=3)),
     ], [
-        (WRITE,      group("meet", member="three", size=3)),
+        (READ_WRITE, group("meet", member="three", size=3)),
         (WRITE,      group("cancel", delay_ms=600_000)),
     ])
 
