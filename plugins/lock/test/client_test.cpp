@@ -86,7 +86,8 @@ struct client_world {
 
   std::string page_at(std::uint32_t member, const std::string& url) {
     auto stream = wait(ensemble.world().network().connect("client", host_of(member), 2180));
-    const std::string request = "GET " + url + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
+    const std::string request =
+        "GET " + url + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     wait(stream->write(request.data(), request.size()).then([] { return true; }));
     return wait(stream->readAllText()).cStr();
   }
@@ -337,7 +338,7 @@ TEST_CASE("the number of permits is set by who may write it", "[simulation]") {
   w.close(path, troupe::permission_create);
   CHECK(is_no_auth(w.wait(w.locks->resize(path, 1))));
   CHECK(is_no_auth(w.wait(w.locks->acquire_permits(path, 1, 1, {0ms})).why));
-  w.close(path, troupe::permission_create | troupe::permission_write);
+  w.close(path, troupe::permission_read | troupe::permission_create | troupe::permission_write);
   REQUIRE(w.wait(w.locks->resize(path, 1)).ok());
   auto first = w.granted(w.permit("one"));
   auto waits = w.permit("two");

@@ -99,7 +99,7 @@ TEST_CASE("the contract fails each omission") {
   const auto [omitted, expected] = GENERATE(table<omission, std::string>({
       {omission::require_in_method, "denied caller: send: a caller without permissions gets"},
       {omission::require_in_message, "messages: on_message: a message to `a` from a sender"},
-      {omission::room_for_item, "growth: send: each call with a new `target` adds znodes"},
+      {omission::room_for_item, "growth: send: each repetition adds znodes to the full mount"},
       {omission::room_for_box, "growth: cancel: each call with a new `timer` adds znodes"},
       {omission::room_in_message, "messages: on_message: each message to `a` adds znodes"},
       {omission::sender, "sender: (all): a message to /queues has no sender"},

@@ -94,7 +94,7 @@ TEST_CASE("the flags of the running JVM replace those of the files") {
   host.options.process = {{"java", "@flags", "-Dzookeeper.superUser.1=b c"}, variables, "/cwd"};
   CHECK_THAT(host.translate(standalone_cfg),
              Contains("snapshot_transactions: 22") && Contains("\"sasl:ann\", \"sasl:b c\"") &&
-                 Contains("in /z/java.env is not applied") && !Contains("enforce_quota") &&
+                 Contains("in /z/java.env is not applied") && Contains("enforce_quota: false") &&
                  !Contains("extended_types"));
 
   variables["_JAVA_OPTIONS"] = "-Dzookeeper.snapCount=33";

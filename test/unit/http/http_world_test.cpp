@@ -98,7 +98,8 @@ struct http_world {
   }
   /// The answer to GET `path`, on a connection of its own.
   std::string get(const std::string& path) {
-    const auto one = send("GET " + path + " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+    const auto one =
+        send("GET " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
     sim.run_until([&] { return complete(one->received); }, 20s);
     return one->received;
   }

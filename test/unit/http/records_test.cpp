@@ -9,6 +9,7 @@
 #include <troupe/testing/sim_disk.hpp>
 #include <troupe/testing/sim_time.hpp>
 
+#include "actors/gateway/http/component.hpp"
 #include "actors/gateway/http/connection/http_connection.hpp"
 #include "runtime/server/reactor/loop_timers.hpp"
 #include "runtime/server/reactor/run_queue.hpp"
@@ -141,7 +142,8 @@ struct gateway_rig final : troupe::test::caf_world, sdk::direct_streams {
   reactor::run_queue queue{system, [] {}};
   sent_messages sent;
   const caf::strong_actor_ptr recorder = sdk::spawn_pinned<message_recorder>(queue, sent);
-  const access_control access{sdk::option_values::defaults_of(access_options()), nullptr, nullptr};
+  const access_control access{sdk::option_values::defaults_of(gateway_type().options), nullptr,
+                              nullptr};
   traffic_meter traffic;
   std::array<sdk::counter, 6> answers;
   const std::shared_ptr<sdk::metrics> metrics = sdk::metrics::unseen();

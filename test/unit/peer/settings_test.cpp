@@ -42,12 +42,14 @@ TEST_CASE("peer options: what is right is taken") {
 TEST_CASE("peer options: a port beyond loopback needs a secret, mutual TLS or trusted_network") {
   const std::string local = "    members: { 1: \"localhost:1\", 2: \"[::1]:2\" }\n";
   CHECK(said(local) == "");
-  const auto all_ways =
-      Contains("secret_file") && Contains("mutual TLS") && Contains("trusted_network: true");
-  CHECK_THAT(said(three), Contains("file:6:14") && Contains("a:2888 is beyond") && all_ways);
-  CHECK_THAT(said(three + "    listen: \"127.0.0.1:2888\"\n"), all_ways);
-  CHECK_THAT(said(three + "    trusted_network: false\n"), all_ways);
-  CHECK_THAT(said(local + "    listen: \"0.0.0.0:2\"\n"), Contains("file:7:13") && all_ways);
+  const auto check_refusal = [](const std::string& options, const std::string& part) {
+    CHECK_THAT(said(options), Contains(part) && Contains("secret_file") && Contains("mutual TLS") &&
+                                  Contains("trusted_network: true"));
+  };
+  check_refusal(three, "file:6:14");
+  check_refusal(three + "    listen: \"127.0.0.1:2888\"\n", "a:2888 is beyond");
+  check_refusal(three + "    trusted_network: false\n", "a:2888 is beyond");
+  check_refusal(local + "    listen: \"0.0.0.0:2\"\n", "file:7:13");
 }
 
 TEST_CASE("peer options: what is wrong is said with its place and what to do") {
