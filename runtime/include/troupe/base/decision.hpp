@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/base/retry.hpp>
 
@@ -142,7 +143,7 @@ public:
     return deadline + clock_offset(next_zxid());
   }
 
-  /// The ensemble's feature level. A view that wraps another one must forward it.
+  /// The ensemble's feature level, at least `min_level`. A wrapping view must forward it.
   [[nodiscard]] virtual level_status levels() { return {program_level}; }
   /// Whether the decision may store what only programs of `level` or higher understand.
   [[nodiscard]] bool has_level(feature_level level) { return levels().level >= level; }
@@ -241,12 +242,6 @@ public:
   [[nodiscard]] virtual room_access* room() noexcept { return nullptr; }
   /// The retry store. Null on a tree for tests.
   [[nodiscard]] virtual retry_access* retries() noexcept { return nullptr; }
-  /// A wrapper that forwards only `retries`, as in release 0.3.0, reports at most that level.
-  [[nodiscard]] level_status levels() override {
-    const auto* const store = retries();
-    if (store == nullptr) return {program_level};
-    return {store->has_older_members() ? feature_level::v0_2 : feature_level::v0_3};
-  }
 
   static constexpr std::size_t most_bytes = 4 << 20;
 };

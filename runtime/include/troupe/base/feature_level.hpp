@@ -26,9 +26,11 @@ enum class feature_level : std::uint8_t {
 
 /// The level of this program.
 inline constexpr feature_level program_level = feature_level::v0_9;
+/// The lowest level at which this program writes. It reads the data of all lower levels.
+inline constexpr feature_level min_level = feature_level::v0_8;
 
 /// The reason for which a member offers less than `program_level`.
-enum class level_limit : std::uint8_t { none, older_release, max_level, allow_downgrade };
+enum class level_limit : std::uint8_t { none, older_release, max_level };
 
 /// A level, and the members that keep it from being higher.
 struct level_status {
@@ -39,10 +41,8 @@ struct level_status {
   bool operator==(const level_status&) const = default;
 };
 
-/// Returns the level's number, such as "4".
+/// Returns the level's number, such as "9".
 [[nodiscard]] std::string to_string(feature_level level);
-/// Returns the first release of the level, such as "0.4.0".
-[[nodiscard]] std::string first_release_of(feature_level level);
 /// Names the member that holds the level back, and says what to do. Empty if no member does.
 [[nodiscard]] std::string level_obstacle(const level_status& status);
 /// Returns the error text for `feature`, which needs a higher level than that of `status`.

@@ -107,7 +107,7 @@ struct guard_op {
   std::string path;
   zxid token;
   /// `token` must be the czxid of the znode itself, also below a lock's mount; else `no_node` or
-  /// `bad_version`. The native protocol and leaders before release 0.3.0 ignore this flag.
+  /// `bad_version`. The native protocol ignores this flag.
   bool checks_creation = false;
 };
 struct script_step;
@@ -171,12 +171,12 @@ struct revert_step {
 /// makes the leader track the changes at and below `path` for this session; batches need that. It
 /// has one result.
 struct revert_op {
-  /// `write_result::number` of a refusal that the error code alone does not explain.
+  /// `write_result::number` of a refusal that the error code alone does not explain. The numbers
+  /// travel between members, and 2 is retired.
   enum class refusal : std::uint8_t {
-    not_admin = 1,    ///< `no_auth`
-    older_members,    ///< `unimplemented`
-    subtree_changed,  ///< `fenced`; the result has the znode's path.
-    not_tracked,      ///< `fenced`: the leader is another one, or has refused an earlier batch.
+    not_admin = 1,        ///< `no_auth`
+    subtree_changed = 3,  ///< `fenced`; the result has the znode's path.
+    not_tracked = 4,      ///< `fenced`: the leader is another one, or has refused an earlier batch.
   };
   /// No step may be in these subtrees, or in a mount.
   static constexpr std::string_view reserved[] = {"/zookeeper", "/troupe"};
@@ -201,8 +201,7 @@ enum class access_mode : std::uint8_t {
 /// It has one result, whose `path` is the JSON of a query (docs/internals/native-protocol.md), or
 /// the reason for an error: `no_auth`, `no_node` (no such user, role, token or grant),
 /// `node_exists` (another user has the identity), `not_empty` (a user has the role),
-/// `bad_arguments`, `limit_exceeded` or
-/// `unimplemented` (a member runs an older release).
+/// `bad_arguments` or `limit_exceeded`.
 struct access_op {
   /// Each comment names the fields that the action reads.
   enum class action : std::uint8_t {
@@ -240,9 +239,6 @@ struct access_op {
     /// (docs/operate/quotas.md).
     list_quotas,
   };
-
-  /// A leader of an older release sees only a check of this invalid path, and refuses it.
-  static constexpr std::string_view unsupported = "access control needs release 0.3.0";
 
   action what = action::status;
   std::string user = {};

@@ -36,18 +36,6 @@ struct retry_record {
   blob reply = {};  ///< Null for a write to the tree, whose results each member computes.
 };
 
-/// Whether the members of an ensemble have the retry store, which releases before 0.3.0 lack.
-/// `feature_level` replaces it; it stays for components that were written for release 0.3.0.
-enum class member_support : std::uint8_t { unknown, all, not_all };
-
-/// The leader's report on retry records that releases before 0.3.0 cannot read. It stays for
-/// components that were written for release 0.3.0.
-enum class older_releases : std::uint8_t {
-  unchanged,
-  excluded,  ///< A new transaction has such a record.
-  admitted,  ///< All such records have expired, and the leader writes no more.
-};
-
 /// The retry store as a decision sees it, with the records of the transactions in flight.
 class retry_access {
 public:
@@ -55,8 +43,6 @@ public:
   [[nodiscard]] virtual std::optional<retry_record> find(const retry_key& key) = 0;
   /// Stores the record if the decision commits. The server extends its lifetime by `retry_window`.
   virtual void add(retry_record record) = 0;
-  /// Whether the feature level is below 3, so that a member without this store may lead.
-  [[nodiscard]] virtual bool has_older_members() const = 0;
 
 protected:
   ~retry_access() = default;

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/base/retry.hpp>
 
@@ -105,10 +106,9 @@ struct txn {
   std::uint64_t request_id = 0;  ///< of native clients, for retries; zero otherwise
   txn_kind kind = txn_kind::create;
   std::vector<txn_change> changes;
-  member_support support = member_support::unknown;  ///< Unused; `level` replaces it.
-  feature_level level = feature_level::none;         ///< The ensemble's new level, if it changes.
-  milliseconds clock_step{0};  ///< A step of calendar time, which `time` includes. Needs level 4.
-  /// The caller's `shown_user`; at the end of a session, the session's user. Needs level 4.
+  feature_level level = feature_level::none;  ///< The ensemble's new level, if it changes.
+  milliseconds clock_step{0};                 ///< A step of calendar time, which `time` includes.
+  /// The caller's `shown_user`; at the end of a session, the session's user.
   std::string user = {};
   bool needs_admin = false;  ///< For the origin's audit log: a guard has required that grant.
 };

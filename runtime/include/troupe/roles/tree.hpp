@@ -42,9 +42,8 @@ struct prepared {
   bool unasked = false;  ///< the reaper's, not the answer to a `prepare`
   bool lingers = false;  ///< nobody waits for any of it: see `decision_tree::let_linger`
   std::vector<proposal> proposals;
-  troupe::older_releases older_releases = older_releases::unchanged;  ///< See `required_level`.
-  /// The lowest level of a program that may get the history with these proposals. `none`: the
-  /// proposals need nothing. A value below 3 says that the whole history needs no more than that.
+  /// The lowest level of a program that may get the history with these proposals. It never falls,
+  /// and is at least `min_level` if a proposal is a transaction. `none`: no level is required.
   feature_level required_level = feature_level::none;
 };
 /// To the broadcast: the piece given by `load` is in the tree. `failure` is empty, or says what is
@@ -272,7 +271,6 @@ struct prepare {
   std::vector<request> requests;
   /// For each `member_request`: its index, ascending, and what the broadcast has decided.
   std::vector<std::pair<std::size_t, member_ruling>> rulings = {};
-  member_support support = member_support::all;  ///< Counts only if `offer` has no level.
   level_status offer = {};  ///< The lowest level that a connected member offers.
 };
 
