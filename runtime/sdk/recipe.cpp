@@ -133,10 +133,6 @@ timer recipe_actor::after(nanoseconds delay, std::function<void()> callback) {
   return driver_->after(delay, std::move(callback));
 }
 
-void recipe_actor::watch_whole_tree(bool wanted) {
-  watch_subtrees(wanted ? std::set<std::string>{"/"} : std::set<std::string>{});
-}
-
 void recipe_actor::watch_subtrees(std::set<std::string> paths) {
   driver_->lead().watch_subtrees(std::move(paths));
 }

@@ -1,8 +1,6 @@
 #include <troupe/commands/process_tree.hpp>
 
 #include <cerrno>
-#include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include "runtime/program/commands/keeper.hpp"
@@ -35,24 +33,6 @@ std::optional<process_tree_event> process_tree::next_event() const {
 int process_tree::wait() {
   const auto pid = std::exchange(keeper_, -1);
   return pool_ != nullptr ? pool_->wait(pid) : code_of(pid);
-}
-
-signal_relay::signal_relay(const process_tree& command, const ending_signals& signals, int delay_ms)
-    : command_(command), destroyed_(or_throw(::eventfd(0, EFD_CLOEXEC), "eventfd")),
-      thread_([this, signal = signals.told(), delay_ms] {
-        std::array watched{pollfd{destroyed_.get(), POLLIN, 0}, pollfd{signal, POLLIN, 0}};
-        while (::poll(watched.data(), watched.size(), -1) < 0 && errno == EINTR) {
-        }
-        if (::poll(watched.data(), 1, delay_ms) <= 0) terminate();
-      }) {}
-
-signal_relay::~signal_relay() {
-  ::eventfd_write(destroyed_.get(), 1);
-  thread_.join();
-}
-
-void signal_relay::terminate() {
-  if (!terminated_.exchange(true)) command_.terminate();
 }
 
 }  // namespace troupe::cli

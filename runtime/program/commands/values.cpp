@@ -83,8 +83,8 @@ void check_value_size(std::size_t bytes, const std::string& subject) {
 /// Sends the lines of one input in order, and knows how far it got.
 class line_sender {
 public:
-  line_sender(std::string input_name, std::size_t max_lines, const batch_sender& send)
-      : input_name_(std::move(input_name)), max_lines_(max_lines), send_(send) {}
+  line_sender(std::string input_name, const batch_sender& send)
+      : input_name_(std::move(input_name)), send_(send) {}
 
   void send(std::span<const input_message> lines) {
     while (!lines.empty()) {
@@ -115,7 +115,7 @@ private:
 
   [[nodiscard]] std::size_t batch_size(std::span<const input_message> lines) const {
     std::size_t count = 1;
-    for (auto bytes = lines.front().data.size(); count < std::min(lines.size(), max_lines_);
+    for (auto bytes = lines.front().data.size(); count < std::min(lines.size(), max_batch_lines);
          ++count) {
       bytes += lines[count].data.size();
       if (bytes > max_batch_bytes) break;
@@ -152,36 +152,10 @@ private:
   }
 
   const std::string input_name_;
-  const std::size_t max_lines_;
   const batch_sender& send_;
   std::size_t sent_ = 0;
   std::size_t in_doubt_ = 0;  ///< The lines after `sent_` that are in a call without an answer.
 };
-
-void send_input(const value_source& source, std::ostream& err, std::size_t max_lines,
-                const batch_sender& send) {
-  if (!source.has_lines) {
-    const input_message value{read_value(source, err), 0};
-    return send({&value, 1});
-  }
-  if (source.argument)
-    throw usage_error{"--lines reads stdin or a file; write --file before the file's name"};
-  value_input input{source, err};
-  line_splitter lines;
-  line_sender sender{input.name(), max_lines, send};
-  try {
-    for (auto chunk = input.read_chunk(); !chunk.empty(); chunk = input.read_chunk()) {
-      sender.send(lines.feed(chunk));
-      check_value_size(lines.partial_bytes(), "a line of " + input.name());
-    }
-    sender.send(lines.finish());
-  } catch (...) {
-    sender.report_stop(err);
-    throw;
-  }
-  if (sender.sent() == 0)
-    err << "troupe: warning: " << input.name() << " is empty, so nothing was sent\n";
-}
 
 }  // namespace
 
@@ -219,14 +193,28 @@ std::string read_optional_value(const value_source& source, std::ostream& err) {
   return source.is_given() ? read_value(source, err) : "";
 }
 
-void send_messages(const value_source& source, std::ostream& err, const message_sender& send) {
-  send_input(source, err, 1, [&](std::span<const input_message> batch) {
-    send(batch.front().data, batch.front().line);
-  });
-}
-
 void send_batches(const value_source& source, std::ostream& err, const batch_sender& send) {
-  send_input(source, err, max_batch_lines, send);
+  if (!source.has_lines) {
+    const input_message value{read_value(source, err), 0};
+    return send({&value, 1});
+  }
+  if (source.argument)
+    throw usage_error{"--lines reads stdin or a file; write --file before the file's name"};
+  value_input input{source, err};
+  line_splitter lines;
+  line_sender sender{input.name(), send};
+  try {
+    for (auto chunk = input.read_chunk(); !chunk.empty(); chunk = input.read_chunk()) {
+      sender.send(lines.feed(chunk));
+      check_value_size(lines.partial_bytes(), "a line of " + input.name());
+    }
+    sender.send(lines.finish());
+  } catch (...) {
+    sender.report_stop(err);
+    throw;
+  }
+  if (sender.sent() == 0)
+    err << "troupe: warning: " << input.name() << " is empty, so nothing was sent\n";
 }
 
 std::string id_of_line(const std::string& id, std::size_t line) {

@@ -279,6 +279,4 @@ void call_record::remember(const blob& results, std::span<const txn::payload> pa
                pack_results(results, find_copies(tree_, results, payloads), grants)});
 }
 
-bool call_record::has_older_members() const { return !has_level(feature_level::v0_3); }
-
 }  // namespace troupe::sdk

@@ -16,7 +16,7 @@ constexpr std::size_t max_acknowledged = 1024;
 
 std::optional<fault_notice> describe_running_handler(fault_outcome outcome) {
   const auto* const slot = faults::own_slot();
-  const auto* const scope = slot != nullptr ? faults::handler_around(slot->innermost) : nullptr;
+  const auto* const scope = slot != nullptr ? slot->innermost.load() : nullptr;
   if (scope == nullptr) return std::nullopt;
   return faults::copy_of(faults::view_of(scope->handler(), outcome));
 }

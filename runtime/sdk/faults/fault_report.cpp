@@ -49,7 +49,7 @@ void add_handler(raw_event& event, const handler_scope& handler, const notice_vi
 
 bool runs_in_decision(const handler_scope& handler) noexcept {
   const auto* outermost = &handler;
-  while (const auto* outer = handler_around(outermost->outer()))
+  while (const auto* outer = outermost->outer())
     outermost = outer;
   return outermost->handler().kind == handler_kind::decision;
 }

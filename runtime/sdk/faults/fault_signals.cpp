@@ -48,7 +48,7 @@ void on_fatal_signal(int number, siginfo_t* info, void* context) {
   const int saved_errno = errno;
   const auto& fault = *std::ranges::find(fatal_signals, number, &fatal_signal::number);
   auto* const slot = own_slot();
-  const auto* const handler = slot != nullptr ? handler_around(slot->innermost) : nullptr;
+  const auto* const handler = slot != nullptr ? slot->innermost.load() : nullptr;
   const bool has_hung = slot != nullptr && slot == hung_thread;
   const bool has_crashed = !has_hung && handler != nullptr && is_own_fault(*info);
   if (has_crashed) {

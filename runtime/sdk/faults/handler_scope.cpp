@@ -63,12 +63,6 @@ const handler_scope* innermost_scope() noexcept {
 thread_slot* faults::first_slot() noexcept { return all_slots; }
 thread_slot* faults::own_slot() noexcept { return slot_of_thread; }
 
-const handler_scope* faults::handler_around(const handler_scope* scope) noexcept {
-  while (scope != nullptr && scope->handler().owner->on_hang)
-    scope = scope->outer();
-  return scope;
-}
-
 handler_scope::handler_scope(const handler_owner& owner, handler_kind kind, std::string_view name,
                              const call_identity& call) noexcept
     : outer_(innermost_scope()), handler_{&owner, kind, name, {}, call} {
@@ -79,16 +73,14 @@ handler_scope::handler_scope(const handler_owner& owner, handler_kind kind, std:
 handler_scope::handler_scope(handler_kind kind, std::string_view name,
                              std::string_view timer) noexcept
     : outer_(innermost_scope()) {
-  const auto* const whole = faults::handler_around(outer_);
-  if (whole == nullptr) return;
-  handler_ = {whole->handler_.owner, kind, name, timer, whole->handler_.call};
+  if (outer_ == nullptr) return;
+  handler_ = {outer_->handler_.owner, kind, name, timer, outer_->handler_.call};
   enter();
 }
 
 handler_scope::handler_scope(const call_identity& call) noexcept : outer_(innermost_scope()) {
-  const auto* const whole = faults::handler_around(outer_);
-  if (whole == nullptr) return;
-  handler_ = whole->handler_;
+  if (outer_ == nullptr) return;
+  handler_ = outer_->handler_;
   handler_.call = call;
   enter();
 }

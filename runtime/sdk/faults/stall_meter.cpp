@@ -36,11 +36,11 @@ std::optional<std::size_t> stall_meter::marked() const noexcept {
   return std::nullopt;
 }
 
-std::optional<std::size_t> stall_meter::take_hang(std::size_t depth, nanoseconds limit) noexcept {
-  auto& scope = scopes_[depth];
+std::optional<std::size_t> stall_meter::take_hang(nanoseconds limit) noexcept {
+  auto& scope = scopes_.front();
   if (limit <= nanoseconds{0} || scope.busy < limit || std::exchange(scope.hang_reported, true))
     return std::nullopt;
-  return culprit(depth, &scope_times::busy);
+  return culprit(0, &scope_times::busy);
 }
 
 std::size_t stall_meter::culprit(std::size_t depth,

@@ -34,9 +34,9 @@ public:
   [[nodiscard]] bool is_busy(std::size_t depth, nanoseconds limit) const noexcept {
     return scopes_[depth].busy >= 2 * limit;
   }
-  /// Returns the depth of the handler to blame if the scope at `depth` has been busy for `limit`,
+  /// Returns the depth of the handler to blame if the outermost scope has been busy for `limit`,
   /// once for each scope. A limit of zero is never reached.
-  [[nodiscard]] std::optional<std::size_t> take_hang(std::size_t depth, nanoseconds limit) noexcept;
+  [[nodiscard]] std::optional<std::size_t> take_hang(nanoseconds limit) noexcept;
 
 private:
   struct scope_times {

@@ -52,7 +52,4 @@ private:
   const handler_scope* innermost_;
 };
 
-/// Returns `scope` or the nearest scope around it that is not an `sdk::watchdog`'s, or null.
-const handler_scope* handler_around(const handler_scope* scope) noexcept;
-
 }  // namespace troupe::sdk::faults

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <mutex>
-#include <string>
 #include <utility>
 
 #include <troupe/sdk/component_context.hpp>
@@ -126,7 +125,7 @@ void watchdog_thread::check_stall(thread_slot& slot, watched_thread& watched, sc
   current.next_period = std::min(current.next_period, limit / samples_per_limit);
   const auto depth = watched.meter.stalled(limit);
   if (!depth) return repeat_notice(slot, watched, scopes, limit);
-  const auto& handler = *handler_around(scopes[*depth]);
+  const auto& handler = *scopes[*depth];
   if (handler.handler().owner->board) {
     const auto id = report_stall(slot, handler, stall_sender_, stall_warning_);
     if (!id) return;
@@ -146,7 +145,7 @@ void watchdog_thread::repeat_notice(thread_slot& slot, watched_thread& watched, 
   const auto now = std::chrono::steady_clock::now();
   const bool busy = sent.busy || watched.meter.is_busy(*depth, limit);
   if (busy == sent.busy && now - sent.at < repeat_period) return;
-  const auto& handler = *handler_around(scopes[*depth]);
+  const auto& handler = *scopes[*depth];
   if (handler.handler().owner->board &&
       repeat_stall(slot, handler, sent.id, busy ? busy_cause : stall_cause, stall_sender_))
     sent = {sent.id, now, busy};
@@ -154,22 +153,13 @@ void watchdog_thread::repeat_notice(thread_slot& slot, watched_thread& watched, 
 
 void watchdog_thread::check_hang(thread_slot& slot, stall_meter& meter, scope_stack scopes,
                                  sample& current) {
-  for (std::size_t depth = 0; depth < scopes.size(); ++depth) {
-    const auto& scope = scopes[depth]->handler();
-    const auto& owner = *scope.owner;
-    const bool has_limit = owner.on_hang || handler_around(scopes[depth]->outer()) == nullptr;
-    if (!has_limit || owner.limit <= nanoseconds{0}) continue;
-    current.next_period = std::min(current.next_period, owner.limit / samples_per_limit);
-    const auto culprit = meter.take_hang(depth, owner.limit);
-    if (!culprit) continue;
-    if (owner.on_hang) {
-      owner.on_hang(std::string{scope.name});
-      continue;
-    }
-    report_fatal_fault(slot, *handler_around(scopes[*culprit]), fault_outcome::hung, "watchdog",
-                       last_sender_);
-    abort_hung_thread(slot);
-  }
+  const auto limit = scopes.front()->handler().owner->limit;
+  if (limit <= nanoseconds{0}) return;
+  current.next_period = std::min(current.next_period, limit / samples_per_limit);
+  const auto culprit = meter.take_hang(limit);
+  if (!culprit) return;
+  report_fatal_fault(slot, *scopes[*culprit], fault_outcome::hung, "watchdog", last_sender_);
+  abort_hung_thread(slot);
 }
 
 }  // namespace troupe::sdk::faults

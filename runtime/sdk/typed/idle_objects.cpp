@@ -9,16 +9,6 @@
 namespace troupe::sdk {
 namespace {
 
-option_spec keep_idle_spec(const std::string& object, const std::string& more_help) {
-  return option_spec::duration(
-             "keep_idle", "Removes " + object +
-                              " this long after its last use, which ends the watches and waits "
-                              "of ZooKeeper clients on it. 0s keeps it for ever." +
-                              more_help)
-      .must_agree()
-      .between(std::chrono::seconds{0}, std::chrono::hours{8760});
-}
-
 znode expired_znode(txn& in) { return in.private_root(false) / private_znodes::expired; }
 
 blob stored_expired_names(txn& in) {
@@ -39,7 +29,7 @@ bool idle_clock::begin_pass(txn& in) {
   for (; !readings_.empty() && now - readings_.front().first >= period_; readings_.pop_front())
     horizon_ = std::max(horizon_, readings_.front().second);
   if (readings_.empty() || readings_.back().second != in.id()) readings_.emplace_back(now, in.id());
-  return !is_new_term && in.has_level(feature_level::v0_5);
+  return !is_new_term;
 }
 
 bool idle_clock::is_idle(txn& in, const znode& node) {
@@ -52,7 +42,13 @@ bool idle_clock::is_idle(txn& in, const znode& node) {
 }
 
 option_spec idle_policy_option(const std::string& object, milliseconds min_idle) {
-  auto spec = keep_idle_spec(object, " Without this option, it stays until room is short.")
+  auto spec = option_spec::duration("keep_idle",
+                                    "Removes " + object +
+                                        " this long after its last use, which ends the watches and "
+                                        "waits of ZooKeeper clients on it. 0s keeps it for ever. "
+                                        "Without this option, it stays until room is short.")
+                  .must_agree()
+                  .between(std::chrono::seconds{0}, std::chrono::hours{8760})
                   .not_required()
                   .for_example("1h");
   spec.former_default = std::chrono::nanoseconds{min_idle};
@@ -62,10 +58,6 @@ option_spec idle_policy_option(const std::string& object, milliseconds min_idle)
 idle_policy idle_policy_of(const option_values& options, milliseconds min_idle) {
   if (!options.has("keep_idle")) return {min_idle};
   return {.period = options.milliseconds("keep_idle"), .is_timed = true};
-}
-
-option_spec keep_idle_option(const std::string& object, milliseconds by_default) {
-  return keep_idle_spec(object, {}).by_default(by_default);
 }
 
 bool has_own_acl(txn& in, const znode& node) {
@@ -80,8 +72,8 @@ bool has_own_quota(txn& in, const znode& node) {
 
 bool may_expire(txn& in, const znode& object, idle_clock& idle) {
   const auto found = in.find(object);
-  return found && found->kind == node_kind::persistent && in.has_level(feature_level::v0_5) &&
-         idle.is_idle(in, object) && !has_own_acl(in, object) && !has_own_quota(in, object);
+  return found && found->kind == node_kind::persistent && idle.is_idle(in, object) &&
+         !has_own_acl(in, object) && !has_own_quota(in, object);
 }
 
 reclaimable measure_object(txn& in, std::vector<znode> subtrees) {

@@ -13,8 +13,6 @@ namespace {
 
 /// Its key is the number of the generation to remove, or empty for all of them.
 constexpr const char* forget_batch = "sdk.forget_calls";
-/// The size of a stored call without its results.
-constexpr std::uint64_t bytes_per_call = 256;
 /// Longer than the retries of a call with the longest wait.
 constexpr milliseconds removal_delay = std::chrono::minutes{10};
 
@@ -27,15 +25,12 @@ znode results_znode(txn& in, std::uint64_t generation, std::uint64_t request_id)
          (std::to_string(in.session().value) + "-" + std::to_string(request_id));
 }
 
-struct generation_info {
-  std::uint64_t number = 0, bytes = 0;
-};
-
-std::optional<generation_info> newest_generation(txn& in) {
+/// The data of the znode `calls` begins with that number.
+std::optional<std::uint64_t> newest_generation(txn& in) {
   const auto found = in.find(calls_znode(in));
   if (!found) return std::nullopt;
-  generation_info newest;
-  internal::text_input{std::string{found->data.view()}} >> newest.number >> newest.bytes;
+  std::uint64_t newest = 0;
+  internal::text_input{std::string{found->data.view()}} >> newest;
   return newest;
 }
 
@@ -47,7 +42,7 @@ public:
 private:
   static void check(txn& in) {
     const auto found = in.find(calls_znode(in));
-    if (found && !in.has_older_members() &&
+    if (found &&
         in.elapsed() - in.elapsed_at(found->stat.mzxid, {found->stat.mtime_ms}) >= removal_delay)
       in.start_batch(forget_batch, {});
   }
@@ -67,24 +62,10 @@ private:
 std::optional<blob> recall(txn& in, std::uint64_t request_id) {
   const auto newest = request_id == 0 ? std::nullopt : newest_generation(in);
   if (!newest) return std::nullopt;
-  auto found = in.find(results_znode(in, newest->number, request_id));
-  if (!found && newest->number > 0)
-    found = in.find(results_znode(in, newest->number - 1, request_id));
+  auto found = in.find(results_znode(in, *newest, request_id));
+  if (!found && *newest > 0) found = in.find(results_znode(in, *newest - 1, request_id));
   if (!found) return std::nullopt;
   return found->data;
-}
-
-void remember(txn& in, std::uint64_t request_id, const blob& results,
-              std::uint64_t generation_bytes) {
-  if (request_id == 0 || !in.has_older_members()) return;
-  auto newest = newest_generation(in).value_or(generation_info{});
-  if (newest.bytes >= generation_bytes) {
-    if (newest.number > 0) in.start_batch(forget_batch, std::to_string(newest.number - 1));
-    newest = {newest.number + 1, 0};
-  }
-  newest.bytes += bytes_per_call + results.size();
-  in.put(calls_znode(in), std::to_string(newest.number) + " " + std::to_string(newest.bytes));
-  in.put(results_znode(in, newest.number, request_id), results.view());
 }
 
 void define(recipe& defined) {

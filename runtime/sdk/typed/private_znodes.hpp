@@ -6,8 +6,8 @@
 
 namespace troupe::sdk::typed {
 
-/// The timer that ends the lifetime of a remembered key. Its key is the znode's name, from feature
-/// level 4 on after the call's object and a slash.
+/// The timer that ends the lifetime of a remembered key. Its key is the call's object, a slash and
+/// the znode's name. An old timer has only the name.
 inline constexpr const char* forget_key_timer = "sdk.forget_key";
 
 inline znode remembered_keys(txn& in) { return in.private_root(false) / private_znodes::keys; }

@@ -37,9 +37,9 @@ std::optional<tree_follower::position> tree_follower::read_cursor(txn& in) {
   return stored;
 }
 
-tree_follower::subscription tree_follower::read_subscription(txn& in) {
+zxid tree_follower::read_subscription(txn& in) {
   const auto found = in.find(tree_subscription(in));
-  return {found ? found->stat.mzxid : zxid{}, in.has_older_members()};
+  return found ? found->stat.mzxid : zxid{};
 }
 
 std::size_t tree_follower::position::passed(const std::vector<change>& changes) const {
@@ -123,8 +123,7 @@ void tree_follower::note_losses(const role::tree::changes& answer) {
 
 void tree_follower::next() {
   busy_ = true;
-  const bool may_filter = !subscription_.has_older_members && !position_.is_count_only();
-  if (std::exchange(must_load_, false) || (reads_all_ && may_filter)) return load();
+  if (std::exchange(must_load_, false) || (reads_all_ && !position_.is_count_only())) return load();
   if (stored_ && std::exchange(must_store_, false) && position_ != *stored_)
     return advance(step::checkpoint, [to = position_](txn&) { return to; });
   while (!pages_.empty()) {
@@ -149,7 +148,7 @@ void tree_follower::tick() {
 void tree_follower::load() {
   struct stored_state {
     std::optional<position> cursor;
-    subscription version;
+    zxid subscription;
     paths subtrees;
   };
   const auto found = std::make_shared<stored_state>();
@@ -160,21 +159,21 @@ void tree_follower::load() {
       },
       [this, found](error_code error, const std::string&) {
         if (error != error_code::ok) return retry_later();
-        loaded(found->cursor, found->version, std::move(found->subtrees));
+        loaded(found->cursor, found->subscription, std::move(found->subtrees));
       });
 }
 
-void tree_follower::loaded(std::optional<position> cursor, subscription version, paths subtrees) {
+void tree_follower::loaded(std::optional<position> cursor, zxid subscription, paths subtrees) {
   const auto read_before = paths_to_read();
   const bool moved = std::exchange(stored_, cursor) != cursor;
-  const bool rewinds = std::exchange(subscription_, version).changed_at != version.changed_at;
+  const bool rewinds = std::exchange(subscription_, subscription) != subscription;
   // The position may have passed changes of a subtree that was added meanwhile.
   if (moved || !cursor)
     position_ = cursor.value_or(position{});
-  else if (rewinds && position_.after >= version.changed_at)
-    position_ = cursor->after >= version.changed_at ? *cursor : position{version.changed_at};
+  else if (rewinds && position_.after >= subscription)
+    position_ = cursor->after >= subscription ? *cursor : position{subscription};
   subtrees_ = std::move(subtrees);
-  reads_all_ = version.has_older_members || position_.is_count_only();
+  reads_all_ = position_.is_count_only();
   if (moved || rewinds || paths_to_read() != read_before) {
     pages_.clear();
     reported_.clear();

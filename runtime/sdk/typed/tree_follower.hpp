@@ -43,7 +43,7 @@ public:
 private:
   struct position {
     zxid after;
-    /// The number of handled changes behind `after`. Release 0.2.0 reads and writes only this.
+    /// The number of handled changes behind `after`. A cursor of release 0.2.0 has no `index`.
     std::size_t handled = 0;
     /// The changes of the next transaction that have a lower `change::index` are handled.
     std::uint32_t index = 0;
@@ -55,14 +55,9 @@ private:
     static position behind(const std::vector<change>& changes, std::size_t count, zxid end);
     bool operator==(const position&) const = default;
   };
-  /// Decides which subtrees the follower reads.
-  struct subscription {
-    zxid changed_at;
-    bool has_older_members = false;
-    bool operator==(const subscription&) const = default;
-  };
   static std::optional<position> read_cursor(txn& in);
-  static subscription read_subscription(txn& in);
+  /// Returns the last transaction that may have changed the recipe's subtrees.
+  static zxid read_subscription(txn& in);
 
   struct page {
     std::shared_ptr<const std::vector<change>> changes;  ///< Null if the window has lost them.
@@ -75,7 +70,7 @@ private:
   void tick();
   void next();
   void load();
-  void loaded(std::optional<position> cursor, subscription version, paths subtrees);
+  void loaded(std::optional<position> cursor, zxid subscription, paths subtrees);
   [[nodiscard]] paths paths_to_read() const;
   void note_losses(const role::tree::changes& answer);
   void handle_page();
@@ -92,9 +87,9 @@ private:
   const tree_port tree_;
   std::optional<position> stored_;  ///< What the cursor holds. Unset if the recipe does not follow.
   position position_;               ///< At or ahead of `stored_`.
-  subscription subscription_;
+  zxid subscription_;
   paths subtrees_;          ///< What the recipe wants, as of `subscription_`.
-  bool reads_all_ = false;  ///< The follower reads the whole tree, to count as release 0.2.0 does.
+  bool reads_all_ = false;  ///< The follower reads the whole tree, because `position_` is a count.
   std::map<std::string, zxid> reported_;  ///< The end of each subtree's newest gap.
   std::deque<page> pages_;                ///< The first one begins behind `position_.after`.
   std::size_t buffered_bytes_ = 0;

@@ -102,8 +102,6 @@ void txn::require_level(feature_level level, std::string_view feature) {
   tree_.require_level(level, feature);
 }
 
-bool txn::has_older_members() { return !has_level(feature_level::v0_3); }
-
 std::size_t txn::child_count(const znode& parent) {
   const auto found = find(parent);
   return found ? static_cast<std::size_t>(found->stat.num_children) : 0;
@@ -249,12 +247,9 @@ void txn::remember(std::string_view key, std::string_view value, milliseconds li
   const auto name = hashed_name(key);
   create(ensure(typed::remembered_keys(*this)) / name, value);
   // The quotas of the call's object count the timer.
-  auto timer_key = name;
-  if (has_level(feature_level::v0_4)) {
-    const auto object = grants_.empty() ? std::string_view{} : grants_.front().path;
-    const bool is_inside = object != mount_.path() && is_at_or_below(object, mount_.path());
-    timer_key = path_below(is_inside ? object.substr(mount_.path().size() + 1) : "", name);
-  }
+  const auto object = grants_.empty() ? std::string_view{} : grants_.front().path;
+  const bool is_inside = object != mount_.path() && is_at_or_below(object, mount_.path());
+  const auto timer_key = path_below(is_inside ? object.substr(mount_.path().size() + 1) : "", name);
   set_timer(typed::forget_key_timer, timer_key, {now().ms + lifetime.count()});
 }
 

@@ -72,9 +72,7 @@ typed_actor::typed_actor(caf::actor_config& config, reactor_unit& home, componen
                          std::shared_ptr<const recipe::handlers> defined)
     : recipe_actor(config, home, context, schema, console_page), handlers_(std::move(defined)),
       versions_(std::make_shared<const versions::mount_versions>(context, handlers_->upgrades)),
-      tree_(context.wire<role::tree::actor>("tree")),
-      remembered_bytes_(context.options.bytes("remembered_bytes")),
-      private_root_(private_znodes::root(mount())),
+      tree_(context.wire<role::tree::actor>("tree")), private_root_(private_znodes::root(mount())),
       last_place_(detail::recipe_driver::of(*this).calls().last_place()) {
   use_retry_store();
   check_gate_in_decisions();
@@ -123,7 +121,7 @@ void typed_actor::decide_call(const leader::open_call& open) {
       method->method.name,
       [keep = handlers_, method, call = open.preferred_attempt(), may_wait = open.progress.may_wait,
        kept_results = open.progress.keeps_results, note = open.progress.note, top = mount(),
-       place = open.progress.place, remembered = remembered_bytes_, rules = versions_,
+       place = open.progress.place, rules = versions_,
        awaits_handover = upgrader_->awaits_handover(), gate = gate()](decision_tree& tree) {
         if (!place->begin_run()) return run_result{.results = {}, .skipped = true};
         txn in{tree, top, call.session, call.who};
@@ -147,10 +145,8 @@ void typed_actor::decide_call(const leader::open_call& open) {
         result.keeps_results = kept_results || result.changed || in.keeps_results();
         result.after_commit = in.take_after_commit();
         result.grants = in.take_grants();
-        if (result.keeps_results && !result.waits_for && !result.runs_again) {
+        if (result.keeps_results && !result.waits_for && !result.runs_again)
           record.remember(result.results, in.payloads(), result.grants);
-          legacy_calls::remember(in, record.options_id(), result.results, remembered);
-        }
         if (!result.runs_again) place->end_run(result.waits_for);
         return result;
       },
@@ -369,14 +365,6 @@ component_type recipe_type(recipe_description description, blob schema, blob con
   type.needs = recipe_needs();
   type.needs.push_back({"tree", {role::tree::name, role::tree::version}});
   type.options = recipe_options();
-  type.options.push_back(
-      option_spec::bytes(
-          "remembered_bytes",
-          "Size of the recent call results that are kept for members of release 0.2.0; about twice "
-          "as much can be stored. Has no effect once all members are upgraded and run without "
-          "allow_downgrade.")
-          .by_default(std::int64_t{8} << 20)
-          .between(1024, std::int64_t{1} << 30));
   type.options.push_back(
       option_spec::integer("max_data_version",
                            "Holds the mount's data version during an upgrade of the plugin, so "

@@ -69,7 +69,6 @@ private:
   const std::shared_ptr<const recipe::handlers> handlers_;
   const std::shared_ptr<const versions::mount_versions> versions_;
   const role::tree::actor tree_;
-  const std::uint64_t remembered_bytes_;
   const std::string private_root_;
   const std::shared_ptr<const leader::line_place> last_place_;
   std::optional<call_runner> runner_;

@@ -133,7 +133,7 @@ TEST_CASE("a znode that holds no record refuses the call") {
 }
 
 TEST_CASE("a retry gets the first results after other calls and a leader change") {
-  post_office world{1, ", remembered_bytes: 2KiB"};
+  post_office world{1};
   CHECK(world.count("a", 1, 7) == 1);
   for (int i = 0; i < 30; ++i)
     world.count("a", 1);

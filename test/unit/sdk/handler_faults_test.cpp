@@ -135,10 +135,10 @@ TEST_CASE("stall meter: blames the handler that lasted, once", "[handler_faults]
   CHECK(meter.is_busy(1, 200ms));
   CHECK_FALSE(meter.is_busy(1, 400ms));
   CHECK_FALSE(meter.stalled(400ms));
-  CHECK_FALSE(meter.take_hang(0, 0ms));
-  CHECK_FALSE(meter.take_hang(0, 500ms));
-  CHECK(meter.take_hang(0, 400ms) == 1);
-  CHECK_FALSE(meter.take_hang(0, 400ms));
+  CHECK_FALSE(meter.take_hang(0ms));
+  CHECK_FALSE(meter.take_hang(500ms));
+  CHECK(meter.take_hang(400ms) == 1);
+  CHECK_FALSE(meter.take_hang(400ms));
 
   for (int i = 0; i < 5; ++i)
     sample(meter, {1, 20});
@@ -163,7 +163,7 @@ TEST_CASE("stall meter: swapping, overload and a debugger are no hang", "[handle
     sample(meter, {1}, 0ms);
   CHECK(meter.stalled(400ms) == 0);
   CHECK_FALSE(meter.is_busy(0, 400ms));
-  CHECK_FALSE(meter.take_hang(0, 400ms));
+  CHECK_FALSE(meter.take_hang(400ms));
 
   const auto owner = owner_of("/orders");
   const handler_scope scope{owner, handler_kind::call, "place"};

@@ -48,7 +48,6 @@ public:
     return troupe::retry_record{key, 0, {}, found->second};
   }
   void add(troupe::retry_record record) override { stored_[record.key.id] = record.reply; }
-  [[nodiscard]] bool has_older_members() const override { return false; }
 
 private:
   troupe::testing::memory_tree& nodes_;

@@ -6,13 +6,11 @@
 #include <sys/types.h>
 
 #include <array>
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -119,24 +117,6 @@ private:
   keeper_pool* const pool_;  ///< May be null.
   kj::AutoCloseFd line_;     ///< The socket to the keeper process.
   pid_t keeper_ = -1;        ///< Negative after `wait`.
-};
-
-/// Terminates a command after a signal, also while the calling thread waits for a server. Plugins
-/// of release 0.2.0 use it; new code uses `supervised_command` of lifecycle.hpp.
-class signal_relay {
-public:
-  /// @param delay_ms the time that the calling thread gets to react first.
-  signal_relay(const process_tree& command, const ending_signals& signals, int delay_ms);
-  ~signal_relay();
-
-  /// Terminates the command, unless the relay has done so.
-  void terminate();
-
-private:
-  const process_tree& command_;
-  const kj::AutoCloseFd destroyed_;  ///< An eventfd that ends the thread.
-  std::atomic<bool> terminated_ = false;
-  std::thread thread_;
 };
 
 }  // namespace troupe::cli

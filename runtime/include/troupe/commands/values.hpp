@@ -38,21 +38,17 @@ void add_messages(command_spec& command, const std::string& name, value_source& 
 /// Like `read_value`, but returns an empty value if none is given.
 [[nodiscard]] std::string read_optional_value(const value_source& source, std::ostream& err);
 
-/// Gets a message and the number of its line, which is 0 without `--lines`.
-using message_sender = std::function<void(const std::string& data, std::size_t line)>;
-/// Sends the value. With `--lines`, sends each line without its line feed as soon as it arrives,
-/// and names the line at which an exception stops the command. If the input begins with a byte
-/// order mark or a CRLF line, the mark and the carriage return at each line's end are dropped too.
-void send_messages(const value_source& source, std::ostream& err, const message_sender& send);
-
 struct input_message {
   std::string data;
   std::size_t line = 0;  ///< 0 without `--lines`.
 };
 /// Stores all of the messages, or none.
 using batch_sender = std::function<void(std::span<const input_message> batch)>;
-/// Like `send_messages`, but sends the lines that have already arrived together; it never waits for
-/// more. If a recipe refuses a batch, its lines are sent singly, up to the one that is refused.
+/// Sends the value. With `--lines`, sends each line without its line feed as soon as it arrives,
+/// and names the line at which an exception stops the command. If the input begins with a byte
+/// order mark or a CRLF line, the mark and the carriage return at each line's end are dropped too.
+/// Lines that have already arrived go together. If a recipe refuses such a batch, its lines are
+/// sent singly, up to the one that is refused.
 void send_batches(const value_source& source, std::ostream& err, const batch_sender& send);
 
 /// Returns "ID-LINE", so that each line has its own `--dedup-id`. An empty id or line 0 gives `id`.

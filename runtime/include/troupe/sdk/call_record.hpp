@@ -37,8 +37,6 @@ public:
   [[nodiscard]] std::uint64_t options_id() const noexcept { return options_id_; }
   /// Whether every member that may receive the retry has `level` or a higher one.
   [[nodiscard]] bool has_level(feature_level level) const { return tree_.has_level(level); }
-  /// The same as `!has_level(feature_level::v0_3)`.
-  [[nodiscard]] bool has_older_members() const;
 
 private:
   [[nodiscard]] std::uint64_t fingerprint() const;

@@ -91,8 +91,6 @@ struct exclusive_wire {
 /// A valid but risky setting of the component's own options.
 struct option_warning {
   option_problem problem;
-  /// The component logs an event of its own for it, so the start logs no `deployment_warning`.
-  bool logged_by_component = false;
 };
 
 struct declarations {

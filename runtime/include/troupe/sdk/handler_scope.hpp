@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -45,9 +44,7 @@ struct handler_owner {
   /// A handler that runs for this long has hung. Zero: never. Of nested scopes, the outermost
   /// one's limit applies.
   nanoseconds limit{0};
-  std::shared_ptr<fault_board> board;  ///< Receives the notices. May be null.
-  /// For `sdk::watchdog`: called with the handler's name instead of ending the process.
-  std::function<void(const std::string&)> on_hang;
+  std::shared_ptr<fault_board> board;               ///< Receives the notices. May be null.
   std::shared_ptr<faults::watchdog_link> watchdog;  ///< Never null. Keeps its thread running.
 };
 

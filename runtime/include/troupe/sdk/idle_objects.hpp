@@ -68,8 +68,6 @@ struct idle_policy {
 /// empty queue". Without the option, it may go after `min_idle`, when room is short.
 [[nodiscard]] option_spec idle_policy_option(const std::string& object, milliseconds min_idle);
 [[nodiscard]] idle_policy idle_policy_of(const option_values& options, milliseconds min_idle);
-/// Declares the option `keep_idle` with a default, for `expire_idle_objects`.
-[[nodiscard]] option_spec keep_idle_option(const std::string& object, milliseconds by_default);
 
 /// Whether a client has set the znode's ACL, or the ACL differs from the parent's.
 [[nodiscard]] bool has_own_acl(txn& in, const znode& node);

@@ -72,8 +72,8 @@ struct option_spec {
   bool is_secret = false;               ///< Its value is never shown.
   bool is_reloadable = false;           ///< The running component takes a new value.
   bool is_agreed = false;               ///< All members of an ensemble must have the same value.
-  /// The default that an earlier release had. Members compare it while the option is not set, so
-  /// that equal files show no difference during an upgrade.
+  /// The value that members compare while the option is not set. It must equal what the previous
+  /// release reports, so that equal files show no difference during an upgrade.
   std::optional<option_value> former_default = {};
 
   static option_spec boolean(std::string name, std::string doc);

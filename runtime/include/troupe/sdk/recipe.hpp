@@ -27,9 +27,8 @@
 #include <troupe/sdk/embedded_page.hpp>
 #include <troupe/sdk/embedded_schema.hpp>
 #include <troupe/sdk/handler_scope.hpp>
-#include <troupe/sdk/hung_calls.hpp>
+#include <troupe/sdk/log.hpp>
 #include <troupe/sdk/log_budget.hpp>
-#include <troupe/sdk/watchdog.hpp>
 
 namespace troupe::sdk {
 
@@ -115,10 +114,8 @@ protected:
   /// Has plain clients' writes below the mount looked at, on the leader, from now on. In the
   /// constructor. The recipe's `watchdog` holds for it, too.
   void guard(std::shared_ptr<const mount_guard> how);
-  /// Whether `on_change` also gets the changes outside the mount, until this server stops leading.
-  /// Every write to the tree then costs a message to this actor.
-  void watch_whole_tree(bool wanted);
-  /// The same for some subtrees only. It replaces the previous choice.
+  /// Passes the changes of these subtrees to `on_change` too, until this server stops leading. It
+  /// replaces the previous choice. Every write to them costs a message to this actor.
   void watch_subtrees(std::set<std::string> paths);
   /// Declares that the mount holds messages or similar bulk data. In the constructor.
   void hold_bulk_data() noexcept;

@@ -325,8 +325,6 @@ public:
   /// Refuses the call unless `has_level`. The error begins with `feature`, and names the member to
   /// upgrade.
   void require_level(feature_level level, std::string_view feature);
-  /// The same as `!has_level(feature_level::v0_3)`.
-  [[nodiscard]] bool has_older_members();
   /// Runs `handler` for a caller, and then applies the default check if it has checked nothing.
   /// `writes` says that the call counts as a write even if it changes nothing.
   void run_for_caller(const std::function<void()>& handler, bool writes = false);
