@@ -19,12 +19,6 @@ if(NOT TARGET Troupe::server)
   return()
 endif()
 
-# Troupe::remote: troupe/client/actor.hpp, the same calls as messages for CAF actors.
-add_library(troupe_remote SHARED actor/remote.cpp actor/remote_actor.cpp)
-target_link_libraries(troupe_remote PUBLIC Troupe::lock_client Troupe::server)
-target_include_directories(troupe_remote PRIVATE "${PROJECT_SOURCE_DIR}")
-troupe_public_library(troupe_remote remote)
-
 # Troupe::singleton: troupe/patterns/singleton.hpp, a CAF actor that runs in one of many processes.
 add_library(troupe_singleton SHARED actor/singleton.cpp)
 target_link_libraries(troupe_singleton PUBLIC Troupe::server plugin_lock_structs)

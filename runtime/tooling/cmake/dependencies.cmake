@@ -7,7 +7,7 @@ _troupe_require_package(client PkgConfig pkg-config)
 _troupe_require_package(client OpenSSL libssl-dev COMPONENTS Crypto SSL)
 _troupe_require_package(client nlohmann_json nlohmann-json3-dev)
 # Cap'n Proto's own CMake config fails in a project without the C language.
-pkg_check_modules(CAPNP IMPORTED_TARGET capnp-rpc>=0.9 kj-http>=0.9 kj-tls>=0.9)
+pkg_check_modules(CAPNP IMPORTED_TARGET capnp-rpc>=0.9 kj-http>=0.9)
 _troupe_require(client CAPNP_FOUND capnp-rpc>=0.9 libcapnp-dev)
 if(CAPNP_FOUND)
   include(capnp_prelude)

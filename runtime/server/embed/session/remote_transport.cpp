@@ -8,7 +8,6 @@
 
 #include <troupe/client/send_call.hpp>
 #include <troupe/client/session.hpp>
-#include <troupe/embed/detail/native_session.hpp>
 
 #include "runtime/client/cpp/no_session.hpp"
 
@@ -17,13 +16,11 @@ namespace {
 
 class remote_transport final : public transport, private kj::TaskSet::ErrorHandler {
 public:
-  remote_transport(sdk::ports& ports, const client::settings& settings, listener& events,
-                   std::optional<client::listener> observer)
-      : listener_(events), observer_(std::move(observer)),
+  remote_transport(sdk::ports& ports, const client::settings& settings, listener& events)
+      : listener_(events),
         session_({ports.network, ports.kj_timer, ports.entropy.number()}, settings,
                  {.on_state = [this](client::session_state state) { on_state(state); },
-                  .on_event = [this](const client::event& fired) { on_event(fired); }}) {
-    if (observer_) return;
+                  .on_event = [this](const client::event& fired) { listener_.on_event(fired); }}) {
     // The native session would try for ever, so a wrong address would cause no error.
     const auto fail = [this, settings] {
       if (std::exchange(has_failed_to_open_, true)) return;
@@ -45,11 +42,14 @@ public:
   }
 
   void call(std::uint64_t id, encoded_call&& request) override {
-    track(id, client::send_call(session_, request));
-  }
-
-  void run(std::uint64_t id, native_call& call) override {
-    track(id, call.run(session_, call).then([] { return call_result<blob>{blob{}}; }));
+    auto sent = client::send_call(session_, request);
+    auto answered = sent.then([this, id](call_result<blob>&& answer) {
+      // A promise must not be destroyed by its own continuation.
+      tasks_.add(kj::evalLater([finished = calls_.extract(id)] {}));
+      listener_.on_call_answer(id, std::move(answer));
+    });
+    calls_.emplace(
+        id, answered.eagerlyEvaluate([this](kj::Exception&& error) { taskFailed(kj::mv(error)); }));
   }
 
   void cancel(std::uint64_t id) override { calls_.erase(id); }
@@ -63,32 +63,7 @@ public:
   }
 
 private:
-  void track(std::uint64_t id, kj::Promise<call_result<blob>> call) {
-    auto answered = call.then([this, id](call_result<blob>&& answer) {
-      // A promise must not be destroyed by its own continuation.
-      tasks_.add(kj::evalLater([finished = calls_.extract(id)] {}));
-      listener_.on_call_answer(id, std::move(answer));
-    });
-    calls_.emplace(
-        id, answered.eagerlyEvaluate([this](kj::Exception&& error) { taskFailed(kj::mv(error)); }));
-  }
-
-  void on_event(const client::event& fired) {
-    if (observer_) return observer_->on_event(fired);
-    listener_.on_event(fired);
-  }
-
-  void on_observed_state(client::session_state state) {
-    observer_->on_state(state);
-    if (state != client::session_state::lost && state != client::session_state::closed) return;
-    // The native calls first get the answers that the session gives as it ends.
-    tasks_.add(kj::evalLater([this] {
-      listener_.on_closed(session_lost_error("the session has ended; open a new one"));
-    }));
-  }
-
   void on_state(client::session_state state) {
-    if (observer_) return on_observed_state(state);
     if (state == client::session_state::connected && !std::exchange(is_open_, true)) {
       open_deadline_.reset();
       listener_.on_opened(session_.id(), session_.timeout());
@@ -105,7 +80,6 @@ private:
   }
 
   listener& listener_;
-  const std::optional<client::listener> observer_;
   bool is_open_ = false;
   bool has_failed_to_open_ = false;
   sdk::timer open_deadline_;
@@ -118,9 +92,8 @@ private:
 
 std::unique_ptr<transport> make_remote_transport(sdk::ports& ports,
                                                  const client::settings& settings,
-                                                 transport::listener& listener,
-                                                 std::optional<client::listener> observer) {
-  return std::make_unique<remote_transport>(ports, settings, listener, std::move(observer));
+                                                 transport::listener& listener) {
+  return std::make_unique<remote_transport>(ports, settings, listener);
 }
 
 }  // namespace troupe::actor_api

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 
 #include <troupe/client/settings.hpp>
 #include <troupe/sdk/ports.hpp>
@@ -12,10 +11,8 @@
 namespace troupe::actor_api {
 
 /// Returns a transport over a `client::session`, which reconnects and repeats requests by itself.
-/// @param observer see `spawn_native_session`.
 std::unique_ptr<transport> make_remote_transport(sdk::ports& ports,
                                                  const client::settings& settings,
-                                                 transport::listener& listener,
-                                                 std::optional<client::listener> observer);
+                                                 transport::listener& listener);
 
 }  // namespace troupe::actor_api

@@ -82,12 +82,6 @@ caf::behavior session_actor::make_behavior() {
         transport_->cancel(cancel.id);
         on_call_answer(cancel.id, call_error{.message = "cancelled"});
       },
-      [this](run_native_call& request) { on_native_call(std::move(request.call)); },
-      [this](const cancel_native_calls& cancel) {
-        cancel_requests([&](const pending_request& request) {
-          return request.native && request.native->try_cancel(cancel);
-        });
-      },
       [this](const session_finished&) { quit(exit_reason_); },
   });
 }
@@ -142,14 +136,6 @@ caf::error session_actor::on_request(const adapter::unmatched_message& message) 
     subscriptions_->add(id, std::move(logic), std::move(subscriber));
   }
   return {};
-}
-
-void session_actor::on_native_call(std::unique_ptr<native_call> call) {
-  if (phase_ != phase::active) return;  // The call's destructor answers it.
-  const auto id = next_id_++;
-  const auto entry = requests_.emplace_hint(
-      requests_.end(), id, pending_request{{}, nullptr, true, {}, std::move(call)});
-  transport_->run(id, *entry->second.native);
 }
 
 caf::actor_addr session_actor::monitor_requester(std::uint64_t id) {
@@ -207,9 +193,7 @@ void session_actor::complete(std::uint64_t id, const Decode& decode) {
   if (!entry) return;
   auto& request = entry.mapped();
   forget_requester(id, request);
-  if (request.native)
-    request.native->on_abort = nullptr;
-  else if (auto outcome = decode(*request.codec))
+  if (auto outcome = decode(*request.codec))
     request.promise.deliver(*std::move(outcome));
   else
     request.promise.deliver(to_caf_error(outcome.error()));
@@ -267,7 +251,7 @@ void session_actor::cancel_requests(const request_filter& matches) {
     }
     transport_->cancel(entry->first);
     forget_requester(entry->first, entry->second);
-    if (!entry->second.native) entry->second.promise.deliver(error);
+    entry->second.promise.deliver(error);
     entry = requests_.erase(entry);
   }
 }

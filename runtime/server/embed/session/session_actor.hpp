@@ -13,7 +13,6 @@
 #include <caf/response_promise.hpp>
 
 #include <troupe/adapter/actors.hpp>
-#include <troupe/embed/detail/native_session.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/sdk/actor.hpp>
 #include <troupe/sdk/ports.hpp>
@@ -53,14 +52,12 @@ private:
   struct pending_request {
     caf::response_promise promise;
     const request_codec* codec = nullptr;
-    bool may_wait = false;  ///< A close cancels it at once: it is a native call or has a wait.
+    bool may_wait = false;           ///< A close cancels it at once.
     caf::actor_addr requester = {};  ///< Null unless the end of that actor cancels the call.
-    std::unique_ptr<native_call> native = {};  ///< If set, there is no promise and no codec.
   };
   using request_filter = std::function<bool(const pending_request&)>;
 
   caf::error on_request(const adapter::unmatched_message& message);
-  void on_native_call(std::unique_ptr<native_call> call);
   /// Returns the reason to refuse a new request, if there is one.
   [[nodiscard]] caf::error refusal() const;
   /// Lets the end of the current sender cancel the call, which could otherwise acquire a lock that

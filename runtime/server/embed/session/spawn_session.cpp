@@ -6,7 +6,6 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/embed/deployment.hpp>
-#include <troupe/embed/detail/native_session.hpp>
 #include <troupe/embed/session.hpp>
 
 #include "runtime/server/embed/engine.hpp"
@@ -18,22 +17,16 @@
 namespace troupe {
 namespace {
 
-caf::strong_actor_ptr spawn_remote_actor(sdk::reactor_unit& unit, sdk::ports& ports,
-                                         const caf::actor& owner, const client::settings& settings,
-                                         const std::optional<client::listener>& observer) {
-  return sdk::spawn_pinned<actor_api::session_actor>(
-      unit, ports.timers, owner, settings.max_waiting,
-      [&ports, settings, observer](sdk::pinned_actor&, actor_api::transport::listener& listener) {
-        return actor_api::make_remote_transport(ports, settings, listener, observer);
-      });
-}
-
 caf::strong_actor_ptr spawn_remote_session(const caf::actor& owner, client::settings settings) {
   if (settings.servers.empty())
     throw std::invalid_argument{"troupe: spawn_session needs at least one server, as host:port"};
   return actor_api::spawn_on_remote_thread(
       owner->home_system(), [&](sdk::reactor_unit& unit, sdk::ports& ports) {
-        return spawn_remote_actor(unit, ports, owner, settings, std::nullopt);
+        return sdk::spawn_pinned<actor_api::session_actor>(
+            unit, ports.timers, owner, settings.max_waiting,
+            [&ports, settings](sdk::pinned_actor&, actor_api::transport::listener& listener) {
+              return actor_api::make_remote_transport(ports, settings, listener);
+            });
       });
 }
 
@@ -101,14 +94,6 @@ caf::actor spawn_session(caf::abstract_actor* owner, const endpoint& servers,
        .caller = embedded_caller(local.caller),
        .timeout = timeout.value_or(client::settings{}.session_timeout)});
   return session ? caf::actor_cast<caf::actor>(session) : spawn_lost_session(owner_handle);
-}
-
-actor_api::native_session actor_api::spawn_native_session(sdk::reactor_unit& unit,
-                                                          sdk::ports& ports,
-                                                          const caf::actor& owner,
-                                                          const client::settings& settings,
-                                                          const client::listener& observer) {
-  return native_session{spawn_remote_actor(unit, ports, owner, settings, observer)};
 }
 
 }  // namespace troupe

@@ -7,12 +7,9 @@
 #include <caf/actor_addr.hpp>
 #include <caf/message_handler.hpp>
 
-#include <troupe/base/check.hpp>
 #include <troupe/client/request.hpp>
 
 namespace troupe::actor_api {
-
-struct native_call;
 
 /// Carries the requests of one session. A pinned actor creates, uses and destroys it on its
 /// reactor. The actor numbers the requests: an id is unique in the session, not zero and below
@@ -29,7 +26,7 @@ public:
     virtual void on_call_answer(std::uint64_t id, call_result<blob>&& answer) = 0;
     /// The session is lost or could not be opened. Open requests may get no answer.
     virtual void on_lost(const call_error& reason) = 0;
-    /// Answers `close`, unless the session is lost first. Also reports an observed session's end.
+    /// Answers `close`, unless the session is lost first.
     virtual void on_closed(const std::optional<call_error>& /*error*/) {}
 
   protected:
@@ -43,11 +40,7 @@ public:
   virtual caf::message_handler start() = 0;
   virtual void submit(std::uint64_t id, tree_call&& request) = 0;
   virtual void call(std::uint64_t id, encoded_call&& request) = 0;
-  /// Runs a call that outlives its promise, and reports the promise's end as an empty answer.
-  virtual void run(std::uint64_t /*id*/, native_call& /*call*/) {
-    TROUPE_CHECK(false, "only a remote session runs native calls");
-  }
-  /// Cancels a recipe call or a native call, which then gets no answer.
+  /// Cancels a recipe call, which then gets no answer.
   virtual void cancel(std::uint64_t id) = 0;
   virtual void close() = 0;
   /// The actor passes on its down messages.
