@@ -70,7 +70,7 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
 }
 
 error error_of(const sdk::json_error& why) {
-  return {error_code::bad_arguments, why.message, {}, why.code};
+  return {error_code::bad_arguments, why.message, why.code};
 }
 
 error error_of(const call_error& why) {

@@ -1,11 +1,21 @@
 // Embedded clients while access control is on.
 #include <memory>
-#include <utility>
 #include <vector>
 
 #include <troupe/base/access_policy.hpp>
 
 #include "test/unit/embed/fixture.hpp"
+
+/// No request struct changes the access policy, so the test sends the operation itself.
+template <>
+struct troupe::request_traits<troupe::access_op> {
+  using result_type = zxid;
+  static tree_call encode(const access_op& change) { return {write_op{change}}; }
+  static call_result<zxid> decode(const client::answer& answer) {
+    if (!answer.ok()) return to_call_error(answer.why);
+    return answer.zxid;
+  }
+};
 
 namespace troupe::test {
 
@@ -21,24 +31,24 @@ TEST_CASE("embedded clients have every grant unless they name identities", "[emb
   REQUIRE(admin);
   const auto change = [&](access_op op) {
     op.required = root_requirement::none;
-    const auto written = admin->write(std::move(op));
-    REQUIRE(written.value().results.at(0).error == error_code::ok);
+    REQUIRE(admin->call(op));
   };
   using enum access_op::action;
   change({.what = add_user, .user = "app", .subjects = {{"sasl", "app"}}});
   change({.what = grant, .role = "app", .path = "/own", .permissions = grant_write});
   change({.what = assign_role, .user = "app", .role = "app"});
   change({.what = set_mode, .mode = access_mode::on});
-  REQUIRE(admin->create("/closed", "", {.acl = {{permission_all, {"sasl", "other"}}}}));
+  REQUIRE(
+      admin->call(znodes::create{.path = "/closed", .acl = {{permission_all, {"sasl", "other"}}}}));
 
   auto unnamed = embed::client::open(deployment);
   REQUIRE(unnamed);
-  CHECK(unnamed->create("/any", ""));
-  CHECK(unnamed->get("/closed").error().code == error_code::no_auth);
+  CHECK(unnamed->call(znodes::create{"/any"}));
+  CHECK(unnamed->call(znodes::get{"/closed"}).error().is(client::fault::no_auth));
   auto named = open_as({"sasl", "app"});
   REQUIRE(named);
-  CHECK(named->create("/own", ""));
-  CHECK(named->get("/any").error().code == error_code::no_auth);
+  CHECK(named->call(znodes::create{"/own"}));
+  CHECK(named->call(znodes::get{"/any"}).error().is(client::fault::no_auth));
 }
 
 }  // namespace troupe::test

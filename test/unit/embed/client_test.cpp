@@ -10,7 +10,6 @@
 
 using namespace troupe;
 using namespace std::chrono_literals;
-using embed::watch;
 using test::application;
 using test::scratch;
 using test::server;
@@ -66,41 +65,37 @@ TEST_CASE("embed client: every operation, and what it says when it is refused") 
   REQUIRE(client);
   CHECK(client->session());
   CHECK(client->session_timeout() == 10s);
-  CHECK(*client->create("/a", "one") == "/a");
-  CHECK(client->create("/a", "").error().message == "create /a: NODEEXISTS");
-  CHECK(client->create("/a", "").error().code == error_code::node_exists);
-  CHECK(client->create("/a/b-", "", {.sequential = true}).value() == "/a/b-0000000000");
-  CHECK(client->set("/a", "two")->version == 1);
-  CHECK(client->set("/a", "three", 0).error().code == error_code::bad_version);
-  CHECK(client->get("/a")->data.view() == "two");
-  CHECK(client->get("/a")->stat.num_children == 1);
-  CHECK(client->get("/b").error().message == "get /b: NONODE");
-  CHECK(client->exists("/a").value()->version == 1);
-  CHECK_FALSE(client->exists("/b").value());
-  CHECK(*client->children("/a") == std::vector<std::string>{"b-0000000000"});
-  CHECK(client->remove("/a").error().code == error_code::not_empty);
-  CHECK(*client->remove("/a/b-0000000000") > zxid{});
-  CHECK(*client->sync() > zxid{});
-  CHECK(client->remove("/").error().code == error_code::bad_arguments);
+  using troupe::client::fault;
+  CHECK(client->call(znodes::create{"/a", "one"})->path == "/a");
+  CHECK(client->call(znodes::create{"/a"}).error().is(fault::node_exists));
+  CHECK(client->call(znodes::create{.path = "/a/b-", .sequential = true})->path ==
+        "/a/b-0000000000");
+  CHECK(client->call(znodes::set{"/a", "two"})->stat.version == 1);
+  CHECK(client->call(znodes::set{"/a", "three", 0}).error().is(fault::bad_version));
+  CHECK(client->call(znodes::get{"/a"})->data == "two");
+  CHECK(client->call(znodes::get{"/b"}).error().path == "/b");
+  CHECK(client->call(znodes::exists{"/a"})->stat->num_children == 1);
+  CHECK_FALSE(client->call(znodes::exists{"/b"})->stat);
+  CHECK(client->call(znodes::children{"/a"})->names == std::vector<std::string>{"b-0000000000"});
+  CHECK(client->call(znodes::delete_{"/a"}).error().is(fault::not_empty));
+  CHECK(client->call(znodes::delete_{"/a/b-0000000000"}));
+  CHECK(client->call(znodes::delete_{"/"}).error().is(fault::bad_arguments));
 }
 
 TEST_CASE("embed client: a multi is done as a whole or not at all") {
   world here;
   auto client = embed::client::open(here.troupe);
   REQUIRE(client);
-  const create_op a{"/a", blob{""}, {{permission_all, {"world", "anyone"}}}};
-  auto b = a;
-  b.path = "/b";
-  const auto done = client->multi({a, b});
+  const auto done =
+      client->call(znodes::multi{.steps = {znodes::create{"/a"}, znodes::create{"/b"}}});
   REQUIRE(done);
-  CHECK(done->at(1).path == "/b");
-  const auto refused = client->multi({delete_op{"/a"}, set_data_op{"/none", blob{""}}, b});
+  CHECK(done->steps.at(1).path == "/b");
+  const auto refused =
+      client->call(znodes::multi{.steps = {znodes::delete_{"/a"}, znodes::set{"/none"}}});
   REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == error_code::no_node);
-  CHECK(refused.error().message == "multi operation 2: NONODE");
-  REQUIRE(refused.error().results.size() == 3);
-  CHECK(refused.error().results[2].error == error_code::runtime_inconsistency);
-  CHECK(*client->exists("/a"));
+  CHECK(refused.error().is(troupe::client::fault::no_node));
+  CHECK(refused.error().path == "/none");
+  CHECK(client->call(znodes::exists{"/a"})->stat);
 }
 
 TEST_CASE("embed client: watches call back in order, on a thread where operations work") {
@@ -111,27 +106,27 @@ TEST_CASE("embed client: watches call back in order, on a thread where operation
   how.on_event = [&](const embed::event& what) {
     lines.write(name_of(what.kind) + what.path);
     if (what.kind != event_kind::node_created) return;
-    const auto node = watching->get(what.path, watch::yes);
-    lines.write(node ? std::string{node->data.view()} : node.error().message);
+    const auto node = watching->call(znodes::get{.path = what.path, .watch = true});
+    lines.write(node ? node->data : node.error().message);
   };
   auto opened = embed::client::open(here.troupe, how);
   REQUIRE(opened);
   watching = std::move(opened).value();
   auto writing = embed::client::open(here.troupe);
-  REQUIRE_FALSE(*watching->exists("/a", watch::yes));
-  REQUIRE(watching->children("/", watch::yes));
-  REQUIRE(writing->create("/a", "one"));
+  REQUIRE_FALSE(watching->call(znodes::exists{.path = "/a", .watch = true})->stat);
+  REQUIRE(watching->call(znodes::children{.path = "/", .watch = true}));
+  REQUIRE(writing->call(znodes::create{"/a", "one"}));
   const auto found = lines.read(3);
   // The callback reads while further events come in, but it is not called for them meanwhile.
   CHECK(found == std::vector<std::string>{"created /a", "one", "children of /"});
-  REQUIRE(writing->set("/a", "two"));
+  REQUIRE(writing->call(znodes::set{"/a", "two"}));
   CHECK(lines.read(4).back() == "changed /a");
-  REQUIRE(watching->add_watch("/", watch_mode::persistent_recursive));
-  REQUIRE(writing->set("/a", "three"));
-  REQUIRE(writing->remove("/a"));
+  REQUIRE(watching->call(znodes::add_watch{.path = "/", .recursive = true}));
+  REQUIRE(writing->call(znodes::set{"/a", "three"}));
+  REQUIRE(writing->call(znodes::delete_{"/a"}));
   CHECK(lines.read(6).back() == "deleted /a");
-  REQUIRE(watching->remove_watches("/"));
-  REQUIRE(writing->create("/b", ""));
+  REQUIRE(watching->call(znodes::remove_watches{"/"}));
+  REQUIRE(writing->call(znodes::create{"/b"}));
   CHECK(lines.read(6).size() == 6);
 }
 
@@ -143,18 +138,18 @@ TEST_CASE("embed client: its session goes with it, or with close, and others see
   auto watching = embed::client::open(here.troupe, how);
   {
     auto gone = embed::client::open(here.troupe);
-    REQUIRE(gone->create("/e", "", {.kind = node_kind::ephemeral}));
-    REQUIRE(*watching->exists("/e", watch::yes));
+    REQUIRE(gone->call(znodes::create{.path = "/e", .kind = node_kind::ephemeral}));
+    REQUIRE(watching->call(znodes::exists{.path = "/e", .watch = true})->stat);
   }
   CHECK(lines.read(1).back() == "deleted /e");
   bool lost = false;
   how.on_lost = [&](const std::string&) { lost = true; };
   {
     auto closed = embed::client::open(here.troupe, how);
-    REQUIRE(closed->create("/e", "", {.kind = node_kind::ephemeral}));
+    REQUIRE(closed->call(znodes::create{.path = "/e", .kind = node_kind::ephemeral}));
     REQUIRE(closed->close());
-    CHECK_FALSE(*watching->exists("/e"));
-    CHECK(closed->create("/e", "").error().code == error_code::session_expired);
+    CHECK_FALSE(watching->call(znodes::exists{"/e"})->stat);
+    CHECK(closed->call(znodes::create{"/e"}).error().is(troupe::client::fault::session_lost));
   }
   CHECK_FALSE(lost);
 }
@@ -167,12 +162,12 @@ TEST_CASE("embed client: threads share a client, and each sees its own writes in
   for (int number = 0; number < 8; ++number) {
     threads.emplace_back([&, number] {
       const auto path = "/t" + std::to_string(number);
-      if (!client->create(path, "")) ++wrong;
+      if (!client->call(znodes::create{path})) ++wrong;
       for (int i = 0; i < 200; ++i) {
         const auto text = std::to_string(i);
-        const auto changed = client->set(path, text, i);
-        if (!changed || changed->version != i + 1) ++wrong;
-        if (client->get(path)->data.view() != text) ++wrong;
+        const auto changed = client->call(znodes::set{path, text, i});
+        if (!changed || changed->stat.version != i + 1) ++wrong;
+        if (client->call(znodes::get{path})->data != text) ++wrong;
       }
     });
   }
@@ -202,7 +197,7 @@ TEST_CASE("embed client: a stop with operations in flight answers each, or tells
         while (true) {
           const auto path = "/r" + std::to_string(round) + "-" + std::to_string(number) + "-" +
                             std::to_string(total++);
-          const auto done = client.create(path, "");
+          const auto done = client.call(znodes::create{path});
           const std::lock_guard guard{mutex};
           acknowledged[path] = done.ok();
           if (acknowledged.size() % 100 == 99) busy.set();
@@ -218,7 +213,7 @@ TEST_CASE("embed client: a stop with operations in flight answers each, or tells
   }
   embed::deployment troupe{app.system, server(directory.path)};
   auto client = embed::client::open(troupe);
-  auto names = *client->children("/");
+  auto names = client->call(znodes::children{"/"})->names;
   for (const auto& [path, done] : acknowledged) {
     if (done) CHECK(std::find(names.begin(), names.end(), path.substr(1)) != names.end());
   }
@@ -236,7 +231,7 @@ TEST_CASE("embed client: is told when the deployment ends under it") {
   CHECK(troupe.stop().clean);
   REQUIRE(lines.read(1).size() == 1);
   CHECK(lines.read(1).front() == "the session is closed; open a new one");
-  CHECK(client->get("/").error().message == "get /: the session is closed; open a new one");
+  CHECK(client->call(znodes::get{"/"}).error().message == "the session is closed; open a new one");
 }
 
 TEST_CASE("embed client: what would wait for itself says so instead") {
@@ -267,9 +262,9 @@ TEST_CASE("embed client: a callback that throws is logged, and the next comes") 
     throw std::runtime_error{"not today"};
   };
   auto client = embed::client::open(here.troupe, how);
-  REQUIRE(client->add_watch("/", watch_mode::persistent_recursive));
-  REQUIRE(client->create("/a", ""));
-  REQUIRE(client->create("/b", ""));
+  REQUIRE(client->call(znodes::add_watch{.path = "/", .recursive = true}));
+  REQUIRE(client->call(znodes::create{"/a"}));
+  REQUIRE(client->call(znodes::create{"/b"}));
   CHECK(lines.read(2) == std::vector<std::string>{"/a", "/b"});
 }
 
@@ -278,7 +273,7 @@ TEST_CASE("embed client: many clients come and go") {
   for (int i = 0; i < 300; ++i) {
     auto client = embed::client::open(here.troupe);
     REQUIRE(client);
-    REQUIRE(client->create("/e", "", {.kind = node_kind::ephemeral}));
+    REQUIRE(client->call(znodes::create{.path = "/e", .kind = node_kind::ephemeral}));
     REQUIRE(client->close());
   }
   CHECK(here.troupe.stop().clean);

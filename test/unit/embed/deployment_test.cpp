@@ -28,8 +28,8 @@ TEST_CASE("embed: a deployment starts, is used and stops inside an application")
     CHECK(ready.wait());
     auto client = embed::client::open(troupe);
     REQUIRE(client);
-    REQUIRE(client->create("/a", "one"));
-    CHECK(client->get("/a")->data.view() == "one");
+    REQUIRE(client->call(znodes::create{"/a", "one"}));
+    CHECK(client->call(znodes::get{"/a"})->data == "one");
 
     const auto how = troupe.stop();
     CHECK(how.clean);
@@ -37,7 +37,7 @@ TEST_CASE("embed: a deployment starts, is used and stops inside an application")
     CHECK(troupe.stop().clean);  // harmless
     CHECK_FALSE(troupe.coordinator());
     CHECK(troupe.status().get().empty());
-    CHECK_FALSE(client->get("/a"));
+    CHECK_FALSE(client->call(znodes::get{"/a"}));
   }
   REQUIRE(ends.size() == 1);
   CHECK(ends.front().clean);
@@ -51,8 +51,9 @@ TEST_CASE("embed: what was written survives, and a directory can be used again a
     embed::deployment troupe{app.system, server(directory.path)};
     auto client = embed::client::open(troupe);
     REQUIRE(client);
-    CHECK(client->children("/")->size() == static_cast<std::size_t>(run) + 1);  // and /zookeeper
-    REQUIRE(client->create("/run-", "x", {.sequential = true}));
+    const auto names = client->call(znodes::children{"/"})->names;
+    CHECK(names.size() == static_cast<std::size_t>(run) + 1);  // and /zookeeper
+    REQUIRE(client->call(znodes::create{.path = "/run-", .data = "x", .sequential = true}));
     CHECK(troupe.stop().clean);
   }
 }
@@ -63,12 +64,12 @@ TEST_CASE("embed: sessions of clients end with the deployment, and do not linger
   {
     embed::deployment troupe{app.system, server(directory.path)};
     auto client = embed::client::open(troupe);
-    REQUIRE(client->create("/leader", "me", {.kind = node_kind::ephemeral}));
+    REQUIRE(client->call(znodes::create{.path = "/leader", .kind = node_kind::ephemeral}));
     CHECK(troupe.stop().clean);
   }
   embed::deployment troupe{app.system, server(directory.path)};
   auto client = embed::client::open(troupe);
-  CHECK_FALSE(*client->exists("/leader"));
+  CHECK_FALSE(client->call(znodes::exists{"/leader"})->stat);
 }
 
 TEST_CASE("embed: two deployments in one process know nothing of each other") {
@@ -83,11 +84,11 @@ TEST_CASE("embed: two deployments in one process know nothing of each other") {
   auto to_right = embed::client::open(right);
   REQUIRE(to_left);
   REQUIRE(to_right);
-  REQUIRE(to_left->create("/side", "left"));
-  REQUIRE(to_right->create("/side", "right"));
+  REQUIRE(to_left->call(znodes::create{"/side", "left"}));
+  REQUIRE(to_right->call(znodes::create{"/side", "right"}));
   CHECK(left.stop().clean);
-  CHECK(to_right->get("/side")->data.view() == "right");
-  CHECK_FALSE(to_left->get("/side"));
+  CHECK(to_right->call(znodes::get{"/side"})->data == "right");
+  CHECK_FALSE(to_left->call(znodes::get{"/side"}));
   CHECK(right.stop().clean);
 }
 
@@ -127,8 +128,8 @@ TEST_CASE("embed: several reactors") {
   auto client = embed::client::open(troupe, how);
   REQUIRE(client);
   for (int i = 0; i < 100; ++i)
-    REQUIRE(client->create("/n-", "x", {.sequential = true}));
-  CHECK(client->children("/")->size() == 101);
+    REQUIRE(client->call(znodes::create{.path = "/n-", .data = "x", .sequential = true}));
+  CHECK(client->call(znodes::children{"/"})->names.size() == 101);
   CHECK(troupe.stop().clean);
 }
 
@@ -319,7 +320,7 @@ TEST_CASE("embed: an actor system that is destroyed first waits for the deployme
   app.reset();
   CHECK(troupe.ended().wait_for(0s) == std::future_status::ready);
   CHECK(troupe.ended().get().clean);
-  CHECK_FALSE(client->create("/a", ""));
+  CHECK_FALSE(client->call(znodes::create{"/a"}));
 }
 
 TEST_CASE("embed: an application that waits for its actors does not wait for the deployment") {

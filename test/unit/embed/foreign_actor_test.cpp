@@ -180,7 +180,7 @@ TEST_CASE("embed: actors that monitor the coordinator hear of its end on their o
     auto client = embed::client::open(troupe);
     REQUIRE(client);
     for (int i = 0; i < 20; ++i)
-      REQUIRE(client->create("/n-", "", {.sequential = true}));
+      REQUIRE(client->call(znodes::create{.path = "/n-", .sequential = true}));
     CHECK(troupe.stop().reason == "");
     REQUIRE(all_done.wait());
     app.system.await_all_actors_done();

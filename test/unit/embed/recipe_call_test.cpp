@@ -37,7 +37,7 @@ TEST_CASE("an embedding application calls a recipe in JSON without a listener") 
   const auto held = holder->call("locks", "acquire", wait_for_lock);
   REQUIRE(held.ok());
   CHECK_THAT(*held, Catch::Contains("\"token\":"));
-  CHECK(holder->children("/locks/a")->size() == 1);
+  CHECK(holder->call(znodes::children{"/locks/a"})->names.size() == 1);
 
   const auto busy = waiter->call("locks", "acquire", R"({"locks":[{"path":"/locks/a"}]})");
   CHECK(busy.error().reason == "busy");

@@ -18,7 +18,7 @@ void write_old_data(application& app, const std::string& directory) {
   embed::deployment running{app.system, server(directory)};
   auto session = embed::client::open(running);
   REQUIRE(session);
-  REQUIRE(session->create("/kept", "old"));
+  REQUIRE(session->call(znodes::create{"/kept", "old"}));
   REQUIRE(running.stop().clean);
 }
 
@@ -40,12 +40,12 @@ TEST_CASE("embed: each option of a recovery restores the directory once") {
                                     with_option("broadcast." + option)};
     auto session = embed::client::open(running);
     REQUIRE(session);
-    const auto listed = session->get(std::string{restores_path});
+    const auto listed = session->call(znodes::get{std::string{restores_path}});
     REQUIRE(listed);
-    const auto restores = decode_restores(listed->data.view());
+    const auto restores = decode_restores(listed->data);
     REQUIRE(restores.size() == 1);
-    CHECK(session->get("/kept")->data.view() == "old");
-    CHECK(session->set("/kept", "old")->mzxid.epoch() > restores.front().epoch);
+    CHECK(session->call(znodes::get{"/kept"})->data == "old");
+    CHECK(session->call(znodes::set{"/kept", "old"})->stat.mzxid.epoch() > restores.front().epoch);
   }
 }
 

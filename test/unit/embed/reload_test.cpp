@@ -33,8 +33,8 @@ TEST_CASE("an embedding application reloads its file or another text", "[reload]
   REQUIRE(running.reload(description("")).get().complete());
   REQUIRE(running.reload(with_sync("/second")).get().complete());
   CHECK(add().ok());
-  CHECK_FALSE(client->children("/first")->empty());
-  CHECK_FALSE(client->children("/second")->empty());
+  CHECK_FALSE(client->call(znodes::children{"/first"})->names.empty());
+  CHECK_FALSE(client->call(znodes::children{"/second"})->names.empty());
 
   CHECK(running.stop().clean);
   CHECK(running.reload().get().outcome == reload_report::status::unavailable);

@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <troupe/base/operation.hpp>
 #include <troupe/base/result.hpp>
@@ -23,8 +22,6 @@ struct error {
   /// nobody knows whether a write was done.
   std::optional<error_code> code;
   std::string message;  ///< operation, path and reason
-  /// Of a multi: what became of each operation.
-  std::vector<write_result> results = {};
   /// Of `call`: the stable name of a mistake in the JSON or of the recipe's own refusal, such as
   /// `unknown_field` or `busy`. `code` is `bad_arguments` then.
   std::string reason = {};
@@ -35,22 +32,6 @@ template <class T>
 using answer = result<T, error>;
 
 using event = role::coordinator::event;
-
-/// Whether a read leaves a watch behind, which fires once.
-enum class watch : bool { no, yes };
-
-/// What a znode holds.
-struct znode {
-  blob data;
-  troupe::stat stat;
-};
-
-struct create_options {
-  node_kind kind = node_kind::persistent;
-  bool sequential = false;  ///< the server appends ten digits to the path
-  troupe::acl acl = {{permission_all, {"world", "anyone"}}};
-  std::int64_t ttl_ms = -1;  ///< only for node_kind::ttl
-};
 
 struct client_settings {
   std::string coordinator = {};  ///< name of the component; needed only if there are several
@@ -85,28 +66,6 @@ public:
   [[nodiscard]] session_id session() const;
   /// The timeout that was granted; matters only if the whole process stands still.
   [[nodiscard]] milliseconds session_timeout() const;
-
-  /// Gives the path, which is longer than the one asked for if `sequential`.
-  answer<std::string> create(std::string path, std::string_view data, create_options how = {});
-  answer<stat> set(std::string path, std::string_view data, std::int32_t version = any_version);
-  answer<zxid> remove(std::string path, std::int32_t version = any_version);
-  /// All or nothing. Gives one result for each operation.
-  answer<std::vector<write_result>> multi(std::vector<multi_item> items);
-  /// Gives the zxid that this server had reached when the sync went through.
-  answer<zxid> sync();
-
-  answer<znode> get(std::string path, watch also = watch::no);
-  /// Nothing if there is no such node; a watch fires when it is created.
-  answer<std::optional<stat>> exists(std::string path, watch also = watch::no);
-  /// Bare names, in no order.
-  answer<std::vector<std::string>> children(std::string path, watch also = watch::no);
-  /// A watch that stays until it is removed.
-  answer<zxid> add_watch(std::string path, watch_mode mode);
-  answer<zxid> remove_watches(std::string path, watch_selector which = watch_selector::any);
-
-  /// Any other operation. An error is one of the result's fields then, unless no answer came.
-  answer<role::coordinator::wrote> write(write_op what);
-  answer<role::coordinator::read_done> read(read_op what);
 
   /// Calls a method of a recipe in the name of this session, and returns its results. Parameters
   /// and results are JSON objects (docs/use/json-calls.md). The call crosses no socket of this
