@@ -44,7 +44,7 @@ sections:
       meaning: The scheduler began to skip a job's fire times, or dropped an event or a followed run.
       action: Run `troupe tasks explain`.
     scheduler_task_ran_early:
-      meaning: A release before 0.5.0 started a task before its inputs, and the scheduler could not repeat it.
+      meaning: In a run from before an upgrade, a task had started before its inputs, and the scheduler could not repeat it.
       action: Run `troupe tasks rerun JOB RUN --task TASK`.
     scheduler_job_not_compacted:
       meaning: The scheduler could not archive runs, and retries.

@@ -20,11 +20,8 @@ interface Scheduler {
                 keepsUniqueKeys :Bool $Recipe.jsonHidden $Recipe.addedIn(5))
       $Recipe.sessionless;
   # Creates a job, or replaces its definition for later runs. An identical one changes nothing.
-  # A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false.
-  # A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`.
   # A first or another definition needs the grant `admin`, and an identical one only `read`.
-  # With `by_program`, the call replaces only a definition that such a call has stored. That needs
-  # feature level 7.
+  # With `by_program`, the call replaces only a definition that such a call has stored.
 
   startRun @1 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, key :Text,
                parameters :Data, now :Bool $Recipe.addedIn(5),
@@ -35,8 +32,8 @@ interface Scheduler {
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
                reusedKey :Bool $Recipe.addedIn(5), usedDefault :Bool $Recipe.addedIn(7))
            $Recipe.sessionless;
-  # Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1 to 64
-  # of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name.
+  # Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts `k-KEY` as
+  # the run's name.
   # The same key starts no second run until its run is deleted or has been over for `keep_runs`.
   # `started` reports that this call, or an earlier attempt of it, has created the run, and
   # `reused_key` that an earlier run had the key.
@@ -45,7 +42,7 @@ interface Scheduler {
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
   # The job's `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps
   # them empty. The run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most
-  # one. In the job's backlog, the runs of each `tenant` take turns. These four need feature level 7.
+  # one. In the job's backlog, the runs of each `tenant` take turns.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -111,11 +108,10 @@ interface Scheduler {
       -> (runs :List(RunFacts), next :Text) $Recipe.sessionless;
   # Lists the runs whose fire time is in a range: first the recent ones, then the history from the
   # newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
-  # to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
-  # release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists the runs
-  # in one job's backlog instead, which are otherwise omitted. Both need feature level 7. `tenant` or
-  # `without_tenant` selects some of the backlog's runs; a page can then be empty although it is not
-  # the last. These two need release 0.8.0.
+  # to continue. `skip_history` leaves out the archived runs, which cannot be repaired.
+  # `newest_first` orders one job's runs by time. `backlog` lists the runs in one job's backlog
+  # instead, which are otherwise omitted. `tenant` or `without_tenant` selects some of the backlog's
+  # runs; a page can then be empty although it is not the last.
 
   runOnce @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, slot :Int64)
           -> (mine :Bool, newest :Int64) $Recipe.needsSession;
@@ -202,15 +198,15 @@ interface Scheduler {
   rerunFailed @23 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, latest :Bool)
               -> (runs :UInt32, evicted :UInt32 $Recipe.addedIn(8)) $Recipe.sessionless;
   # Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
-  # `max_active`. Returns their number. It needs feature level 7. `evicted` counts the failed runs
-  # that cannot be repaired, because they moved to the history early for lack of room.
+  # `max_active`. Returns their number. `evicted` counts the failed runs that cannot be repaired,
+  # because they moved to the history early for lack of room.
 
   deleteBacklog @24 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, tenant :Text,
                      allTenants :Bool) -> (runs :UInt32) $Recipe.sessionless;
   # Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog, or with
   # `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
   # without one. Their keys are free at once, and later runs are kept. The memory of a long backlog
-  # is freed in the background, while `describe_job` shows `deleting`. It needs feature level 8.
+  # is freed in the background, while `describe_job` shows `deleting`.
 
   startRuns @25 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, runs :List(RunInputs),
                  now :Bool, fromTask :Bool)
@@ -219,7 +215,7 @@ interface Scheduler {
   # Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and parameters
   # may have 1 MiB together. The call handles the first `accepted` runs, at least one, and each
   # result list has that many entries. Send the others in a new call. If the first run is refused,
-  # the call fails with its error, and changes nothing. It needs feature level 8.
+  # the call fails with its error, and changes nothing.
 }
 
 struct RunInputs {
@@ -373,18 +369,16 @@ struct TaskDetails {
   error @11 :Text;              # The error message of the last attempt.
   workerGraceMs @12 :Int64;     # How long a worker keeps the task after the loss of its session.
   masking @13 :Text $Recipe.addedIn(5);
-  # How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+  # How far the masking of secrets may change the result: any, words or none.
   workerKind @14 :Text $Recipe.addedIn(6);
-  # The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+  # The kind of worker that the task needs: shell, handler or any.
   fannedOut @15 :Bool $Recipe.addedIn(7);
-  # The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+  # The task has shards or `for_each`, so only its items have results.
   key @16 :Text $Recipe.addedIn(7);     # The key that the run was started with, if any.
   tenant @17 :Text $Recipe.addedIn(7);
   errorClasses @18 :List(Text) $Recipe.addedIn(7);  # The classes that the task's `errors` name.
   resultUse @19 :Text $Recipe.addedIn(8);
   # `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`.
-  # It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
-  # `wait_for_children`, `cron_environment` and `started` are unset too.
   stdoutMasking @20 :Text $Recipe.addedIn(8);  # As `masking`, for a command's standard output.
   waitForChildren @21 :Bool $Recipe.addedIn(8);
   cronEnvironment @22 :Bool $Recipe.addedIn(8);
@@ -427,7 +421,7 @@ enum Action {
   resumeAll @13;
   stopBackfill @14;             # Stops a job's backfill. Its active runs continue.
   dismissHeld @15;              # Drops a job's held fire times, or only the one that `run` names.
-  handOver @16;                 # Lets `define_job` with `by_program` replace a job. Needs level 7.
+  handOver @16;                 # Lets `define_job` with `by_program` replace a job.
 }
 
 struct WorkerSettings {
@@ -493,7 +487,6 @@ struct Report {
   note @10 :Text $Recipe.addedIn(5);  # A remark on the attempt, for `troupe tasks explain`.
   retryAfterMs @11 :Int64 = -1 $Recipe.addedIn(7);
   # With the state `failed`, a value from 0 on repeats the task after this time, and uses no attempt.
-  # Below feature level 7, the report is an ordinary failure.
 }
 
 enum ReportState {
@@ -624,7 +617,7 @@ struct JobRecord {
   paused @1 :Bool;
   deleted @2 :Bool;
   followers @3 :List(Text);
-  byProgram @4 :Bool;           # A program's `define` may replace the definition. Needs level 7.
+  byProgram @4 :Bool;           # A program's `define` may replace the definition.
 }
 
 struct TriggerRecord {
@@ -661,12 +654,12 @@ struct TriggerRecord {
   overdueAt @30 :Int64;         # When a run or task last missed its SLA; elapsed time.
   unannouncedAt @31 :Int64;     # When a failure last missed its `on_failure`; elapsed time.
   replacedRuns @32 :UInt32;     # Runs that `replace` has cancelled since one succeeded or failed.
-  deferred @33 :UInt32;         # The active runs that only wait for RetryLater. Needs level 7.
-  backlog @34 :BacklogRecord;   # Absent until the job uses its backlog. Needs level 7.
-  postponed @35 :UInt32;        # The active runs that wait in the backlog's index. Needs level 8.
+  deferred @33 :UInt32;         # The active runs that only wait for RetryLater.
+  backlog @34 :BacklogRecord;   # Absent until the job uses its backlog.
+  postponed @35 :UInt32;        # The active runs that wait in the backlog's index.
   dueLanes @36 :UInt32;         # The lanes in which such a run waits for its turn.
-  deletion @37 :BacklogDeletion;  # Absent unless deleted runs are still stored. Needs level 8.
-  heldInLine @38 :UInt32;       # The backlog's runs with `wasInLine`. An older leader drops it.
+  deletion @37 :BacklogDeletion;  # Absent unless deleted runs are still stored.
+  heldInLine @38 :UInt32;       # The backlog's runs with `wasInLine`.
   heldFromSequence @39 :UInt64;  # With `heldFrom`, the first run that `keepsLine` has not examined.
 
   struct Stop {
@@ -768,8 +761,8 @@ struct RunRecord {
   priority @23 :Int8 = -1;      # The priority that the run was started with.
   deferredTasks @24 :UInt32;    # Its tasks that wait for RetryLater.
   key @25 :Text;                # Only if the run's name is the hash of its key.
-  startId @26 :UInt64;          # Identifies the call that has created the run. Needs level 8.
-  postponedUntil @27 :Int64;    # When a postponed run is due; elapsed time. Needs level 8.
+  startId @26 :UInt64;          # Identifies the call that has created the run.
+  postponedUntil @27 :Int64;    # When a postponed run is due; elapsed time.
   postponedSequence @28 :UInt64;  # 0 if the run is not postponed.
   postponedRank @29 :UInt8;     # The priority at which it waits.
 }

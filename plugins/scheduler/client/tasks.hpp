@@ -40,49 +40,20 @@ public:
 
   template <recipe_request Request>
   result_for<Request> call(const Request& request) {
-    return value_of(send(request), request.mount);
-  }
-  /// Returns nothing if the leader predates the method.
-  template <recipe_request Request>
-  std::optional<result_for<Request>> call_if_supported(const Request& request) {
-    auto result = send(request);
-    if (!result && result.error().is(client::fault::unimplemented)) return std::nullopt;
-    return value_of(std::move(result), request.mount);
+    return value_of(
+        by_.call([&](client::session& session) { return send_request(session, request); }),
+        request.mount);
   }
 
   // These two take a definition that is encoded already, as `read_job_file` makes it.
 
   /// Returns the revision that counts now.
   std::uint32_t define(const std::string& mount, const std::string& definition);
-  /// Throws if `define` would, after the jobs in `pending` are defined. Returns false if the leader
-  /// predates 0.4.0 and cannot check.
-  bool check(const std::string& mount, const std::string& definition,
+  /// Throws if `define` would, after the jobs in `pending` are defined.
+  void check(const std::string& mount, const std::string& definition,
              const std::vector<std::string>& pending);
 
 private:
-  template <class Request>
-  call_result<result_for<Request>> send(const Request& request) {
-    auto result =
-        by_.call([&](client::session& session) { return send_request(session, request); });
-    // A leader before 0.8.0 refuses `from_task`, and needs `now` instead.
-    if constexpr (requires { request.from_task; }) {
-      if (request.from_task && !result && result.error().is(client::fault::unimplemented)) {
-        auto older = request;
-        older.from_task = false;
-        older.now = true;
-        return send(older);
-      }
-    }
-    // A leader before 0.5.0 refuses `now`, but starts every run at once.
-    if constexpr (requires { request.now; }) {
-      if (request.now && !result && result.error().is(client::fault::unimplemented)) {
-        auto older = request;
-        older.now = false;
-        return send(older);
-      }
-    }
-    return result;
-  }
   call_result<blob> send_encoded(const encoded_call& encoded);
 
   template <class T>

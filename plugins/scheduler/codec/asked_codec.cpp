@@ -6,16 +6,6 @@
 
 namespace scheduler {
 
-troupe::blob encode(const std::vector<kept_answer>& all) {
-  return encoded<wire::AskedRecord>([&](wire::AskedRecord::Builder root) {
-    auto list = root.initAnswers(static_cast<unsigned>(all.size()));
-    for (unsigned i = 0; i < list.size(); ++i) {
-      list[i].setRequest(all[i].request);
-      list[i].setResults(data_of(all[i].answer.view()));
-    }
-  });
-}
-
 std::vector<kept_answer> decode_answers(std::string_view bytes) {
   auto all = decoded<wire::AskedRecord>(
       bytes, [](wire::AskedRecord::Reader root) -> std::optional<std::vector<kept_answer>> {

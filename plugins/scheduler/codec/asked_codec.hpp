@@ -15,8 +15,7 @@ struct kept_answer {
   troupe::blob answer;
 };
 
-troupe::blob encode(const std::vector<kept_answer>& all);
-/// None if the bytes are not what `encode` made.
+/// Returns no answers if the bytes are not an `AskedRecord`.
 std::vector<kept_answer> decode_answers(std::string_view bytes);
 
 }  // namespace scheduler

@@ -34,7 +34,7 @@ void put(const backlog_record& record, wire::BacklogRecord::Builder to) {
   to.setLastTurn(data_of(record.last_turn));
   to.setOvertook(record.overtook);
   to.setHeldFrom(record.decided.from);
-  // A leader of release 0.7 would cancel all held runs, so it must find no decision.
+  // `keepsLine` implies the end of time, which is stored as 0.
   to.setHeldUntil(record.decided.keeps_line ? 0 : record.decided.until);
   to.setKeepsLine(record.decided.keeps_line);
   to.setDismissesHeld(record.decided.dismisses);

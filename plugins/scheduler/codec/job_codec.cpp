@@ -1,12 +1,13 @@
 #include "codec/job_codec.hpp"
 
+#include <algorithm>
+
 #include <capnp/any.h>
 #include <schemas/scheduler.capnp.h>
 
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_reader.hpp"
-#include "core/runs/key_levels.hpp"
 
 namespace scheduler {
 
@@ -19,7 +20,12 @@ constexpr std::uint16_t v3_task_words = 12, v3_task_pointers = 8;
 constexpr unsigned tasks_pointer = 1;  ///< The position of `Job.tasks`.
 
 bool has_v3_size(const job_definition& job) {
-  return first_key_of_level(job, troupe::feature_level::v0_4).empty();
+  const auto has_no_variables = [](const auto& definition) {
+    return definition.env.empty() && definition.secrets.empty();
+  };
+  return has_no_variables(job) && std::ranges::all_of(job.tasks, has_no_variables) &&
+         job.parameters.empty() && job.skip_dates.empty() && job.on_failure == failure_action{} &&
+         job.job_set.empty();
 }
 
 void put_variables(const variables& env, capnp::List<wire::Variable>::Builder to) {

@@ -72,37 +72,37 @@ troupe::blob encode(const trigger_record& record) {
     const bool is_restored = fence.epoch() != 0 || record.lost_until != 0 || !record.held.empty();
     const bool is_newest =
         record.catching_up || record.backfill != backfill_options{} || record.stopping_until != 0;
-    const bool has_level_6 = record.active_count() > record.active.size() || !record.stops.empty();
+    const bool has_index = record.active_count() > record.active.size() || !record.stops.empty();
     const bool has_incidents = record.incidents != job_incidents{};
-    const bool has_level_7 = record.deferred != 0 || record.backlog != backlog_record{};
+    const bool has_backlog = record.deferred != 0 || record.backlog != backlog_record{};
     const bool has_deletion = !record.deletion.cutoffs.empty();
-    const bool has_level_8 = record.backlog.postponed != 0;
+    const bool has_postponed = record.backlog.postponed != 0;
     const bool has_held_line = record.backlog.held_in_line > 0 || record.backlog.decided.keeps_line;
-    const auto [words, pointers] = has_deletion  ? std::pair{20U, 10U}
-                                   : has_level_8 ? std::pair{20U, 9U}
-                                   : has_level_7 ? std::pair{19U, 9U}
+    const auto [words, pointers] = has_deletion    ? std::pair{20U, 10U}
+                                   : has_postponed ? std::pair{20U, 9U}
+                                   : has_backlog   ? std::pair{19U, 9U}
                                    : has_incidents ? std::pair{19U, 8U}
-                                   : has_level_6 ? std::pair{16U, 8U}
-                                   : is_restored ? std::pair{15U, 7U}
-                                   : is_newest   ? std::pair{14U, 6U}
-                                   : is_extended ? std::pair{13U, 5U}
-                                                 : std::pair{5U, 4U};
+                                   : has_index     ? std::pair{16U, 8U}
+                                   : is_restored   ? std::pair{15U, 7U}
+                                   : is_newest     ? std::pair{14U, 6U}
+                                   : is_extended   ? std::pair{13U, 5U}
+                                                   : std::pair{5U, 4U};
     auto root = init_record<wire::TriggerRecord>(pointer, has_held_line, words, pointers);
     if (has_held_line) {
       root.setHeldInLine(record.backlog.held_in_line);
       root.setHeldFromSequence(record.backlog.decided.from_sequence);
     }
     if (has_deletion) put(record.deletion, root.initDeletion());
-    if (has_level_8) {
+    if (has_postponed) {
       root.setPostponed(record.backlog.postponed);
       root.setDueLanes(record.backlog.due_lanes);
     }
-    if (has_level_7) {
+    if (has_backlog) {
       root.setDeferred(record.deferred);
       put(record.backlog, root.initBacklog());
     }
     if (has_incidents) put_incidents(record.incidents, root);
-    if (has_level_6) put_index_and_stops(record, root);
+    if (has_index) put_index_and_stops(record, root);
     root.setLast(record.last);
     root.setNext(record.next);
     put_texts(root.initActive(static_cast<unsigned>(record.active.size())), record.active);
@@ -241,9 +241,9 @@ troupe::blob encode(const run_record& record) {
     const bool is_newest = record.waiting || record.overlaps || record.handles_failure ||
                            record.released != 0 || !record.started_by.empty() ||
                            !record.repaired_by.empty();
-    const bool has_level_7 = !record.key.empty() || !record.tenant.empty() ||
-                             record.priority != no_priority || record.deferred_tasks != 0;
-    const auto [words, pointers] = has_level_7   ? std::pair{10U, 5U}
+    const bool has_inputs = !record.key.empty() || !record.tenant.empty() ||
+                            record.priority != no_priority || record.deferred_tasks != 0;
+    const auto [words, pointers] = has_inputs    ? std::pair{10U, 5U}
                                    : is_newest   ? std::pair{9U, 3U}
                                    : is_extended ? std::pair{8U, 1U}
                                                  : std::pair{6U, 1U};
@@ -256,7 +256,7 @@ troupe::blob encode(const run_record& record) {
       root.setPostponedRank(static_cast<std::uint8_t>(record.postponed.rank));
     }
     if (has_start_id) root.setStartId(record.start_id);
-    if (has_level_7) {
+    if (has_inputs) {
       root.setKey(text_of(record.key));
       root.setTenant(text_of(record.tenant));
       root.setPriority(static_cast<std::int8_t>(record.priority));

@@ -115,7 +115,7 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   const auto& upstream = task.definition.upstream;
   put_texts(to.initDependsOn(list_size(upstream)), upstream);
   to.setWorkerGraceMs(task.worker_grace);
-  if (task.allowed) to.setMasking(masking_name(*task.allowed));
+  to.setMasking(masking_name(task.allowed));
   to.setWorkerKind(
       worker_kind_name(needed_kind(task.definition.command, task.definition.needs.labels)));
   to.setItems(record.items);
@@ -129,7 +129,6 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   to.setProgress(data_of(record.progress));
   to.setResult(data_of(record.result));
   if (!record.attempts.empty()) to.setError(text_of(record.attempts.back().error));
-  if (!task.allowed) return;
   const auto* const kept_result = task.has_dependents ? "whole" : "cut";
   to.setResultUse(task.definition.discards_result ? "none" : kept_result);
   to.setStdoutMasking(masking_name(task.allowed_in_stdout));

@@ -130,19 +130,13 @@ std::string foreign_job_errors(foreign_jobs sets) {
   return errors;
 }
 
-/// Release 0.4.0 imported crontabs without `repeat_dst`, which alone is no reason for an update.
-bool is_up_to_date(scheduler::job_definition stored, const sourced_job& source) {
-  if (source.tree.is_null() && source.job.repeat_dst) stored.repeat_dst = true;
-  return stored == source.job;
-}
-
 void plan_definition(const sourced_job& source, const scheduler::job_definition* stored,
                      const std::vector<std::string>& sets, apply_plan& plan,
                      foreign_jobs& foreign) {
   const auto& job = source.job;
   if (stored == nullptr) {
     plan.changes.push_back({job_change::kind::create, job.name, &source});
-  } else if (is_up_to_date(*stored, source)) {
+  } else if (*stored == job) {
     plan.unchanged.push_back(&source);
   } else if (stored->job_set.empty() || is_in_job_sets(sets, *stored)) {
     plan.changes.push_back(

@@ -19,7 +19,6 @@
 #include "commands/missing_workers.hpp"
 #include "commands/task_verbs.hpp"
 #include "core/cron/cron_field.hpp"
-#include "core/runs/key_levels.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -156,14 +155,7 @@ std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_
     auto pending = referenced_jobs(change.source->job);
     std::erase_if(pending, [&](const std::string& name) { return !defined.contains(name); });
     try {
-      const auto& job = change.source->job;
-      const bool is_supported = door.check(wish.mount, job_bytes(job), pending);
-      const auto* const newest = scheduler::newest_key(job);
-      if (!is_supported && newest != nullptr && newest->level > feature_level::v0_4)
-        errors += change.source->error(release_needed(job) + "; upgrade them first");
-      else if (!is_supported)
-        return "troupe: `tasks apply` needs release 0.4.0 on the servers; upgrade them, or use "
-               "`troupe tasks define`\n";
+      door.check(wish.mount, job_bytes(change.source->job), pending);
     } catch (const call_refused& refusal) {
       errors += change.source->error(refusal.what());
     }
@@ -361,7 +353,6 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
 
   const auto listed = all_jobs(wish.mount, door);
   const auto stored = affected_jobs(files, listed, wish, at);
-  if (!lines.empty()) keep_earlier_imports(lines, stored, wish, door, at);
   auto plan = plan_apply(jobs, stored, files.sets, wish.prune);
   plan.errors += hidden_follower_errors(plan, stored, wish, at);
   if (!plan.errors.empty()) return refuse_apply(plan.errors, exit_usage, at);

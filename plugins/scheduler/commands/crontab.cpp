@@ -99,11 +99,11 @@ std::string_view without_matching_quotes(std::string_view text) {
 
 /// The first `%` ends the command. The rest is its input, in which each `%` is a line break. `\%`
 /// is a percent sign. Debian's cron also reads `\\` as one backslash in the command, and as two
-/// unrelated ones in the input; release 0.4.0 kept both as a pair.
-void split_at_percent(std::string_view text, bool is_like_cron, scheduler::task_definition& task) {
+/// unrelated ones in the input.
+void split_at_percent(std::string_view text, scheduler::task_definition& task) {
   auto* into = &task.command;
   for (std::size_t i = 0; i < text.size(); ++i) {
-    if (is_like_cron && text.substr(i, 2) == R"(\\)") {
+    if (text.substr(i, 2) == R"(\\)") {
       *into += '\\';
       if (into == &task.command) ++i;
     } else if (text[i] == '\\' && i + 1 < text.size()) {
@@ -260,14 +260,13 @@ private:
                                             !is_shell_word(word) && !is_program_(word));
   }
 
-  [[nodiscard]] scheduler::task_definition task_for(std::string_view command,
-                                                    bool is_like_cron) const {
+  [[nodiscard]] scheduler::task_definition task_for(std::string_view command) const {
     scheduler::task_definition task;
     task.name = "main";
     task.retry.most_attempts = 1;
     task.discards_result = true;
-    task.wait_for_children = task.cron_environment = is_like_cron;
-    split_at_percent(command, is_like_cron, task);
+    task.wait_for_children = task.cron_environment = true;
+    split_at_percent(command, task);
     if (const auto shell = pattern_.env.find("SHELL");
         shell != pattern_.env.end() && !shell->second.empty() && shell->second != "/bin/sh")
       task.command = "exec " + single_quoted_for_sh(shell->second) + " -c " +
@@ -294,14 +293,14 @@ private:
     auto job = pattern_;
     job.schedule = schedule;
     job.repeat_dst = !job.zone.empty() && is_wildcard_schedule(schedule);
-    job.tasks = {task_for(command, true)};
+    job.tasks = {task_for(command)};
     // Cron never starts a burst of stale runs.
     job.tasks.front().limits.schedule_to_start = interval;
     warn_of_differences(job);
     job.name = crontab_job_name(command);
     if (const auto count = ++uses_of_name_[job.name]; count > 1)
       job.name += "-" + std::to_string(count);
-    table_.entries.push_back({line_, std::move(job), task_for(command, false)});
+    table_.entries.push_back({line_, std::move(job)});
   }
 
   const bool has_user_column_;

@@ -14,8 +14,6 @@ struct crontab {
   struct entry {
     std::uint32_t line = 0;
     scheduler::job_definition job;
-    /// The task that release 0.4.0 made of the line. Its jobs keep it until `--cron-defaults`.
-    scheduler::task_definition task_of_0_4;
   };
   struct message {
     std::uint32_t line = 0;

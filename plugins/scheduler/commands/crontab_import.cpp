@@ -1,8 +1,7 @@
 #include "commands/crontab_import.hpp"
 
 #include <algorithm>
-#include <optional>
-#include <ostream>
+#include <map>
 #include <vector>
 
 #include "codec/job_codec.hpp"
@@ -18,14 +17,13 @@ std::string prefixed_job_name(const std::string& prefix, const std::string& name
 }
 
 /// Whether the server would store a minimal job of this name.
-bool accepts_trial_job(const std::string& name, bool has_cron_keys, const std::string& mount,
-                       task_door& door) {
+bool accepts_trial_job(const std::string& name, const std::string& mount, task_door& door) {
   scheduler::job_definition job;
   job.name = name;
   job.tasks.emplace_back().name = "main";
-  job.tasks.back().cron_environment = has_cron_keys;
   try {
-    return door.check(mount, std::string{scheduler::encode(job).view()}, {});
+    door.check(mount, std::string{scheduler::encode(job).view()}, {});
+    return true;
   } catch (const call_refused&) {
     return false;  // The check of the real jobs reports the refusal, if it concerns them.
   }
@@ -40,12 +38,12 @@ std::string implied_job_prefix(std::span<const sourced_job> lines, const std::st
       if (stored.job.ends_with(line.job.name))
         return stored.job.substr(0, stored.job.size() - line.job.name.size());
   }
-  if (accepts_trial_job(first.name, false, mount, door)) return {};
+  if (accepts_trial_job(first.name, mount, door)) return {};
   for (const auto& login : at.with.identities()) {
     if (login.scheme != "user") continue;
     // A refusal for another reason than the name, such as a pending deletion, must rename nothing.
-    if (!accepts_trial_job("crontab-trial", false, mount, door) &&
-        accepts_trial_job(prefixed_job_name(login.id + "-", first.name), false, mount, door))
+    if (!accepts_trial_job("crontab-trial", mount, door) &&
+        accepts_trial_job(prefixed_job_name(login.id + "-", first.name), mount, door))
       return login.id + "-";
   }
   return {};
@@ -81,32 +79,6 @@ void name_imported_jobs(std::span<sourced_job> lines, const task_wish& wish, tas
     prefix += '-';
   for (auto& line : lines)
     line.job.name = prefixed_job_name(prefix, line.job.name);
-}
-
-void keep_earlier_imports(std::span<sourced_job> lines,
-                          const std::map<std::string, scheduler::job_definition>& stored,
-                          const task_wish& wish, task_door& door, workplace& at) {
-  if (wish.cron_defaults) return;
-  const auto& name = lines.front().job.name;
-  const bool is_too_old = !accepts_trial_job(name, true, wish.mount, door) &&
-                          accepts_trial_job(name, false, wish.mount, door);
-  std::size_t kept = 0;
-  for (auto& line : lines) {
-    const auto found = stored.find(line.job.name);
-    const bool is_earlier =
-        found != stored.end() &&
-        std::ranges::none_of(found->second.tasks, &scheduler::task_definition::cron_environment);
-    if (!is_too_old && !is_earlier) continue;
-    line.job.tasks = {line.task_of_0_4};
-    ++kept;
-  }
-  if (kept == 0) return;
-  at.err << harmless(lines.front().file) << ": warning: " << kept
-         << (kept == 1 ? " job runs" : " jobs run")
-         << " as in release 0.4.0: in the worker's directory and environment, without waiting for "
-            "background processes, and however late; "
-         << (is_too_old ? "once the servers have feature level 5, " : "")
-         << "pass --cron-defaults for cron's behaviour\n";
 }
 
 bool is_job_executing(const std::string& job, const std::string& mount, task_door& door) {

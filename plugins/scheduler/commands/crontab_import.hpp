@@ -1,7 +1,6 @@
 /// The steps of `troupe tasks apply --crontab` that depend on the server's state.
 #pragma once
 
-#include <map>
 #include <span>
 #include <string>
 
@@ -14,12 +13,6 @@ namespace troupe::cli {
 /// else with the caller's name if the caller may define only such jobs. `lines` is not empty.
 void name_imported_jobs(std::span<sourced_job> lines, const task_wish& wish, task_door& door,
                         workplace& at);
-
-/// Gives a line the definition of release 0.4.0 if its stored job has that, or if the servers
-/// support no other. Warns of that. With `--cron-defaults`, it does nothing.
-void keep_earlier_imports(std::span<sourced_job> lines,
-                          const std::map<std::string, scheduler::job_definition>& stored,
-                          const task_wish& wish, task_door& door, workplace& at);
 
 /// Whether a worker has a task of the job.
 bool is_job_executing(const std::string& job, const std::string& mount, task_door& door);

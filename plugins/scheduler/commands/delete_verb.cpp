@@ -10,16 +10,11 @@ namespace troupe::cli {
 namespace {
 
 int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
-  const auto reply =
-      door.call_if_supported(tasks::delete_backlog{.job = wish.on.job,
-                                                   .tenant = wish.only_tenant.value_or(""),
-                                                   .all_tenants = !wish.only_tenant,
-                                                   .mount = wish.mount});
-  if (!reply)
-    throw call_refused("--backlog needs release 0.8.0 on all members and feature level 8; upgrade "
-                       "them, or delete each RUN that `troupe tasks runs " +
-                       wish.on.job + " --backlog` lists");
-  at.show.number("runs", reply->runs);
+  const auto reply = door.call(tasks::delete_backlog{.job = wish.on.job,
+                                                     .tenant = wish.only_tenant.value_or(""),
+                                                     .all_tenants = !wish.only_tenant,
+                                                     .mount = wish.mount});
+  at.show.number("runs", reply.runs);
   const auto is_cleaning_up = [&] {
     const auto backlog = summary_if_readable(wish, door).backlog;
     return backlog && backlog->deleting > 0;
@@ -32,9 +27,8 @@ int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
 }  // namespace
 
 tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door) try {
-  const auto described =
-      door.call_if_supported(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
-  return described ? described->summary.value_or(tasks::job_facts{}) : tasks::job_facts{};
+  const auto described = door.call(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
+  return described.summary.value_or(tasks::job_facts{});
 } catch (const call_refused&) {
   return {};
 }

@@ -13,7 +13,6 @@
 #include "commands/script_warnings.hpp"
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule_warnings.hpp"
-#include "core/runs/key_levels.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "zones/zone_files.hpp"
 
@@ -187,16 +186,6 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
 std::vector<std::string> job_warnings(const scheduler::job_definition& job) {
   const auto preview = preview_schedule(job);
   return preview ? preview->warnings : std::vector<std::string>{preview.error().message};
-}
-
-std::string release_needed(const scheduler::job_definition& job) {
-  const auto* const newest = scheduler::newest_key(job);
-  if (newest == nullptr) return {};
-  const auto& level = newest->level;
-  return std::string{newest->key} + std::string{newest->condition} + " needs release " +
-         first_release_of(level) +
-         (level > feature_level::v0_4 ? " and feature level " + to_string(level) : "") +
-         " on the servers";
 }
 
 std::string describe_schedule(const std::string& encoded_job) {

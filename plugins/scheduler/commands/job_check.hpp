@@ -22,7 +22,4 @@ std::string describe_schedule(const std::string& encoded_job);
 /// Returns the likely mistakes in a valid job.
 std::vector<std::string> job_warnings(const scheduler::job_definition& job);
 
-/// Says which release the job's newest key needs. Returns an empty text if all releases have them.
-std::string release_needed(const scheduler::job_definition& job);
-
 }  // namespace troupe::cli

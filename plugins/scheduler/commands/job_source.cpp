@@ -189,8 +189,7 @@ void load_crontab(const std::string& name, const std::string& text, bool has_use
   into.errors += crontab_messages(name, "error", table.errors);
   into.warnings += crontab_messages(name, "warning", table.warnings);
   for (auto& entry : table.entries)
-    add_checked_job({std::move(entry.job), name, entry.line, {}, std::move(entry.task_of_0_4)},
-                    into);
+    add_checked_job({std::move(entry.job), name, entry.line}, into);
 }
 
 }  // namespace troupe::cli

@@ -27,7 +27,6 @@ struct sourced_job {
   std::string file;
   std::uint32_t line = 0;           ///< The line of the job's name, or its line in a crontab.
   config::located_value tree = {};  ///< The job in a job file. Null for a crontab.
-  scheduler::task_definition task_of_0_4 = {};  ///< As in `crontab::entry`.
 
   /// Returns `FILE:LINE`, with the line that `problem` is most likely about.
   [[nodiscard]] std::string place(const std::string& problem = {}) const;

@@ -31,12 +31,8 @@ constexpr std::size_t log_end_lines = 20, log_end_bytes = 4 << 10;
 scheduler::log_page read_log_page(task_door& door, const std::string& mount,
                                   const task_target& task, std::uint32_t attempt,
                                   std::uint64_t offset) {
-  auto page = door.call_if_supported(
-      tasks::read_log{task.job, task.run, task.task, attempt, offset, mount});
-  if (!page)
-    throw call_refused("this mount serves no task logs; check --mount, or upgrade the servers to "
-                       "release 0.3.0 or later");
-  return {page->attempt, page->offset, std::move(page->text), page->complete};
+  auto page = door.call(tasks::read_log{task.job, task.run, task.task, attempt, offset, mount});
+  return {page.attempt, page.offset, std::move(page.text), page.complete};
 }
 
 /// Escapes all control characters except line feeds and tabs.

@@ -1,6 +1,5 @@
 /// The commands that make up for runs: `rerun`, `succeed`, `skip`, `backfill` and `dismiss`.
 #include <algorithm>
-#include <cstdlib>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -53,10 +52,7 @@ scheduler::trigger_record stored_trigger(const std::string& mount, const std::st
 bool backfill_has_to_wait(const task_wish& wish, workplace& at) {
   const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
   if (wish.now || !job || job->overlap.policy == scheduler::overlap_policy::allow) return false;
-  if (stored_trigger(wish.mount, wish.on.job, at).active_count() == 0) return false;
-  return std::ranges::any_of(at.with.server_facts(), [](const auto& fact) {
-    return fact.first == "feature_level" && std::strtol(fact.second.c_str(), nullptr, 10) >= 5;
-  });
+  return stored_trigger(wish.mount, wish.on.job, at).active_count() > 0;
 }
 
 /// `reply` is the result of `rerun` or `control`.
@@ -100,23 +96,19 @@ void print_backfill(const tasks::check_backfill_result& reply, const std::string
 
 int rerun_failed_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto& job = wish.on.job;
-  const auto reply = door.call_if_supported(
-      tasks::rerun_failed{.job = job, .latest = wish.latest, .mount = wish.mount});
-  if (!reply)
-    throw call_refused("--failed needs release 0.7.0 on all members and feature level 7; upgrade "
-                       "them, or name each RUN that `troupe tasks runs " +
-                       job + " --state failed` lists");
-  at.show.number("runs", reply->runs);
-  if (reply->evicted > 0) {
-    at.err << "troupe: " << count_of(reply->evicted, "failed run")
+  const auto reply =
+      door.call(tasks::rerun_failed{.job = job, .latest = wish.latest, .mount = wish.mount});
+  at.show.number("runs", reply.runs);
+  if (reply.evicted > 0) {
+    at.err << "troupe: " << count_of(reply.evicted, "failed run")
            << " cannot be repaired, because the scheduler evicted them for lack of room; raise the "
               "job's quota, max_mount_bytes or tree.max_bytes\n";
   }
-  if (reply->runs == 0) {
+  if (reply.runs == 0) {
     at.err << "troupe: the job " << job << " has no failed run that can be repaired\n";
     return exit_ok;
   }
-  at.err << "troupe: repairing " << count_of(reply->runs, "failed run")
+  at.err << "troupe: repairing " << count_of(reply.runs, "failed run")
          << ", as fast as the job's max_active allows; "
          << (wish.latest ? "a run whose graph has changed stays failed\n"
                          : "each run keeps the definition that it started with\n");
@@ -131,9 +123,7 @@ std::uint32_t dismiss_in_job(const task_wish& wish, const std::string& job, bool
   tasks::control request{
       .action = tasks::action::dismiss_held, .job = job, .run = run, .mount = wish.mount};
   request.all_held = all_held;
-  const auto supported = all_held ? door.call_if_supported(request) : std::nullopt;
-  request.all_held = false;  // A leader before 0.8.0 refuses it, and cancels all held runs anyway.
-  const auto reply = supported ? *supported : door.call(request);
+  const auto reply = door.call(request);
   if (reply.tasks > 0)
     at.err << "troupe: job " << job << ": cancelled " << count_of(reply.tasks, "held run") << '\n';
   tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
@@ -164,10 +154,10 @@ void report_repairable_runs(const tasks::job_facts& job, workplace& at) {
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
   const auto zone = zone_of_range(wish, at);
   const auto from = *range_start(wish.from, zone), until = *range_end(wish.until, zone);
-  const auto reply = door.call_if_supported(
-      tasks::check_backfill{wish.on.job, time_at(from), time_at(until), wish.mount});
-  const bool needs_force = reply && epoch_ms(reply->left_out_until) != 0;
-  if (needs_force && !wish.force) report_left_out(*reply, at);
+  const auto reply =
+      door.call(tasks::check_backfill{wish.on.job, time_at(from), time_at(until), wish.mount});
+  const bool needs_force = epoch_ms(reply.left_out_until) != 0;
+  if (needs_force && !wish.force) report_left_out(reply, at);
   const bool waits = backfill_has_to_wait(wish, at);
   const auto held = stored_trigger(wish.mount, wish.on.job, at).backlog.held;
   door.call(tasks::backfill{.job = wish.on.job,
@@ -185,10 +175,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
               "overlap\n";
   const auto end = std::min(until, wall_clock_ms());
   const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
-  if (reply)
-    print_backfill(*reply, range, wish, at);
-  else
-    at.show.record("{}", "starting the missing runs of " + wish.on.job + " " + range + "\n");
+  print_backfill(reply, range, wish, at);
   return exit_ok;
 }
 
@@ -224,36 +211,26 @@ int mark_task(tasks::action action, const task_wish& wish, task_door& door, work
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
   if (wish.failed) return rerun_failed_runs(wish, door, at);
   if (wish.on.run.empty()) throw usage_error("name a RUN, or pass --failed for all failed runs");
-  auto reply = door.call_if_supported(tasks::rerun{.job = wish.on.job,
-                                                   .run = wish.on.run,
-                                                   .task = wish.on.task,
-                                                   .latest = wish.latest,
-                                                   .mount = wish.mount,
-                                                   .now = starts_now(wish)});
-  if (!reply && (wish.latest || !wish.on.task.empty()))
-    throw call_refused("--task and --latest need release 0.4.0 on the servers; upgrade them, or "
-                       "leave out these options");
-  if (!reply) {
-    const tasks::control request{.action = tasks::action::rerun,
-                                 .job = wish.on.job,
-                                 .run = wish.on.run,
-                                 .mount = wish.mount};
-    reply = tasks::rerun_result{.tasks = door.call(request).tasks};
-  }
+  const auto reply = door.call(tasks::rerun{.job = wish.on.job,
+                                            .run = wish.on.run,
+                                            .task = wish.on.task,
+                                            .latest = wish.latest,
+                                            .mount = wish.mount,
+                                            .now = starts_now(wish)});
   const bool waits = wish.wait || wish.max_wait_s >= 0;
-  if (!waits) at.show.number("tasks", reply->tasks);
-  tell_terminal(at, "repeating " + count_of(reply->tasks, "task") + " of the run " + wish.on.run +
-                        (wish.latest ? " with revision " + std::to_string(reply->revision) : ""));
-  if (reply->tasks != 0 && reply->revision != reply->newest_revision) {
+  if (!waits) at.show.number("tasks", reply.tasks);
+  tell_terminal(at, "repeating " + count_of(reply.tasks, "task") + " of the run " + wish.on.run +
+                        (wish.latest ? " with revision " + std::to_string(reply.revision) : ""));
+  if (reply.tasks != 0 && reply.revision != reply.newest_revision) {
     const auto run = wish.on.job + " " + wish.on.run;
     at.err << "troupe: the rerun has started with the run's old definition (revision "
-           << reply->revision << "); to use revision " << reply->newest_revision
+           << reply.revision << "); to use revision " << reply.newest_revision
            << ", run `troupe tasks cancel " << run
            << "`, wait until its tasks have stopped, and run "
            << "`troupe tasks rerun " << run
            << (wish.on.task.empty() ? "" : " --task " + wish.on.task) << " --latest`\n";
   }
-  report_repair(*reply, wish, at);
+  report_repair(reply, wish, at);
   return waits ? wait_for_run(wish, door, at) : exit_ok;
 }
 

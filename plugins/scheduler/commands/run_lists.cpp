@@ -15,7 +15,7 @@
 namespace troupe::cli {
 namespace {
 
-/// Below level 7, the server lists runs only by name, so the newest ones can be on any page.
+/// The server lists the runs of several jobs by name, so the newest ones can be on any page.
 constexpr std::uint32_t max_runs_sorted = 10'000;
 
 std::string run_state_word(const tasks::run_facts& run) {
@@ -33,34 +33,28 @@ tasks::list_runs runs_request(const task_wish& wish) {
   return request;
 }
 
-/// Returns up to `limit` runs; `next` is empty if there are no more. Returns nothing if the server
-/// cannot list them as `newest_first` or `backlog` asks.
-std::optional<tasks::list_runs_result> collect_runs(tasks::list_runs request, std::uint32_t limit,
-                                                    task_door& door) {
-  const bool needs_level_7 = request.newest_first || request.backlog;
-  // A leader before 0.3.0 would ignore these fields. It also lacks this method.
-  if (needs_level_7 && !door.call_if_supported(tasks::list_waiting{"~", request.mount}))
-    return std::nullopt;
+/// Returns up to `limit` runs; `next` is empty if there are no more.
+tasks::list_runs_result collect_runs(tasks::list_runs request, std::uint32_t limit,
+                                     task_door& door) {
   tasks::list_runs_result all;
   do {
     request.limit = limit - static_cast<std::uint32_t>(all.runs.size());
-    const auto page = needs_level_7 ? door.call_if_supported(request) : door.call(request);
-    if (!page) return std::nullopt;
-    all.runs.insert(all.runs.end(), page->runs.begin(), page->runs.end());
-    all.next = request.after = page->next;
+    const auto page = door.call(request);
+    all.runs.insert(all.runs.end(), page.runs.begin(), page.runs.end());
+    all.next = request.after = page.next;
   } while (!all.next.empty() && all.runs.size() < limit);
   return all;
 }
 
-/// Returns the newest runs of each job, or nothing below level 7 and for very many jobs.
+/// Returns the newest runs of each job, or nothing for very many jobs.
 std::optional<std::vector<tasks::run_facts>> newest_of_each_job(const task_wish& wish,
                                                                 task_door& door) {
   std::vector<std::string> jobs{wish.on.job};
   if (wish.on.job.empty()) {
-    const auto page = door.call_if_supported(tasks::list_jobs{.mount = wish.mount});
-    if (!page || !page->next.empty()) return std::nullopt;
+    const auto page = door.call(tasks::list_jobs{.mount = wish.mount});
+    if (!page.next.empty()) return std::nullopt;
     jobs.clear();
-    for (const auto& job : page->jobs)
+    for (const auto& job : page.jobs)
       if (!job.quarantined) jobs.push_back(job.job);
   }
   auto request = runs_request(wish);
@@ -69,8 +63,7 @@ std::optional<std::vector<tasks::run_facts>> newest_of_each_job(const task_wish&
   for (const auto& job : jobs) {
     request.job = job;
     const auto own = collect_runs(request, wish.limit, door);
-    if (!own) return std::nullopt;
-    all.insert(all.end(), own->runs.rbegin(), own->runs.rend());
+    all.insert(all.end(), own.runs.rbegin(), own.runs.rend());
   }
   return all;
 }
@@ -141,7 +134,7 @@ void report_backlog_left_out(const task_wish& wish, task_door& door, workplace& 
   if (wish.on.job.empty() || (!wish.state.empty() && wish.state != "active")) return;
   const auto first =
       collect_runs({.job = wish.on.job, .mount = wish.mount, .backlog = true}, 1, door);
-  if (first && !first->runs.empty())
+  if (!first.runs.empty())
     at.err << "troupe: more runs wait in the backlog; `troupe tasks runs " << wish.on.job
            << " --backlog` lists them\n";
 }
@@ -158,7 +151,7 @@ void report_postponed_left_out(const task_wish& wish, task_door& door, workplace
 std::vector<tasks::run_facts> newest_candidates(const task_wish& wish, task_door& door,
                                                 workplace& at) {
   if (auto newest = newest_of_each_job(wish, door)) return *std::move(newest);
-  auto all = collect_runs(runs_request(wish), std::max(wish.limit, max_runs_sorted), door).value();
+  auto all = collect_runs(runs_request(wish), std::max(wish.limit, max_runs_sorted), door);
   if (!all.next.empty())
     tell_terminal(at, "over " + std::to_string(all.runs.size()) +
                           " runs match, so the newest ones may be missing");
@@ -186,29 +179,22 @@ int show_runs(const task_wish& wish, task_door& door, workplace& at) {
   request.tenant = wish.only_tenant.value_or("");
   request.without_tenant = wish.only_tenant && wish.only_tenant->empty();
   const auto all = collect_runs(request, wish.limit, door);
-  if (!all && wish.only_tenant)
-    throw call_refused(
-        "--tenant needs release 0.8.0 on all members; upgrade them, or leave it out");
-  if (!all)
-    throw call_refused(std::string{wish.backlog ? "--backlog" : "--newest-first"} +
-                       " needs release 0.7.0 on all members and feature level 7; upgrade them, or "
-                       "leave it out");
-  const auto rows = rows_for_scripts(all->runs);
+  const auto rows = rows_for_scripts(all.runs);
   std::string text;
   if (wish.backlog)
     text = table_text(rows, {"run", "due", "priority", "tenant", "key"});
   else if (::isatty(STDOUT_FILENO) == 0)
     text = table_text(
         rows, with_key_columns({"job", "run", "state", "due", "begun", "ended", "tasks", "promise"},
-                               all->runs));
+                               all.runs));
   else if (wish.newest_first)
-    text = runs_table_for_people(all->runs);
-  else if (all->next.empty())
-    text = runs_table_for_people(newest_last(all->runs, wish.limit));
+    text = runs_table_for_people(all.runs);
+  else if (all.next.empty())
+    text = runs_table_for_people(newest_last(all.runs, wish.limit));
   else
     text = runs_table_for_people(newest_last(newest_candidates(wish, door, at), wish.limit));
   at.show.record(json_line({{"runs", rows}}), text);
-  if (!all->next.empty()) report_end_of_list(wish, at);
+  if (!all.next.empty()) report_end_of_list(wish, at);
   if (wish.backlog)
     report_postponed_left_out(wish, door, at);
   else

@@ -38,30 +38,6 @@ tasks::start_run start_request(const task_wish& wish, workplace& at) {
   return request;
 }
 
-/// Returns an option that needs level 7, or an empty text.
-std::string option_of_level_7(const tasks::start_run& request) {
-  if (request.delay.count() > 0) return "--in";
-  if (request.start_at) return "--at";
-  if (!request.tenant.empty()) return "--tenant";
-  return request.allow_empty ? "--allow-empty" : "";
-}
-
-tasks::start_run_result send_start(const tasks::start_run& request, task_door& door) {
-  const auto option = option_of_level_7(request);
-  if (!request.priority && option.empty()) return door.call(request);
-  // A leader before 0.3.0 would ignore the fields. It also lacks this method, which lists nothing.
-  if (door.call_if_supported(tasks::list_waiting{"~", request.mount}))
-    if (auto started = door.call_if_supported(request)) return *std::move(started);
-  if (!option.empty())
-    throw call_refused(option + " needs release 0.7.0 on all members and feature level 7, so no "
-                                "run was started; upgrade them, or leave it out");
-  if (!scheduler::is_name(request.key))
-    throw call_refused("this key needs release 0.7.0 on all members and feature level 7, so no run "
-                       "was started; upgrade them, or use 1 to 64 of a-z A-Z 0-9 _ -");
-  throw call_refused("--priority needs release 0.6.0 on all members, so no run was started; "
-                     "upgrade them, or leave it out");
-}
-
 /// Says how a run has ended. Returns an empty text if it is active, or cannot be read.
 std::string ending_of_run(const tasks::describe_run& request, task_door& door) try {
   const auto summary = door.call(request).summary;
@@ -113,7 +89,7 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
 
 int start_job_run(const task_wish& wish, task_door& door, workplace& at) {
   const auto request = start_request(wish, at);
-  const auto reply = send_start(request, door);
+  const auto reply = door.call(request);
   if (!reply.started)
     report_existing_run(request, ending_of_run({request.job, reply.run, request.mount}, door), wish,
                         at);

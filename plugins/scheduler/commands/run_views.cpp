@@ -115,20 +115,19 @@ std::string own_assignment() {
   return assignment;
 }
 
-/// Waits up to `time` for the run's end, and returns false if it is still active then. Also returns
-/// true if the servers predate `await_runs`.
+/// Waits up to `time` for the run's end, and returns false if it is still active then.
 bool await_run_end(const task_wish& wish, task_door& door, const std::string& waiter,
                    milliseconds time) try {
-  const auto added = door.call_if_supported(
-      tasks::await_runs{.waiter = waiter,
-                        .reset = true,
-                        .add = {{wish.on.job, wish.on.run, own_assignment()}},
-                        .mount = wish.mount});
-  if (!added || !added->ended.empty()) return true;
+  const auto added =
+      door.call(tasks::await_runs{.waiter = waiter,
+                                  .reset = true,
+                                  .add = {{wish.on.job, wish.on.run, own_assignment()}},
+                                  .mount = wish.mount});
+  if (!added.ended.empty()) return true;
   return !door.call(tasks::await_runs{.waiter = waiter, .wait = time, .mount = wish.mount})
               .ended.empty();
 } catch (const call_refused&) {
-  // The room for waits is full, or the leader has become an older one.
+  // The room for waits is full.
   std::this_thread::sleep_for(time);
   const auto run = describe_run(wish, door);
   return !run.summary || run.summary->state != tasks::state::active;
@@ -339,9 +338,8 @@ void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door
 /// Returns an empty summary if the command is about a run, or if the job cannot be read.
 tasks::job_facts explained_job(const task_wish& wish, task_door& door, workplace& at) try {
   if (!wish.on.run.empty()) return {};
-  const auto described =
-      door.call_if_supported(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
-  return described ? described->summary.value_or(tasks::job_facts{}) : tasks::job_facts{};
+  const auto described = door.call(tasks::describe_job{.job = wish.on.job, .mount = wish.mount});
+  return described.summary.value_or(tasks::job_facts{});
 } catch (const std::runtime_error& error) {
   at.err << "troupe: cannot tell whether the job is failing: " << harmless(error.what()) << '\n';
   return {};

@@ -63,16 +63,15 @@ bool is_spelled_like_run(const std::string& word) {
   return is_hashed || word.starts_with("k-") || scheduler::due_of(word);
 }
 
-/// Returns the job's newest run that does not wait, or nothing below level 7 and if all runs wait.
+/// Returns the job's newest run that does not wait, or nothing if all runs wait.
 std::optional<std::string> newest_started_run(const std::string& job, const std::string& mount,
                                               task_door& door) {
   tasks::list_runs request{.job = job, .limit = 1000, .mount = mount, .newest_first = true};
   do {
-    const auto page = door.call_if_supported(request);
-    if (!page) break;
-    for (const auto& run : page->runs)
+    const auto page = door.call(request);
+    for (const auto& run : page.runs)
       if (run.waiting.empty()) return run.run;
-    request.after = page->next;
+    request.after = page.next;
   } while (!request.after.empty());
   return std::nullopt;
 }
@@ -94,7 +93,7 @@ void add_listed_runs(session& with, const std::string& job, const std::string& m
     }
   }
 } catch (const std::runtime_error&) {
-  return;  // Below level 7, the znodes have all runs.
+  return;  // A completion has no place for an error.
 }
 
 std::vector<std::string> complete_run_names(session& with, const std::string& job,
@@ -123,8 +122,7 @@ std::string typed_word(const std::string& word) {
 }
 
 std::string scheduler_mount(const std::string& chosen, const std::vector<client::mount>& mounts) {
-  // The server judges a path, because one of release 0.1.0 lists no recipes.
-  if (chosen.starts_with('/')) return chosen;
+  if (chosen.starts_with('/')) return chosen;  // The server judges a path.
   const auto wanted = default_scheduler();
   if (client::find_mount(mounts, wanted, {}) || !mounts_of_type(mounts, wanted.type).empty())
     return choose_mount(mounts, wanted, chosen);
@@ -170,30 +168,13 @@ std::string newest_run_of(const std::string& job, const std::string& mount, task
   if (runs.empty())
     throw call_refused("the job " + job + " has no run; `troupe tasks explain " + job +
                        "` shows its state, and `troupe tasks run " + job + "` starts one");
-  const auto is_preferred = [&](const tasks::run_facts& run) {
-    return preference == run_preference::none || run.waiting.empty();
-  };
-  const auto preferred = std::ranges::find_if(runs, is_preferred);
-  auto newest = preferred != runs.end() ? *preferred : runs.front();
+  if (preference == run_preference::none) return runs.front().run;
+  const auto started =
+      std::ranges::find_if(runs, [](const tasks::run_facts& run) { return run.waiting.empty(); });
+  if (started != runs.end()) return started->run;
   constexpr std::size_t max_runs_described = 100;
-  if (runs.size() < max_runs_described) return newest.run;
-  if (auto started = newest_started_run(job, mount, door))
-    return preference == run_preference::none ? newest.run : *std::move(started);
-  // Below level 7, the description has compared only some of thousands of keyed runs.
-  tasks::list_runs request{.job = job, .mount = mount};
-  if (is_preferred(newest))
-    request.from = time_at(epoch_ms(newest.started));
-  else
-    request.state = tasks::state::active;
-  do {
-    const auto page = door.call(request);
-    for (const auto& run : page.runs) {
-      const bool is_newer = run.run.starts_with("k-") && run.started > newest.started;
-      if (is_preferred(run) && (is_newer || !is_preferred(newest))) newest = run;
-    }
-    request.after = page.next;
-  } while (!request.after.empty());
-  return newest.run;
+  if (runs.size() < max_runs_described) return runs.front().run;
+  return newest_started_run(job, mount, door).value_or(runs.front().run);
 }
 
 std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given) {

@@ -41,9 +41,6 @@ scheduler::job_definition define_encoded_job(std::string bytes, const task_wish&
   }
   if (const auto error = scheduler::definition_size_error(job))
     throw call_refused(harmless(*error));
-  // An older leader would store the job without the key.
-  if (const auto need = release_needed(job); !need.empty() && !door.check(wish.mount, bytes, {}))
-    throw call_refused(need + "; upgrade them, or remove it");
   const bool was_programs = is_defined_by_program(wish.mount, job.name, at);
   const auto revision = door.define(wish.mount, bytes);
   if (was_programs && !is_defined_by_program(wish.mount, job.name, at))
@@ -125,9 +122,8 @@ int stop_backfill(const task_wish& wish, task_door& door, workplace& at) {
   return act(tasks::action::stop_backfill, wish, door, at);
 }
 int hand_over(const task_wish& wish, task_door& door, workplace& at) {
-  if (!door.call_if_supported(tasks::control{
-          .action = tasks::action::hand_over, .job = wish.on.job, .mount = wish.mount}))
-    throw call_refused("hand-over needs release 0.7.0 on all members and feature level 7");
+  door.call(
+      tasks::control{.action = tasks::action::hand_over, .job = wish.on.job, .mount = wish.mount});
   at.show.done();
   tell_terminal(at, "a program's `define` may now replace the job " + wish.on.job);
   return exit_ok;
@@ -320,10 +316,6 @@ void add_apply(declarer& to) {
       .add_option("--prefix", to.wish().prefix, "Begin the names of the crontab's jobs with NAME-")
       ->type_name("NAME")
       ->check(problem_of_prefix)
-      ->needs(table);
-  apply
-      .add_flag("--cron-defaults", to.wish().cron_defaults,
-                "Give cron's behaviour also to the jobs that release 0.4.0 imported")
       ->needs(table);
   apply.add_flag("--dry-run", to.wish().dry_run,
                  "Only check and print the changes; print a crontab as job files");

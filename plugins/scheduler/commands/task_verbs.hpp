@@ -40,7 +40,7 @@ struct task_wish {
   bool latest = false, now = false, force = false;
   std::vector<std::string> paths;
   std::string crontab, job_set, prefix;
-  bool dry_run = false, prune = false, user_column = false, cron_defaults = false;
+  bool dry_run = false, prune = false, user_column = false;
   bool allow_empty = false;
   std::string tenant, start_at;  ///< `start_at` is a valid time, or empty.
   std::optional<std::string> only_tenant;

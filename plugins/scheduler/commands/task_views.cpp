@@ -1,7 +1,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <functional>
 #include <map>
 #include <optional>
@@ -42,18 +41,18 @@ std::optional<read_result> node_at(workplace& at, const std::string& path) {
   return answer;
 }
 
-/// Returns the result of a `Read` of each path, with one round trip for a page of them.
-template <class Read>
+/// Reads the data of each path, with one round trip for a page of them.
 std::vector<read_result> read_in_pages(workplace& at, const std::vector<std::string>& paths) {
   constexpr std::size_t reads_per_page = 100;
   std::vector<read_result> results;
   for (std::size_t first = 0; first < paths.size(); first += reads_per_page) {
     std::vector<read_op> page;
     for (auto i = first; i < std::min(paths.size(), first + reads_per_page); ++i)
-      page.emplace_back(Read{paths[i]});
+      page.emplace_back(get_data_op{paths[i]});
     for (auto& result : at.with.read_all(page)) {
       const bool is_final = result.error == error_code::ok || result.error == error_code::no_node;
-      results.push_back(is_final ? std::move(result) : at.with.read(Read{paths[results.size()]}));
+      results.push_back(is_final ? std::move(result)
+                                 : at.with.read(get_data_op{paths[results.size()]}));
     }
   }
   return results;
@@ -63,7 +62,7 @@ std::vector<read_result> read_named(workplace& at, const std::string& parent,
                                     std::vector<std::string> names) {
   for (auto& name : names)
     name = child_path(parent, name);
-  return read_in_pages<get_data_op>(at, names);
+  return read_in_pages(at, names);
 }
 
 /// Returns the entries in `field` of all pages of one of the scheduler's lists.
@@ -133,38 +132,6 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
   else
     at.show.lines(folder, columns, all);
   return exit_ok;
-}
-
-/// Returns the paths of the first `limit` children of each parent.
-std::vector<std::string> first_children(workplace& at, const std::vector<std::string>& parents,
-                                        std::size_t limit) {
-  std::vector<std::string> paths;
-  const auto listings = read_in_pages<get_children_op>(at, parents);
-  for (std::size_t i = 0; i < parents.size(); ++i) {
-    auto names = listings[i].names.to_vector();
-    std::sort(names.begin(), names.end());
-    names.resize(std::min(names.size(), limit));
-    for (const auto& name : names)
-      paths.push_back(child_path(parents[i], name));
-  }
-  return paths;
-}
-
-/// Since when the task of each kind waits that has waited longest. Below a kind are its priorities,
-/// below these portions of names that begin with that moment; the first portion is the oldest.
-std::map<std::string, std::int64_t> waits_since(workplace& at, const std::string& folder,
-                                                std::vector<std::string> kinds) {
-  for (auto& kind : kinds)
-    kind = child_path(folder, kind);
-  const auto priorities = first_children(at, kinds, SIZE_MAX);
-  std::map<std::string, std::int64_t> oldest;
-  for (const auto& entry : first_children(at, first_children(at, priorities, 1), 1)) {
-    const std::int64_t since = std::strtoll(&entry[entry.rfind('/') + 1], nullptr, 10);
-    const auto below = entry.substr(folder.size() + 1);
-    auto& first = oldest[below.substr(0, below.find('/'))];
-    if (first == 0 || since < first) first = since;
-  }
-  return oldest;
 }
 
 /// "cpu=2/8": the used amount and the capacity of each resource that is in use.
@@ -455,30 +422,14 @@ int show_pools(const task_wish& wish, task_door&, workplace& at) {
 
 int show_waiting(const task_wish& wish, task_door&, workplace& at) {
   const table_line columns{"kind", "job", "pool", "labels", "since", "why"};
-  // Reading the znodes also works with a server that lacks `list_waiting`.
-  const auto kinds = at.with.read(get_children_op{wish.mount + "/ready"});
-  if (kinds.error == error_code::no_auth) {
-    std::vector<table_line> rows;
-    for (const auto& kind : readable_entries(wish, at, "list_waiting", "kinds")) {
-      rows.push_back({kind.at("kind"), kind.at("job"), kind.at("pool"),
-                      joined_by_commas(kind.at("labels").get<std::vector<std::string>>()),
-                      utc_text(kind.at("since_ms").get<std::int64_t>()), kind.at("reason")});
-    }
-    print_waiting(wish, at, columns, rows);
-    return exit_ok;
+  std::vector<table_line> rows;
+  for (const auto& kind : readable_entries(wish, at, "list_waiting", "kinds")) {
+    rows.push_back({kind.at("kind"), kind.at("job"), kind.at("pool"),
+                    joined_by_commas(kind.at("labels").get<std::vector<std::string>>()),
+                    utc_text(kind.at("since_ms").get<std::int64_t>()), kind.at("reason")});
   }
-  auto oldest = waits_since(at, wish.mount + "/ready", kinds.names.to_vector());
-  return show_folder(
-      wish, at, "ready", "", columns,
-      [&](const std::string& name, const read_result& node,
-          const read_result*) -> std::optional<table_line> {
-        const auto kind = waiting_kind_in(node.data.view());
-        if (!kind) return std::nullopt;
-        if (!oldest.contains(name)) oldest.merge(waits_since(at, wish.mount + "/ready", {name}));
-        const auto since = oldest[name];
-        return table_line{kind->job, kind->pool, kind->labels, utc_text(since), kind->obstacle};
-      },
-      [&](const std::vector<table_line>& all) { print_waiting(wish, at, columns, all); });
+  print_waiting(wish, at, columns, rows);
+  return exit_ok;
 }
 
 }  // namespace troupe::cli

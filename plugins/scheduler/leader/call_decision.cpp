@@ -82,7 +82,6 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common, const s
     // A delayed `register` would undo the worker's next one.
     if (served.keeps_results || served.needs == right::to_work || (served.writes && has_key))
       record.remember(reply.bytes, {}, {&grant, 1});
-    if (record.has_older_members()) remember_answer(tree, common.paths, asked, reply.bytes);
     if (assigns) in.assign();
     with.ready_lists.flush();  // The step may have run no batch.
     if (in.assigned) {

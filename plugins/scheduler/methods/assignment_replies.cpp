@@ -85,12 +85,9 @@ reply_features reply_features_of(book& with, const std::string& worker) {
   const auto node = with.tree().node(with.paths().worker(worker));
   if (!node) return {};
   const auto* const record = with.common().worker_records->parse(node->data.view());
-  const auto has = [&](std::string_view feature, troupe::feature_level level) {
-    return record != nullptr && std::ranges::count(record->features, feature) > 0 &&
-           with.tree().has_level(level);
-  };
-  return {.takes_next_tasks = has(next_task_feature, troupe::feature_level::v0_6),
-          .has_brief_polls = has(brief_polls_feature, troupe::feature_level::v0_8)};
+  if (record == nullptr) return {};
+  return {.takes_next_tasks = std::ranges::count(record->features, next_task_feature) > 0,
+          .has_brief_polls = std::ranges::count(record->features, brief_polls_feature) > 0};
 }
 
 void assignment_writer::put_whole(const std::string& name, std::string_view stored,

@@ -18,8 +18,7 @@
 
 namespace scheduler {
 
-/// The features of a worker that shape its replies. Each needs a feature level, because an older
-/// gateway would drop its field.
+/// The features of a worker that shape its replies.
 struct reply_features {
   bool takes_next_tasks = false;
   bool has_brief_polls = false;

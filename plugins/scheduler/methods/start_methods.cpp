@@ -112,8 +112,6 @@ void plan_start_list(list_params::Reader params, call_plan& plan) {
 }
 
 void serve_start_runs(call_context& in, list_params::Reader params, list_results::Builder results) {
-  // Only start ids can tell a repeated call which runs are its own.
-  in.with.tree().require_level(troupe::feature_level::v0_8, "`start_runs`");
   newest_definition(in.with, job_param(params));  // An empty list needs its job too.
   put_list_replies(request_runs(in.with, run_requests_of(in, params), *in.plan.list), results);
 }

@@ -48,14 +48,6 @@ std::string progress_of(std::string_view text, const ::scheduler::variables& sec
   return shortened(attempts::masked(std::string{text}, secrets).text);
 }
 
-report_text without_retry_later(report_text report) {
-  report.retry_after = -1;
-  report.body = shortened("RetryLater needs release 0.7.0 on all members and feature level 7, so "
-                          "this attempt has failed" +
-                          (report.body.empty() ? "" : ": " + report.body));
-  return report;
-}
-
 report_text report_of(const result<work_result>& answer) {
   if (!answer) return attempts::failure_report("actor", shortened(answer.error().message));
   if (!answer->error_class.empty()) {
@@ -87,7 +79,7 @@ report_text report_of(const result<work_result>& answer) {
   return report;
 }
 
-// Uses the text record: a 0.3.0 leader stores it whole, but drops `features` from `settings`.
+// Uses the text record, because only that has the hung tasks.
 register_ registration_of(const pool_options& options, ::scheduler::worker_record record,
                           const std::string& takeover_key) {
   record.load = options.load;
@@ -121,9 +113,6 @@ register_ registration_of(const pool_options& options, ::scheduler::worker_recor
 
 report_info to_request(const attempts::outgoing_report& outgoing) {
   const auto& text = outgoing.report;
-  // A 0.4.0 leader ignores a note in the text form, but may refuse the field.
-  if (!text.note.empty() && text.retry_after < 0)
-    return {.name = outgoing.name, .text = ::scheduler::write_report(text)};
   report_info request{.name = outgoing.name,
                       .state = static_cast<report_state>(text.state),
                       .attempt = text.attempt,
@@ -154,13 +143,6 @@ assignment_text to_entry(const assignment& received) {
           .fire_time = received.fire_time,
           .date = received.date,
           .is_brief = received.brief};
-}
-
-const task* find_task(const describe_job_result& described, const ::scheduler::task_name& name) {
-  if (!described.definition) return nullptr;
-  const auto& all = described.definition->tasks;
-  const auto own = std::ranges::find(all, name.task.substr(0, name.task.find('~')), &task::name);
-  return own == all.end() ? nullptr : &*own;
 }
 
 }  // namespace troupe::tasks::detail

@@ -16,17 +16,12 @@ result<work_result> without_secrets(const result<work_result>& answer,
                                     const ::scheduler::variables& secrets);
 /// Returns the text without secrets, and cut to the size that the scheduler stores.
 std::string progress_of(std::string_view text, const ::scheduler::variables& secrets);
-/// Turns the report of `retry_later` into a failure that a leader before 0.7.0 accepts.
-report_text without_retry_later(report_text report);
 report_text report_of(const result<work_result>& answer);
 /// @param record has what `attempt_table::update_record` sets.
 register_ registration_of(const pool_options& options, ::scheduler::worker_record record,
                           const std::string& takeover_key);
 report_info to_request(const attempts::outgoing_report& outgoing);
 assignment_text to_entry(const assignment& received);
-
-/// Returns the definition of the task `name`, or of its group. Null if the job has none.
-const task* find_task(const describe_job_result& described, const ::scheduler::task_name& name);
 
 /// `details` is a `describe_task_result` or a `task_details`.
 attempts::task_inputs inputs_of(const auto& details) {
@@ -38,6 +33,8 @@ attempts::task_inputs inputs_of(const auto& details) {
           .grace = details.worker_grace.count(),
           .state = is_lost ? ::scheduler::task_state::lost : ::scheduler::task_state::assigned,
           .was_started = is_lost || details.state == "running",
+          .result = details.result_use == "none" ? attempts::result_use::discarded
+                                                 : attempts::result_use::whole,
           .result_masking = ::scheduler::masking_named(details.masking),
           .key = details.key,
           .tenant = details.tenant};

@@ -21,7 +21,7 @@ public:
                        {"task", ::scheduler::entry_of(task)},
                        {"reason", reason},
                        {"do", has_labels ? "remove the task's command, or change its labels"
-                                         : "set the pool's `jobs`, or upgrade the servers"}});
+                                         : "give the pool a name that no other worker uses"}});
   }
 
   /// A pool without `jobs` has got a task of this job.

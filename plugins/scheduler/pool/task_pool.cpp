@@ -31,7 +31,7 @@ namespace {
 
 using namespace detail;
 
-/// A leader before 0.6.0 reports a cancellation only when a poll has waited this long.
+/// The leader ends only one poll early for a cancellation, and that reply can be lost.
 constexpr milliseconds busy_poll{1'000};
 constexpr milliseconds idle_poll{30'000};
 constexpr milliseconds load_interval{1'000};
@@ -71,7 +71,7 @@ private:
   }
 
   [[nodiscard]] register_ registration() const {
-    return registration_of(pool_, offer_, is_key_refused_ ? std::string{} : takeover_key_);
+    return registration_of(pool_, offer_, takeover_key_);
   }
 
   /// After a restart, the registration fails until the previous session of this name has expired.
@@ -79,7 +79,6 @@ private:
     if (pool_.load_function && !load_reader_) return start_reading_load();
     table_.update_record(offer_);
     sent_load_ = pool_.load;
-    is_key_refused_ = false;
     send_registration();
   }
 
@@ -124,9 +123,6 @@ private:
 
   void send_registration() {
     call(registration(), [this](const call_result<register_result>& registered) {
-      if (!registered && attempts::refuses_takeover_key(registered.error().message) &&
-          !std::exchange(is_key_refused_, true))
-        return send_registration();
       if (!registered) return retry(registered.error(), [this] { on_session(); });
       is_registered_ = true;
       table_.registered();
@@ -244,25 +240,10 @@ private:
   void use_details(attempts::attempt_id id, const ::scheduler::task_name& name,
                    const auto& details) {
     if (details.command.empty()) return table_.prepared(id, inputs_of(details));
-    if (details.worker_kind.empty() && !pool_.labels.empty())
-      return read_labels(id, name, inputs_of(details));
     prepare_command(id, name, inputs_of(details), details.worker_kind == "any");
   }
 
-  /// A leader before 0.6.0 assigns any task to the pool, and does not say which worker it needs.
-  void read_labels(attempts::attempt_id id, const ::scheduler::task_name& name,
-                   const attempts::task_inputs& inputs) {
-    const auto on_job = [=, this](const describe_job_result& described) {
-      const auto* const own = find_task(described, name);
-      prepare_command(id, name, inputs, own != nullptr && !own->labels.empty());
-    };
-    read_input(id, describe_run{name.job, name.run, pool_.mount},
-               [=, this](const describe_run_result& described) {
-                 const auto revision = described.summary.value_or(run_facts{}).revision;
-                 read_input(id, describe_job{name.job, revision, pool_.mount}, on_job);
-               });
-  }
-
+  /// Without labels, the task comes from the inbox of an earlier worker with this name.
   void prepare_command(attempts::attempt_id id, const ::scheduler::task_name& name,
                        const attempts::task_inputs& inputs, bool has_labels) {
     if (inputs.was_started) return table_.prepared(id, inputs);
@@ -313,9 +294,9 @@ private:
       std::string remark;
       std::tie(outcome, remark) = outcome_of(id, answer, values);
       if (answer && answer->error_class.empty() && outcome.error_class == "result-too-large" &&
-          !table_.was_stopped(id)) {
+          table_.inputs(id).result == attempts::result_use::discarded) {
         const work_result only_items{.items = answer->items};
-        oversized_[id] = {table_.assignment(id).task, outcome_of(id, only_items, values).first};
+        outcome = outcome_of(id, only_items, values).first;
       }
       logs_->locked([&](auto& outbox) {
         if (const auto rest = masker->finish() + remark; !rest.empty())
@@ -331,13 +312,11 @@ private:
       ended(work_result{.output = std::move(reason), .error_class = "actor", .retry = false});
     };
     const auto& inputs = table_.inputs(id);
-    // A server before 0.7.0 sends no key.
-    const auto key = entry.task.run.starts_with("k-") ? entry.task.run.substr(2) : inputs.key;
     const task_context context{::scheduler::entry_of(entry.task), stops_[id].get_token()};
     start_job<work_result>(id,
                            work{entry.task.job, entry.task.run, entry.task.task, entry.attempt,
                                 entry.fence, entry.payload, entry.item, inputs.parameters, log,
-                                entry.env, *secrets, entry.fire_time, entry.date, key,
+                                entry.env, *secrets, entry.fire_time, entry.date, inputs.key,
                                 inputs.tenant, progress, context},
                            ended, on_wrong_type);
   }
@@ -351,32 +330,8 @@ private:
     return true;
   }
 
-  /// A result of any size is no error if its task has `result: none`, which only the job's
-  /// definition says. Returns true if it has begun to read one, which must precede the report.
-  bool check_oversized() {
-    if (oversized_.empty()) return false;
-    const auto id = oversized_.begin()->first;
-    const auto name = oversized_.begin()->second.task;
-    const auto on_job = [=, this](const call_result<describe_job_result>& described) {
-      const auto* const own = described ? find_task(*described, name) : nullptr;
-      if (own != nullptr && own->result == result_mode::none)
-        table_.amend(id, std::move(oversized_.at(id).without_result));
-      oversized_.erase(id);
-      is_sending_ = false;
-      advance();
-    };
-    is_sending_ = true;
-    call(describe_run{name.job, name.run, pool_.mount},
-         [=, this](const call_result<describe_run_result>& described) {
-           if (!described) return on_job(call_result<describe_job_result>{described.error()});
-           const auto revision = described->summary.value_or(run_facts{}).revision;
-           call(describe_job{name.job, revision, pool_.mount}, on_job);
-         });
-    return true;
-  }
-
   void send_next(::scheduler::instant now) {
-    if (!is_registered_ || is_sending_ || send_offer() || check_oversized()) return;
+    if (!is_registered_ || is_sending_ || send_offer()) return;
     if (is_load_due_ && !table_.is_draining()) return send_load();
     auto output = logs_->locked([&](auto& outbox) { return outbox.take(now); });
     if (output.empty()) return send_reports(now);
@@ -399,7 +354,7 @@ private:
            if (!appended) warn(appended.error());
            logs_->locked([&](auto& outbox) { outbox.sent(batch); });
            is_sending_ = false;
-           if (!send_offer() && !check_oversized()) send_reports(now_ms());
+           if (!send_offer()) send_reports(now_ms());
            advance();
          });
   }
@@ -414,48 +369,34 @@ private:
     tasks::report reports{.worker = pool_.worker, .mount = pool_.mount};
     for (const auto& outgoing : batch)
       reports.reports.push_back(to_request(outgoing));
-    send_in_turn(
-        std::move(reports),
-        [this, batch](const report_result& answer) {
-          for (std::size_t i = 0; i < batch.size(); ++i) {
-            const auto reply = std::min(answer.replies.at(i), hearing::invalid);
-            table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
-          }
-          std::vector<assignment_text> next;
-          for (const auto& returned : answer.next) {
-            next.push_back(to_entry(returned.assignment.value()));
-            keep_details(returned.assignment.value(), returned.details);
-          }
-          table_.continued(batch, next);
-        },
-        batch);
+    send_in_turn(std::move(reports), [this, batch](const report_result& answer) {
+      for (std::size_t i = 0; i < batch.size(); ++i) {
+        const auto reply = std::min(answer.replies.at(i), hearing::invalid);
+        table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
+      }
+      std::vector<assignment_text> next;
+      for (const auto& returned : answer.next) {
+        next.push_back(to_entry(returned.assignment.value()));
+        keep_details(returned.assignment.value(), returned.details);
+      }
+      table_.continued(batch, next);
+    });
   }
 
   /// The table allows one batch of reports in flight, and returns a failed batch again.
   template <class Request, class Handler>
-  void send_in_turn(Request message, Handler on_success,
-                    std::vector<attempts::outgoing_report> batch = {}) {
+  void send_in_turn(Request message, Handler on_success) {
     is_sending_ = true;
-    call(std::move(message), [this, on_success, batch = std::move(batch)](
-                                 const call_result<result_for<Request>>& answer) {
+    call(std::move(message), [this, on_success](const call_result<result_for<Request>>& answer) {
       const auto end_turn = [this] {
         is_sending_ = false;
         advance();
       };
-      for (const auto& sent : batch)
-        if (!answer && answer.error().is(client::fault::unimplemented) &&
-            sent.report.retry_after >= 0)
-          table_.amend(sent.id, without_retry_later(sent.report));
       if (!answer) return retry(answer.error(), end_turn);
       on_success(*answer);
       end_turn();
     });
   }
-
-  struct oversized_answer {
-    ::scheduler::task_name task;
-    report_text without_result;
-  };
 
   pool_options pool_;  ///< `load` is the last one that was read.
   caf::actor load_reader_;
@@ -464,8 +405,7 @@ private:
   bool awaits_load_ = false;  ///< The first session has not registered yet.
   const std::string takeover_key_ = attempts::random_takeover_key();
   attempts::attempt_table table_;
-  std::map<attempts::attempt_id, std::stop_source> stops_;      ///< Of the running attempts.
-  std::map<attempts::attempt_id, oversized_answer> oversized_;  ///< For `check_oversized`.
+  std::map<attempts::attempt_id, std::stop_source> stops_;  ///< Of the running attempts.
   /// By name and fence. A task's state can change, so these serve only the next `advance`.
   std::map<std::pair<std::string, std::uint64_t>, task_details> given_details_;
   const std::shared_ptr<shared_outbox> logs_ = std::make_shared<shared_outbox>();
@@ -474,7 +414,6 @@ private:
   bool is_sending_ = false;  ///< A call other than a poll or a read, or its retry, is pending.
   ::scheduler::worker_record offer_;  ///< The table's part of the newest registration.
   bool is_offer_due_ = false;         ///< The scheduler has not acknowledged `offer_`.
-  bool is_key_refused_ = false;       ///< The leader does not know takeover keys.
   job_notices notices_;
 };
 

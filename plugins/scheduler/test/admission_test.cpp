@@ -88,17 +88,6 @@ TEST_CASE("`now` starts a new or a waiting run, within max_active", "[admission]
   CHECK(f.executing() == run_names{"k-5"});
 }
 
-TEST_CASE("no run waits while a leader of release 0.4 could strand it", "[admission]") {
-  turn_bench f{overlap_policy::forbid};
-  f.tree.ensemble_level = {troupe::feature_level::v0_4};
-  f.request("1");
-  f.request("2");
-  f.send_failure("3");
-  CHECK(f.executing() == f.runs());
-  f.work();
-  CHECK(f.executing() == run_names{"k-3"});
-}
-
 TEST_CASE("a replacing run waits until the replaced task has stopped", "[admission]") {
   turn_bench f{overlap_policy::replace};
   REQUIRE(f.executing(minute) == run_names{f.fire_time(1)});

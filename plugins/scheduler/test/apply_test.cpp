@@ -166,18 +166,6 @@ TEST_CASE("backfill: a date is a whole day in the job's zone", "[apply]") {
   CHECK_FALSE(is_date_word("2026-02-30"));
 }
 
-TEST_CASE("apply: an earlier import gains repeat_dst only with another change", "[apply]") {
-  troupe::cli::loaded_jobs loaded;
-  troupe::cli::load_crontab("tab", "CRON_TZ=Europe/Berlin\n0 * * * * true", false, loaded);
-  auto earlier = loaded.jobs.at(0);
-  earlier.job.repeat_dst = false;
-  CHECK(applied_changes(loaded.jobs, {earlier}).empty());
-  earlier.job.schedule = "0 2 * * *";
-  CHECK_THAT(applied_changes(loaded.jobs, {earlier}), Catch::Contains("+ repeat_dst: true"));
-  CHECK(applied_changes({applied_job("a", "repeat_dst: true")}, {applied_job("a")}) ==
-        "~a (+ repeat_dst: true) ");
-}
-
 TEST_CASE("apply: a file has any number of jobs, each with its own line", "[apply]") {
   const std::string job = "{ name: a, overlap: FORBID, misfire: FireAll, tasks: [ { name: t } ] }";
   const auto expected = applied_job("a", "overlap: forbid\nmisfire: fire_all", "").job;

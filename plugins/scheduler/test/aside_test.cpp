@@ -317,33 +317,4 @@ TEST_CASE("a leader begins, however many jobs, workers and inboxes there are", "
   }));
 }
 
-TEST_CASE("a call that is made again finds its answer, as long as its session lives", "[asked]") {
-  desk f;
-  f.tree.open({7});
-  const auto ask = [&](std::uint64_t session, std::uint64_t request, const std::string& answer) {
-    return f.transact([&](troupe::decision_tree& tree) {
-      const asked_call call{{session}, request};
-      if (auto before = answered_before(tree, f.common.paths, call)) {
-        return std::string{before->view()};
-      }
-      remember_answer(tree, f.common.paths, call, troupe::blob{answer});
-      return answer;
-    });
-  };
-  CHECK(ask(7, 1, "first") == "first");
-  CHECK(ask(7, 1, "second") == "first");
-  CHECK(ask(7, 0, "unnamed") == "unnamed");
-  CHECK(ask(7, 0, "again") == "again");
-  CHECK(ask(8, 1, "nobody") == "nobody");  // a session that is not open
-  CHECK(ask(8, 1, "here") == "here");
-  CHECK(ask(0, 1, "without a session") == "without a session");
-  CHECK(ask(0, 1, "repeated") == "without a session");
-  for (std::uint64_t i = 2; i <= most_answers_kept; ++i)
-    ask(7, i, std::to_string(i));
-  CHECK(ask(7, 1, "still") == "first");
-  ask(7, 1'000, "one more");
-  CHECK(ask(7, 2, "still") == "2");
-  CHECK(ask(7, 1, "forgotten") == "forgotten");
-}
-
 }  // namespace

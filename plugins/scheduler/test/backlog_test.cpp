@@ -213,7 +213,7 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
   }
 }
 
-TEST_CASE("invalid options are refused, and all of them below level 7", "[backlog]") {
+TEST_CASE("invalid options are refused", "[backlog]") {
   backlog_desk f;
   CHECK_THROWS_WITH(f.start("a", std::string(65, 't')), Contains("64 bytes"));
   CHECK_THROWS_WITH(f.start("a", "\xff"), Contains("UTF-8"));
@@ -224,11 +224,6 @@ TEST_CASE("invalid options are refused, and all of them below level 7", "[backlo
   CHECK_THROWS_WITH(f.define(), Contains("1000000"));
   f.decide([](book& with) { trigger_of(with, "j").backlog.held = max_backlog; });
   CHECK_THROWS_WITH(f.start_later("a", 1), Contains("1000000 runs in its backlog"));
-  f.tree.ensemble_level = {troupe::feature_level::v0_6};
-  f.definition.overlap.backlog = 1;
-  CHECK_THROWS_WITH(f.define(), Contains("level 7"));
-  CHECK_THROWS_WITH(f.start("a", "acme"), Contains("level 7"));
-  CHECK_THROWS_WITH(f.start_later("a", 1), Contains("level 7"));
 }
 
 TEST_CASE("explain gives the length, the tenants, and the slots that max_active idles") {

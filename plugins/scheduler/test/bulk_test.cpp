@@ -205,10 +205,10 @@ TEST_CASE("a new leader finds an unfinished deletion, and does not archive the r
   CHECK(reply.compacted == 0);
 }
 
-TEST_CASE("the largest run is archived or deleted beside the most runs of a job", "[bulk]") {
+TEST_CASE("the largest run is archived or deleted beside 8,000 other runs", "[bulk]") {
   fanned_out f{11, 907};
   const auto active = f.node_data(bulk_run_path);
-  for (std::size_t i = 1; i < most_runs_of_job; ++i)
+  for (std::size_t i = 1; i < full_walk_runs; ++i)
     f.put_node("/tasks/eu/runs/j/k-other" + std::to_string(i), active);
   const bool archived = GENERATE(true, false);
   if (archived) {

@@ -60,21 +60,17 @@ struct followed_job : desk {
 };
 
 TEST_CASE("counts: a follower's backlog holds the runs that it has yet to follow", "[counts]") {
-  const auto level = GENERATE(troupe::feature_level::v0_7, troupe::feature_level::v0_8);
   followed_job mount{1'200};
-  mount.tree.ensemble_level = {level};
   while (mount.ended.size() < 1'205)
     mount.end_run();
   mount.decide([&](book& with) { tell_followers(with, "j", mount.ended[1'100]); });
   const auto* const order = "/tasks/eu/triggers/after/followed_order";
-  if (level == troupe::feature_level::v0_8) {
-    CHECK(mount.has_node("/tasks/eu/triggers/after/followed/k-8999"));
-    CHECK_THAT(*mount.node_names(order).begin(), Catch::Matches("[0-9a-f]{16}[.]k-8999"));
-  }
-  mount.ended.resize(level == troupe::feature_level::v0_8 ? 1'200 : max_listed_followed);
+  CHECK(mount.has_node("/tasks/eu/triggers/after/followed/k-8999"));
+  CHECK_THAT(*mount.node_names(order).begin(), Catch::Matches("[0-9a-f]{16}[.]k-8999"));
+  mount.ended.resize(1'200);
   CHECK(mount.follow_all() == mount.ended);
   CHECK(mount.has_node("/tasks/eu/triggers/after/dropped"));
-  CHECK(mount.has_node(order) == (level == troupe::feature_level::v0_8));
+  CHECK(mount.has_node(order));
 }
 
 TEST_CASE("counts: the head of a list costs the same at any length", "[counts]") {

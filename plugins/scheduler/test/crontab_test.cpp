@@ -55,8 +55,6 @@ TEST_CASE("crontab: a percent sign starts the input unless it is escaped", "[cro
   const auto entry = troupe::cli::parse_crontab(R"(@daily a\\b%c\\d\\%e)").entries.at(0);
   CHECK(entry.job.tasks.at(0).command == R"(a\b)");
   CHECK(entry.job.tasks.at(0).payload == "c\\\\d\\%e\n");
-  CHECK(entry.task_of_0_4.command == R"(a\\b)");
-  CHECK(entry.task_of_0_4.payload == "c\\\\d\\\\\ne\n");
 }
 
 TEST_CASE("crontab: a system crontab has a user before each command", "[crontab]") {

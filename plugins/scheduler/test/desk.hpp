@@ -25,7 +25,7 @@ namespace scheduler_tests {
 
 /// For `settings::counts`. A `max_active` of `small_max_active` then stands for the largest one.
 inline constexpr scheduler::run_limits small_counts{
-    .listed = 2, .kept = 8, .runs = 16, .backlog = 200};
+    .listed = 2, .kept = 8, .walked = 16, .backlog = 200};
 inline constexpr std::uint32_t small_max_active = 6;
 
 class desk {

@@ -8,11 +8,11 @@
 #include <set>
 #include <sstream>
 
-#include "codec/asked_codec.hpp"
 #include "codec/backlog_codec.hpp"
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "codec/rerun_codec.hpp"
+#include "desk.hpp"
 
 using namespace scheduler;
 
@@ -251,7 +251,6 @@ void for_each_record(F f) {
 const class_record sample_class{"nightly", sample_job().tasks[1].needs, 3, "no slot is free"};
 const class_record fuller_class{"nightly", fullest_job().tasks[1].needs, 3, "no slot is free"};
 const class_record overtaken_class{"nightly", {}, 3, "no slot is free", true};
-const std::vector<kept_answer> sample_answers{{7, troupe::blob{"the answer"}}};
 
 TEST_CASE("frozen records are read as they were written, and written the same", "[codec]") {
   for_each_record([](const char* name, const auto& record) {
@@ -289,12 +288,21 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   CHECK(encode(fuller_class).view() == kind);
   CHECK(decode_class(file("class-3")) == overtaken_class);
   CHECK(encode(overtaken_class).view() == file("class-3"));
-  const auto asked = file("asked-1");
-  const auto answers = decode_answers(asked);
-  REQUIRE(answers.size() == 1);
-  CHECK(answers[0].request == 7);
-  CHECK(answers[0].answer == sample_answers[0].answer);
-  CHECK(encode(sample_answers).view() == asked);
+}
+
+TEST_CASE("a repeated call finds the answer that release 0.2.0 has stored", "[asked]") {
+  scheduler_tests::desk mount;
+  mount.put_node("/tasks/eu/asked/0x2a", file("asked-1"));
+  const auto answer_to = [&](std::uint64_t session, std::uint64_t request) {
+    return mount.transact([&](troupe::decision_tree& tree) {
+      const auto answer = answered_before(tree, mount.common.paths, {{session}, request});
+      return std::string{answer ? answer->view() : std::string_view{}};
+    });
+  };
+  CHECK(answer_to(42, 7) == "the answer");
+  CHECK(answer_to(42, 8).empty());
+  CHECK(answer_to(42, 0).empty());
+  CHECK(answer_to(43, 7).empty());
 }
 
 /// Not a test: makes samples that are missing, for a record that is new.
@@ -312,7 +320,6 @@ TEST_CASE("freeze what is not frozen yet", "[.freeze]") {
   write("definition-9", encode(job_with_backlog()));
   write("class-2", encode(fuller_class));
   write("class-3", encode(overtaken_class));
-  write("asked-1", encode(sample_answers));
 }
 
 }  // namespace

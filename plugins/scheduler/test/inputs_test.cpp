@@ -95,14 +95,6 @@ TEST_CASE("a schedule may end with its zone", "[inputs]") {
   CHECK(split("15 4 * * * UTC", "Europe/Berlin") == "error");
 }
 
-TEST_CASE("the new keys need feature level 4", "[inputs]") {
-  zoned_job f;
-  f.tree.ensemble_level = {troupe::feature_level::v0_3};
-  f.define(f.definition);
-  f.definition.tasks[0].secrets = {"KEY"};
-  CHECK_THROWS_WITH(f.define(f.definition), Catch::Contains("secrets"));
-}
-
 TEST_CASE("a skipped date has no run, is explained, and is not missed", "[inputs]") {
   zoned_job f;
   f.definition.skip_dates = {GENERATE(as<std::string>{}, "12-25", "2026-12-25")};

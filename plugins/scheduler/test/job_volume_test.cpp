@@ -147,7 +147,7 @@ TEST_CASE("volume: a rollback does not hide runs from compaction", "[results]") 
 
 TEST_CASE("volume: no count limits a job's active runs", "[results]") {
   volume_desk desk;
-  const auto failed = desk.finish(most_runs_of_job + 100, true);
+  const auto failed = desk.finish(full_walk_runs + 100, true);
   desk.tree.stats.max_accesses = 0;
   desk.repair(failed);
   CHECK(desk.tree.stats.max_accesses < 1'000);
@@ -166,8 +166,6 @@ TEST_CASE("volume: no count limits a job's active runs", "[results]") {
   REQUIRE(offer_event("y"));
   CHECK(desk.run("j", "k-x").state == run_state::cancelled);
   CHECK(desk.tree.stats.max_accesses < 8'000);
-  desk.tree.ensemble_level = {feature_level::v0_7};
-  CHECK_FALSE(offer_event("z"));
 }
 
 TEST_CASE("volume: lists page through any number of the history's folders", "[results]") {

@@ -154,14 +154,12 @@ TEST_CASE("a follower starts in order when its quarantine ends", "[follows]") {
 
 TEST_CASE("a follower starts later if a decision cannot search the history", "[follows]") {
   following_mount mount{{"fast", "slow"}};
-  const bool has_level = GENERATE(true, false);
-  if (!has_level) mount.tree.ensemble_level = {troupe::feature_level::v0_7};
   mount.start("fast");
   mount.start("slow");
   mount.end("fast");
   mount.age(2 * keep_runs);
-  CHECK(mount.end("slow", "x", 10'000) == (has_level ? 0U : 1U));
-  CHECK(mount.active_followers().size() == (has_level ? 1U : 0U));
+  CHECK(mount.end("slow", "x", 10'000) == 0);
+  CHECK(mount.active_followers().size() == 1);
 }
 
 TEST_CASE("a deleted follower leaves no undecided runs behind", "[follows]") {

@@ -85,13 +85,11 @@ TEST_CASE("a new policy releases or replaces 3,000 runs", "[many_runs]") {
         std::vector{run_of(1'000'001 * minute)});
 }
 
-TEST_CASE("a max_active above 100 needs level 6, and spares backfills", "[many_runs]") {
+TEST_CASE("a max_active above 100 spares backfills", "[many_runs]") {
   crowded_job f{overlap_policy::allow};
   f.decide([](book& with) { backfill(with, "j", with.now() - 200 * minute, with.now(), 500); });
   f.run_timers();
   CHECK(f.trigger().active_count() == 100);
-  f.tree.ensemble_level = {troupe::feature_level::v0_5};
-  CHECK_THROWS_WITH(f.redefine({overlap_policy::allow, 101, 1}), Catch::Contains("max_active"));
 }
 
 TEST_CASE("a run's priority replaces that of its tasks and their shards", "[many_runs]") {

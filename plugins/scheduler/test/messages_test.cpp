@@ -157,13 +157,9 @@ TEST_CASE("a message can reuse a key of a backlog that is being deleted", "[mess
   CHECK(f.drain() == message_desk::run_keys{"busy", "r999"});
 }
 
-TEST_CASE("below level 8, a message is an event that release 0.7.0 reads", "[messages]") {
+TEST_CASE("a message that was stored as an event below level 8 starts its run once", "[messages]") {
   message_desk f{overlap_policy::queue};
-  f.tree.ensemble_level = {troupe::feature_level::v0_7};
-  f.send({"plain", "plain"});
-  CHECK(f.node_data("/tasks/eu/events/j/plain") == "data");
-  CHECK_THAT(f.refusal_of("order:17"), Contains("a message whose id is not"));
-  f.tree.ensemble_level = {troupe::feature_level::v0_8};
+  f.put_node("/tasks/eu/events/j/plain", "data");
   f.send({"plain", "order:17"});
   CHECK(f.drain() == message_desk::run_keys{"plain", "order:17"});
 }

@@ -102,18 +102,6 @@ TEST_CASE("an awaited run that RetryLater has postponed continues when it is due
   CHECK(!f.trigger().backlog.has_line());
 }
 
-TEST_CASE("below level 8, an awaited run stays in line at the limit of active runs", "[nested]") {
-  parent_desk f;
-  f.tree.ensemble_level = {troupe::feature_level::v0_7};
-  f.common.counts.runs = 2;
-  f.start("1");
-  f.start("2");
-  CHECK(f.await("1"));
-  CHECK(!f.await("2"));
-  f.start_now("3");
-  CHECK(f.status().in_line == 2);
-}
-
 TEST_CASE("a nested wait is offered until it is served, and again after a change", "[nested]") {
   waiter_sets sets;
   const awaited_name own{"j", "k-1"}, other{"j", "k-2"};

@@ -260,15 +260,6 @@ TEST_CASE("a run goes on when its dead task is marked or skipped", "[repair]") {
   CHECK(f.end() == run_state::succeeded);
 }
 
-TEST_CASE("repairs that an older leader could not continue need level 4", "[repair]") {
-  repair_bench f{{task("a"), with_rule(task("clean", {"a"}), dependency_rule::all_done)}};
-  f.tree.ensemble_level = {troupe::feature_level::v0_3};
-  f.execute({"a"});
-  CHECK_THROWS_AS(f.repeat("a"), troupe::decision_refused);
-  CHECK_THROWS_AS(f.succeed("a"), troupe::decision_refused);
-  CHECK(f.repeat() == 1);
-}
-
 TEST_CASE("a failed run stays for seven days, and the newest run until the next", "[repair]") {
   repair_bench f{{task("a")}};
   f.execute({"a"});
@@ -357,21 +348,6 @@ TEST_CASE("a repair announces only a new death, and no past SLA", "[repair]") {
   });
   CHECK(died.runs_failed == 1);
   CHECK(died.notices.size() == 1);
-}
-
-TEST_CASE("below level 7, the failed ones of too many runs go last", "[repair]") {
-  repair_bench f{{task("a")}};
-  f.tree.ensemble_level = {troupe::feature_level::v0_6};
-  f.execute({"a"});
-  f.pass(2 * repair_hour);
-  const run_record success{1, 0, 0, f.tree.now().ms, run_state::succeeded};
-  for (std::size_t i = 0; i < most_runs_kept; ++i)
-    f.decide([&](book& with) { with.add_run("j", "k-s" + std::to_string(i), success); });
-  f.start("2");
-  f.execute();
-  f.compact_after(60'000);
-  CHECK(f.whole_runs().size() == most_runs_kept);
-  CHECK(f.whole_runs().contains("k-1"));
 }
 
 TEST_CASE("retained failures do not hide newer runs in the history", "[repair]") {
@@ -467,7 +443,6 @@ TEST_CASE("a backfill reports the runs that exist, also in the history", "[repai
     f.tick();
     f.work();
   }
-  f.tree.ensemble_level = {troupe::feature_level::v0_2};
   const auto complete = report(999'999 * minute);
   CHECK(complete.existing.size() == 55);
   CHECK(complete.fire_times == 57);

@@ -21,7 +21,6 @@ namespace scheduler_results_tests {
 
 using namespace scheduler;
 using names = std::vector<std::string>;
-using troupe::feature_level;
 
 inline constexpr duration minute = 60'000, hour = 3'600'000;
 inline const std::string runs_path = "/tasks/eu/runs/j", trigger_path = "/tasks/eu/triggers/j";

@@ -133,19 +133,22 @@ TEST_CASE("results: lists by time have the newest runs, also from the history", 
 
 TEST_CASE("results: what was written below level 7 is indexed after the upgrade", "[results]") {
   results_desk desk;
-  desk.tree.ensemble_level = {feature_level::v0_6};
   desk.define("j", [](auto& job) { job.unique_keys = true; });
   const auto archived = desk.finish(1'010), failed = desk.finish(2, true);
   desk.compact_after(2 * hour);
   const bool is_large = GENERATE(false, true);
   const auto recent = desk.finish(is_large ? 1'010 : 10);
   const auto active = desk.start("active").run;
-  CHECK_THROWS_WITH(desk.start("order:17"), Catch::Contains("feature level 7"));
-  CHECK_THROWS_WITH(desk.rerun_all(), Catch::Contains("feature level 7"));
-  CHECK_THROWS_WITH(desk.listed(by_time(1)), Catch::Contains("feature level 7"));
-  CHECK(desk.node_names(trigger_path).empty());
+  // Apart from these indexes, level 6 has the same znodes.
+  for (const auto* const index : {"/started", "/failed", "/keys"}) {
+    const auto path = trigger_path + index;
+    for (const auto& entry : desk.node_names(path))
+      desk.tree.erase(std::string{path}.append("/").append(entry));
+    desk.tree.erase(path);
+  }
+  REQUIRE(desk.node_names(trigger_path).empty());
+  desk.common.retention = std::make_shared<retention_hints>();
 
-  desk.tree.ensemble_level = {feature_level::v0_7};
   desk.end(active, true);
   CHECK(desk.newest(2) == names{active, recent.back()});
   CHECK_FALSE(desk.start(archived.front().substr(2)).begun);

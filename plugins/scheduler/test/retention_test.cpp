@@ -207,17 +207,6 @@ TEST_CASE("retention: followers follow a whole backfill despite evictions", "[re
   CHECK(desk.backfill_one(first - GENERATE(10, 200) * retention_hour, true) == 1);
 }
 
-TEST_CASE("retention: below level 7, a job near its limit is compacted at once", "[retention]") {
-  retention_desk desk;
-  desk.tree.ensemble_level = {troupe::feature_level::v0_6};
-  for (std::size_t i = 0; i < most_runs_of_job - 100; ++i)
-    desk.put_node("/tasks/eu/runs/j/k-" + std::to_string(i), "");
-  desk.start("new");
-  const auto to_compact = [](book& with) { return do_work(with, {}).over_budget; };
-  CHECK(desk.decide(to_compact) == std::vector<std::string>{"j"});
-  CHECK(desk.decide(to_compact).empty());
-}
-
 TEST_CASE("retention: a backfill repeats none of very many runs in its range", "[retention]") {
   retention_desk desk;
   desk.define("j", [](auto& job) { job.schedule = "* * * * *"; });
@@ -235,40 +224,22 @@ TEST_CASE("retention: a backfill repeats none of very many runs in its range", "
   CHECK(executed == 2);
 }
 
-TEST_CASE("retention: below level 7, the oldest of too many runs go, but not their keys",
-          "[retention]") {
+TEST_CASE("retention: a surplus run that was archived below level 7 keeps its key", "[retention]") {
   retention_desk desk;
-  desk.tree.ensemble_level = {troupe::feature_level::v0_6};
-  desk.finish("old");
-  desk.pass(retention_minute);
-  const run_record success{1, 0, 0, desk.tree.now().ms, run_state::succeeded};
-  for (std::size_t i = 0; i <= most_runs_kept; ++i)
-    desk.decide([&](book& with) { with.add_run("j", "k-" + std::to_string(i), success); });
+  desk.finish("0");
   desk.finish("newest");
-  desk.start("active");
-  desk.compact_after(0);  // Clients may be about to read the results of the others.
-  CHECK(desk.node_names("/tasks/eu/runs/j").size() == most_runs_kept + 3);
-  CHECK_FALSE(desk.archived("k-old").empty());
-  desk.compact_after(retention_minute);
-  CHECK(desk.node_names("/tasks/eu/runs/j").size() == most_runs_kept + 1);
+  desk.decide([](book& with) {
+    const auto until = with.elapsed() + retention_hour;
+    archive_run(with, "j", "k-0", until);
+    store_evictions(with, "j", {.keys_until = until});
+  });
   CHECK_FALSE(desk.start("0").begun);
-  desk.put_node("/tasks/eu/events/j/1", "");
+  desk.put_node("/tasks/eu/events/j/0", "");
   desk.decide([](book& with) { fire(with, "j"); });
-  CHECK_FALSE(desk.has_node("/tasks/eu/runs/j/k-1"));
+  CHECK_FALSE(desk.has_node("/tasks/eu/runs/j/k-0"));
   CHECK_FALSE(desk.decide([](book& with) { return is_retention_cut_short(with, "j"); }));
   desk.pass(retention_hour);
   CHECK(desk.start("0").reused_key);
-}
-
-TEST_CASE("retention: eviction and unique_keys need level 5", "[retention]") {
-  retention_desk desk;
-  desk.tree.ensemble_level = {troupe::feature_level::v0_4};
-  const auto first = desk.run_schedule();
-  desk.compact_after(retention_minute, "/");
-  CHECK_FALSE(desk.archived(run_of(first)).empty());
-  CHECK(desk.node_data("/tasks/eu/history/j").empty());
-  CHECK_THROWS_WITH(desk.define("j", [](auto& job) { job.unique_keys = true; }),
-                    Catch::Contains("unique_keys"));
 }
 
 TEST_CASE("retention: a follower does not repeat an evicted run", "[retention]") {

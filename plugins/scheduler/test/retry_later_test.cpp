@@ -47,29 +47,17 @@ TEST_CASE("RetryLater uses no attempt, and counts towards the total timeout", "[
   CHECK(f.trigger().deferred == 0);
 }
 
-TEST_CASE("below level 7, RetryLater is a failure that says why", "[retry_later]") {
-  deferring_job f{1, 0};
-  f.tree.ensemble_level = {troupe::feature_level::v0_6};
-  f.start("r");
-  const auto task = f.record(f.defer(600'000));
-  CHECK((task.forgiven == 0 && !task.deferred && f.trigger().deferred == 0));
-  CHECK_THAT(task.attempts.back().error, Catch::Contains("level 7") && Catch::Contains("closed"));
-}
-
 TEST_CASE("a run that only waits for RetryLater frees its place", "[retry_later]") {
   deferring_job f{1};
-  const auto level = GENERATE(troupe::feature_level::v0_7, troupe::feature_level::v0_8);
-  f.tree.ensemble_level = {level};
   f.definition.tasks = {task("a"), task("b"), task("c", {"a"})};
   f.define();
   f.start_many("r", 2);
   REQUIRE(f.defer(60'000).task == "a");
   CHECK(f.summary("r1").in_backlog);
   CHECK(f.execute(9) == run_keys{"r0", "r1", "r1", "r1"});
-  CHECK(f.trigger().deferred == (level == troupe::feature_level::v0_7 ? 1 : 0));
+  CHECK(f.trigger().deferred == 0);
   CHECK((f.trigger().active_count() == 1 && f.trigger().placed_count() == 0));
-  SECTION("and continues after an upgrade") {
-    f.tree.ensemble_level = {troupe::feature_level::v0_8};
+  SECTION("and can be postponed again") {
     f.pass(60'000);
     f.ring();
     CHECK(f.defer(1'000).run == "k-r0");
@@ -94,7 +82,36 @@ TEST_CASE("a run that only waits for RetryLater frees its place", "[retry_later]
   CHECK((f.trigger().deferred == 0 && f.trigger().active_count() == 0));
 }
 
-TEST_CASE("such a run keeps its turn under `overlap: queue`", "[retry_later]") {
+// Level 7 stored every deferred run as `overlap: queue` does.
+TEST_CASE("a deferred run of a job with `overlap: allow` continues", "[retry_later]") {
+  deferring_job f{1};
+  f.definition.overlap.policy = overlap_policy::queue;
+  f.define();
+  f.start("r");
+  f.defer(60'000);
+  f.definition.overlap.policy = overlap_policy::allow;
+  f.define();
+  REQUIRE(f.node_data("/tasks/eu/triggers/j/executing/k-r") == "deferred");
+  REQUIRE((f.trigger().deferred == 1 && f.trigger().placed_count() == 0));
+  SECTION("and is then postponed") {
+    f.pass(60'000);
+    f.ring();
+    CHECK(f.defer(1'000).run == "k-r");
+    CHECK((f.trigger().deferred == 0 && f.trigger().backlog.postponed == 1));
+    f.pass(1'000);
+    f.ring();
+    CHECK(f.execute(9) == run_keys{"r"});
+  }
+  SECTION("until it is cancelled") {
+    f.decide([](book& with) { cancel_all(with, "j", "k-r"); });
+  }
+  SECTION("until it is deleted") {
+    f.decide([](book& with) { delete_run(with, "j", "k-r"); });
+  }
+  CHECK((f.trigger().deferred == 0 && f.trigger().active_count() == 0));
+}
+
+TEST_CASE("a deferred run keeps its turn under `overlap: queue`", "[retry_later]") {
   deferring_job f;
   f.definition.overlap.policy = overlap_policy::queue;
   f.define();

@@ -84,7 +84,7 @@ TEST_CASE("arbitrary text never hurts", "[cron]") {
   }));
 }
 
-TEST_CASE("a schedule is stored in a form that older releases read", "[schedule]") {
+TEST_CASE("a schedule is stored in whole units", "[schedule]") {
   CHECK(portable_schedule("@every 1.5h") == "@every 5400s");
   CHECK(portable_schedule("@every 30m1h") == "@every 5400s");
   CHECK(portable_schedule("@every 1s1s") == "@every 2s");

@@ -14,22 +14,23 @@ run_request start_with_id(const std::string& key, std::uint64_t start_id, durati
   return {.job = "j", .inputs = {.key = key, .start_id = start_id}, .delay = delay};
 }
 
-TEST_CASE("start ids: a run knows its start wherever it is, from level 8 on", "[start_id]") {
+TEST_CASE("start ids: a run knows its start wherever it is", "[start_id]") {
   backlog_desk desk{1};
-  const auto level = GENERATE(troupe::feature_level::v0_7, troupe::feature_level::v0_8);
-  desk.tree.ensemble_level = {level};
+  const bool has_ids = GENERATE(true, false);  // Runs from below level 8 have none.
   const std::vector starts{start_with_id("active", 1), start_with_id("in:line", 2),
                            start_with_id("booked", 3, 60'000), start_with_id("cancelled", 4)};
-  for (const auto& start : starts)
+  for (auto start : starts) {
+    if (!has_ids) start.inputs.start_id = no_start_id;
     REQUIRE(desk.start(start).begun);
+  }
   const auto check_starts = [&] {
     for (const auto& start : starts) {
       CAPTURE(start.inputs.key);
-      CHECK(desk.start(start).begun == (level == troupe::feature_level::v0_8));
+      CHECK(desk.start(start).begun == has_ids);
       CHECK_FALSE(desk.start(start_with_id(start.inputs.key, start.inputs.start_id + 1)).begun);
       CHECK_FALSE(desk.start(start_with_id(start.inputs.key, no_start_id)).begun);
       const auto recalled = desk.decide([&](book& with) { return recall_start(with, start); });
-      CHECK((recalled && recalled->begun) == (level == troupe::feature_level::v0_8));
+      CHECK((recalled && recalled->begun) == has_ids);
     }
   };
   REQUIRE(desk.trigger().backlog.size() == 3);

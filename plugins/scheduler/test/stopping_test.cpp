@@ -79,12 +79,6 @@ TEST_CASE("the guard of an attempt fails from its timeout on", "[stopping]") {
   CHECK_FALSE(is_holder());
 }
 
-TEST_CASE("a timeout acts at once while a member runs 0.5", "[stopping]") {
-  stop_bench f;
-  f.tree.ensemble_level = {troupe::feature_level::v0_5};
-  CHECK(f.attempts_after(5'000, "k-2") == 1);
-}
-
 TEST_CASE("a deleted run counts until its worker has stopped", "[stopping]") {
   stop_bench f;
   if (GENERATE(true, false)) {

@@ -204,15 +204,9 @@ TEST_CASE("what begins no run replaces none", "[trigger]") {
       fire(with, "j");
     });
   }
-  SECTION("an instant that has its run, or for which there is no room") {
+  SECTION("an instant that has its run") {
     const auto instant = run_of(1'000'001 * scheduler_tests::minute);
-    if (GENERATE(true, false)) {
-      f.put_node("/tasks/eu/runs/j/" + instant, f.node_data("/tasks/eu/runs/j/k-over"));
-    } else {
-      f.tree.ensemble_level = {troupe::feature_level::v0_6};
-      for (std::size_t i = 0; i < most_runs_of_job; ++i)
-        f.put_node("/tasks/eu/runs/j/k-" + std::to_string(i), "");
-    }
+    f.put_node("/tasks/eu/runs/j/" + instant, f.node_data("/tasks/eu/runs/j/k-over"));
     f.pass(scheduler_tests::minute);
     f.tick();
   }

@@ -333,12 +333,12 @@ TEST_CASE("runs that are over become history, which is kept for some days", "[tr
   CHECK(f.node_names("/tasks/eu/history/j").empty());
 }
 
-/// As many runs as a job may have, all over, one every four seconds.
+/// Adds 8,000 finished runs, one every four seconds. As below level 7, no index has them.
 void fill(triggered& f) {
   run_record one{1, 0, 0, 0, run_state::succeeded, run_cause::trigger, 1, 1, 0, 0};
   task_record done;
   done.state = task_state::succeeded;
-  for (instant i = 0; i < static_cast<instant>(most_runs_of_job); ++i) {
+  for (instant i = 0; i < static_cast<instant>(full_walk_runs); ++i) {
     one.due = one.begun = one.ended = 990'000 * minute + i * 4'000;
     const auto path = "/tasks/eu/runs/j/" + run_of(one.due);
     f.put_node(path, std::string{encode(one).view()});
@@ -358,34 +358,22 @@ int compact_all(triggered& f, instant before) {
   }
 }
 
-TEST_CASE("as many runs as there may be become history, and are forgotten", "[trigger]") {
+TEST_CASE("thousands of runs are indexed, become history, and are forgotten", "[trigger]") {
   triggered f;
-  f.tree.ensemble_level = {troupe::feature_level::v0_6};
   fill(f);
   f.tree.stats.max_accesses = 0;
-  f.pass(5 * minute);
-  f.tick();
-  CHECK(f.runs().size() == most_runs_of_job);  // it begins nothing now
-  CHECK_THROWS_AS(f.decide([](book& with) {
-    request_run(with, {"j", {"1"}});
-  }),
-                  troupe::decision_refused);
   CHECK(compact_all(f, 0) > 1);
-  CHECK(f.runs().size() == most_runs_kept);
-  f.pass(1'200);
-  f.tick();
-  CHECK(f.runs().size() > most_runs_kept);
-  f.work();
-  const auto kept = f.runs().size();
+  CHECK(f.runs().size() == full_walk_runs);
+  CHECK(f.node_names("/tasks/eu/triggers/j/started").size() == full_walk_runs);
   compact_all(f, f.tree.now().ms);
-  CHECK(f.runs().size() < 10);
+  CHECK(f.runs().empty());
   std::size_t in_history = 0;
   for (const auto& folder : f.node_names("/tasks/eu/history/j")) {
     const auto size = f.node_names("/tasks/eu/history/j/" + folder).size();
     CHECK(size <= 1'000);
     in_history += size;
   }
-  CHECK(in_history + f.runs().size() == most_runs_of_job - most_runs_kept + kept);
+  CHECK(in_history == full_walk_runs);
   CHECK(f.decide([](book& with) {
            return find_outcome(with, "j", run_of(990'000 * minute + 7'000 * 4'000));
          }).find(" SUCCEEDED ") != std::string::npos);
@@ -395,7 +383,7 @@ TEST_CASE("as many runs as there may be become history, and are forgotten", "[tr
   CHECK(f.tree.stats.max_accesses < 16'000);
 }
 
-TEST_CASE("a job with as many runs as there may be is listed and deleted", "[trigger]") {
+TEST_CASE("a job with thousands of runs is listed and deleted", "[trigger]") {
   triggered f;
   fill(f);
   f.tree.stats.max_accesses = 0;
@@ -409,7 +397,7 @@ TEST_CASE("a job with as many runs as there may be is listed and deleted", "[tri
       CHECK(seen.insert(one.run).second);
     pages.after = page.next;
   } while (!pages.after.empty());
-  CHECK(seen.size() == most_runs_of_job);
+  CHECK(seen.size() == full_walk_runs);
   f.decide([](book& with) { delete_job(with, "j"); });
   compact_all(f, 0);
   CHECK_FALSE(f.has_node("/tasks/eu/jobs/j"));

@@ -305,7 +305,7 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
                                                const task_inputs& inputs, kj::Promise<void> stop,
                                                output_sink on_output,
                                                std::function<void()> on_background) {
-  // Only a leader before 0.6.0 assigns such a task.
+  // The inbox can hold the task of an earlier worker with this name.
   if (settings_.program.empty() && inputs.command.empty())
     return failure_report(
         "no-command", "the task has no `command`, and the worker " + settings_.worker +

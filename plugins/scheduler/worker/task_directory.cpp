@@ -98,7 +98,7 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
                 {"TROUPE_UPSTREAM_DIR", upstream.string()},
                 {"TROUPE_RESULT_FILE", path_ + "/result"},
                 {"TROUPE_ITEMS_FILE", items}};
-  // A 0.3.0 server sends neither.
+  // An assignment that a release before 0.4.0 has stored has neither.
   if (!task.fire_time.empty()) variables_.emplace_back("TROUPE_FIRE_TIME", task.fire_time);
   if (!task.date.empty()) variables_.emplace_back("TROUPE_DATE", task.date);
 }

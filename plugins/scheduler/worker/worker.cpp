@@ -9,14 +9,13 @@
 #include "core/assignment/job_filter.hpp"
 #include "core/znodes/layout.hpp"
 #include "worker/input_reader.hpp"
-#include "worker/takeover_key.hpp"
 
 namespace scheduler::worker {
 namespace {
 
 namespace client = troupe::client;
 
-/// A leader before 0.6.0 reports a cancellation only when a poll has waited this long.
+/// The leader ends only one poll early for a cancellation, and that reply can be lost.
 constexpr duration busy_poll_ms = 1'000;
 constexpr duration idle_poll_ms = 30'000;
 constexpr auto close_timeout = 2 * kj::SECONDS;
@@ -115,11 +114,7 @@ kj::Promise<void> worker::stay_registered() {
 }
 
 kj::Promise<void> worker::register_worker() {
-  return calls_->register_worker(settings_.record, settings_.takeover_key)
-      .catch_([this](kj::Exception&& error) -> kj::Promise<void> {
-        if (!refuses_takeover_key(error.getDescription().cStr())) return kj::mv(error);
-        return calls_->register_worker(settings_.record, {});
-      });
+  return calls_->register_worker(settings_.record, settings_.takeover_key);
 }
 
 kj::Promise<void> worker::connect() {
@@ -207,8 +202,7 @@ kj::Promise<void> worker::send() {
   return woken.then(kj::cp(again));
 }
 
-/// Refused output is dropped, because logging must not fail a task. A leader of release 0.2.0
-/// refuses all of it.
+/// Refused output is dropped, because logging must not fail a task.
 kj::Promise<void> worker::send_output(std::vector<outgoing_log> batch) {
   auto call = calls_->append_logs(batch);
   const auto refused = [this](kj::Exception&& error) {
@@ -294,12 +288,12 @@ void worker::prepare(attempt_id id, const received_tasks& received) {
       note_lost_session();
   };
   const auto& task = table_.assignment(id).task;
-  // A leader of release 0.2.0 ignores the worker's list of jobs.
+  // The inbox can hold the task of an earlier worker with this name.
   auto read = job_filter{settings_.record.jobs}.admits(task.job)
                   ? inputs_of(table_.assignment(id), received)
                   : kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                  kj::str("the worker's --job excludes this job; if a server runs "
-                                          "release 0.2.0, which ignores that option, upgrade it")};
+                                  kj::str("the worker's --job excludes this job; give workers with "
+                                          "different jobs different names")};
   tasks_.add(read.then([this, id](task_inputs&& inputs) { table_.prepared(id, std::move(inputs)); },
                        kj::cp(failed))
                  .then([this] { advance(); }));

@@ -50,12 +50,7 @@ std::optional<holding_state> holding_state_in(std::string_view bytes) {
 
 std::optional<waiting_kind> waiting_kind_in(std::string_view bytes) {
   return made_of<wire::ClassRecord, waiting_kind>(bytes, [](auto from, waiting_kind& to) {
-    to = {text_of(from.getJob()),
-          text_of(from.getDemand().getPool()),
-          {},
-          text_of(from.getObstacle())};
-    for (const auto label : from.getDemand().getLabels())
-      to.labels += (to.labels.empty() ? "" : ",") + text_of(label);
+    to = {text_of(from.getDemand().getPool()), text_of(from.getObstacle())};
   });
 }
 

@@ -38,8 +38,7 @@ std::optional<holding_state> holding_state_in(std::string_view bytes);
 
 /// A kind of tasks that wait for workers.
 struct waiting_kind {
-  std::string job, pool;
-  std::string labels;    ///< by commas
+  std::string pool;
   std::string obstacle;  ///< why they wait; may be empty
 };
 std::optional<waiting_kind> waiting_kind_in(std::string_view bytes);

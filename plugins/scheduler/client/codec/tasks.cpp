@@ -6,8 +6,6 @@
 #include <troupe/commands/session.hpp>
 
 #include "client/codec/message_bytes.hpp"
-#include "codec/job_codec.hpp"
-#include "core/runs/key_levels.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -27,33 +25,6 @@ encoded_call encode_with_job(const Request& request, const std::string& job) {
   return encoded;
 }
 
-/// Throws if an older leader has stored `job` incompletely. The result struct cannot show that,
-/// because `keepsResultModes` is hidden.
-void require_complete(const std::string& job, const blob& results) {
-  bool drops_commands = false, drops_result_modes = false;
-  std::string dropped_key;
-  read_message<scheduler_calls::DefineJobResults>(results.view(), [&](auto stored) {
-    read_message<scheduler::wire::Job>(job, [&](auto definition) {
-      if (const auto decoded = scheduler::decode_job(job); decoded && !stored.getKeepsUniqueKeys())
-        dropped_key = scheduler::first_key_of_level(*decoded, feature_level::v0_5);
-      for (const auto task : definition.getTasks()) {
-        drops_commands |= task.getCommand().size() > 0 && !stored.getKeepsCommands();
-        drops_result_modes |=
-            task.getResult() != scheduler::wire::ResultMode::KEEP && !stored.getKeepsResultModes();
-      }
-    });
-  });
-  if (drops_commands)
-    throw call_refused("the leader runs release 0.1.0 and stored the job without its commands; "
-                       "upgrade it, and define the job again");
-  if (!dropped_key.empty())
-    throw call_refused("the leader predates 0.5.0 and stored the job without `" + dropped_key +
-                       "`; upgrade it, and define the job again");
-  if (drops_result_modes)
-    throw call_refused("the leader predates 0.3.0 and stored the job without `result: none`; "
-                       "upgrade it, and define the job again");
-}
-
 }  // namespace
 
 std::chrono::system_clock::time_point time_at(std::int64_t ms) {
@@ -68,17 +39,14 @@ std::uint32_t task_door::define(const std::string& mount, const std::string& def
   const auto encoded = encode_with_job<scheduler_calls::DefineJobParams>(
       tasks::define_job{.mount = mount}, definition);
   const auto results = value_of(send_encoded(encoded), mount);
-  require_complete(definition, results);
   return value_of(request_traits<tasks::define_job>::decode(results), mount).revision;
 }
 
-bool task_door::check(const std::string& mount, const std::string& definition,
+void task_door::check(const std::string& mount, const std::string& definition,
                       const std::vector<std::string>& pending) {
   const auto results = send_encoded(encode_with_job<scheduler_calls::CheckJobParams>(
       tasks::check_job{.pending = pending, .mount = mount}, definition));
-  if (!results && !results.error().is(client::fault::unimplemented))
-    throw_error(results.error(), mount);
-  return results.ok();
+  if (!results) throw_error(results.error(), mount);
 }
 
 call_result<blob> task_door::send_encoded(const encoded_call& encoded) {

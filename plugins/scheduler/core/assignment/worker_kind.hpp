@@ -17,7 +17,7 @@ enum class worker_kind : std::uint8_t {
   handler,  ///< A library's function or a pool's actor, which is not given the `command`.
 };
 
-/// A worker announces its kind among its features, which an older leader stores and ignores.
+/// A worker announces its kind among its features.
 inline constexpr std::string_view shell_feature = "only-commands", handler_feature = "no-commands";
 
 constexpr bool can_execute(worker_kind worker, worker_kind needed) noexcept {
@@ -41,8 +41,7 @@ constexpr const char* worker_kind_name(worker_kind kind) noexcept {
   return kind == worker_kind::handler ? "handler" : "any";
 }
 
-/// Ends the name of a class in the ready index. It is not in the class's record, because a leader
-/// before 0.6.0 would drop it there. Such a leader serves the class, but adds no task to it.
+/// Ends the name of a class in the ready index. It is not in the class's record.
 inline std::string class_suffix(worker_kind kind) {
   return std::string{"-"} + worker_kind_name(kind);
 }

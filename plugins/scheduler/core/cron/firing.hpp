@@ -54,12 +54,11 @@ struct overlap_rules {
   overlap_policy policy = overlap_policy::allow;
   std::uint32_t most_active = 100;
   std::uint32_t most_queued = 10;
-  std::uint32_t backlog = 0;  ///< The runs that may wait beyond `most_active`. Needs level 7.
+  std::uint32_t backlog = 0;  ///< The runs that may wait beyond `most_active`.
   bool operator==(const overlap_rules&) const = default;
 };
 
-/// The largest `max_active`. A value above `max_listed_runs` needs feature level 6, and does not
-/// apply to backfills.
+/// The largest `max_active`. A value above `max_listed_runs` does not apply to backfills.
 inline constexpr std::uint32_t max_active_limit = 3'000, max_listed_runs = 100;
 /// The most runs in a job's backlog, including those with a start time.
 inline constexpr std::uint32_t max_backlog = 1'000'000;

@@ -5,8 +5,8 @@
 
 namespace scheduler {
 
-/// Rewrites `@every 1.5h` in seconds and `@at 2026-11-22T05:00:00Z` in milliseconds, because a
-/// leader of an older release must be able to read the job. Returns any other text unchanged.
+/// Rewrites `@every 1.5h` in seconds and `@at 2026-11-22T05:00:00Z` in milliseconds, as stored
+/// definitions have them; those are compared as text. Returns any other text unchanged.
 std::string portable_schedule(std::string text);
 
 }  // namespace scheduler

@@ -60,18 +60,15 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
                            const admission_request& request) {
   const bool may_overlap = rules.policy == overlap_policy::allow || request.now;
   const bool is_at_limit = load.counted() >= rules.most_active;
-  const auto in_turn = [&](admission if_it_cannot_wait) {
-    if (may_overlap || load.is_idle()) return admission::start;
-    return load.can_wait ? admission::wait : if_it_cannot_wait;
-  };
+  const auto in_turn = may_overlap || load.is_idle() ? admission::start : admission::wait;
   switch (request.source) {
   case run_source::fire_time:
   case run_source::follows:
   case run_source::event:
-    if (request.has_replaced) return in_turn(admission::start);
+    if (request.has_replaced) return in_turn;
     return apply_overlap(rules, load, request);
   case run_source::failure:
-    return is_at_limit ? admission::hold : in_turn(admission::hold);
+    return is_at_limit ? admission::hold : in_turn;
   case run_source::backlog_run:
     return request.now || may_leave_backlog(rules, load, request) ? admission::start
                                                                   : admission::hold;
@@ -80,14 +77,14 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
     if (request.now ? is_at_limit && rules.policy == overlap_policy::allow
                     : uses_backlog(rules, load))
       return start_or_join_backlog(rules, load, request);
-    return is_at_limit ? admission::refuse : in_turn(admission::start);
+    return is_at_limit ? admission::refuse : in_turn;
   case run_source::backfill:
     if (load.backfills >=
         std::min<std::size_t>({load.max_backfills, rules.most_active, max_listed_runs}))
       return admission::hold;
-    return in_turn(admission::hold);
+    return in_turn;
   case run_source::repair:
-    return in_turn(admission::start);
+    return in_turn;
   case run_source::queued_time:
     if (may_overlap && is_at_limit) return admission::hold;
     break;
@@ -118,13 +115,12 @@ admission_result admit(const overlap_rules& rules, const job_load& load,
   TROUPE_CHECK(!request.now || !is_droppable(request.source), "only an operator overrides overlap");
   const auto verdict = choose_admission(rules, load, request);
   TROUPE_CHECK(verdict != admission::start || !load.is_executing() || request.now ||
-                   rules.policy == overlap_policy::allow || !load.can_wait,
+                   rules.policy == overlap_policy::allow,
                "a job would execute two runs at once");
   TROUPE_CHECK(is_droppable(request.source) ||
                    (verdict != admission::drop && verdict != admission::replace),
                "a run that has to wait its turn is dropped, or replaces another");
   TROUPE_CHECK(verdict != admission::drop || !request.must_run, "a committed message is dropped");
-  TROUPE_CHECK(verdict != admission::wait || load.can_wait, "a run waits below feature level 5");
   TROUPE_CHECK(!request.is_scheduled || verdict == admission::backlog, "a run would start early");
   return {verdict, next_catching_up(rules, load, request, verdict)};
 }

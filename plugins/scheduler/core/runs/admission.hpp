@@ -31,9 +31,8 @@ struct job_load {
   std::size_t waiting = 0;
   std::size_t queued = 0;
   std::size_t backfills = 0, max_backfills = 0;
-  bool catching_up = false;  ///< A backfill has delayed the job's other runs.
-  bool can_wait = true;      ///< False while a leader of release 0.4 could strand a waiting run.
-  bool is_stopping = false;  ///< Workers may still run the tasks of a deleted or lost run.
+  bool catching_up = false;        ///< A backfill has delayed the job's other runs.
+  bool is_stopping = false;        ///< Workers may still run the tasks of a deleted or lost run.
   bool executes_backfill = false;  ///< A backfill's run has the turn.
   std::size_t deferred = 0;        ///< The executing runs that only wait for RetryLater.
   std::size_t in_line = 0;         ///< The runs in the backlog that wait for their turn.
@@ -66,7 +65,7 @@ struct admission_request {
   /// overlaps by itself, and its queue would never drain.
   bool is_overrun = false;
   bool is_scheduled = false;  ///< The run has a start time that has not come.
-  bool is_saturated = false;  ///< The job has enough ready tasks, or as many runs as it may have.
+  bool is_saturated = false;  ///< The job has enough ready tasks.
   bool must_run = false;      ///< The event is another recipe's message, which `forbid` lets wait.
 };
 

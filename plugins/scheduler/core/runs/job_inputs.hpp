@@ -1,4 +1,4 @@
-/// Checks and resolves a job's inputs, and the other keys that need feature level 4.
+/// Checks and resolves a job's inputs, and checks its `skip_dates`, `on_failure` and `job_set`.
 #pragma once
 
 #include <string>

@@ -19,7 +19,6 @@ constexpr const char* masking_name(masking extent) {
   return extent == masking::words ? "words" : "any";
 }
 
-/// A server below feature level 5 sends no name, and so allows any masking.
 constexpr masking masking_named(std::string_view name) {
   if (name == "none") return masking::none;
   return name == "words" ? masking::words : masking::any;

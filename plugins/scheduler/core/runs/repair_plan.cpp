@@ -105,8 +105,7 @@ private:
     const auto& task = tasks_[i];
     const auto verdict = derive_readiness(graph_, i, [&](auto other) { return planned_[other]; });
     const bool stays = stays_ended(task, verdict);
-    if (has_old_items(i))
-      return stays && request_.can_drop_items ? repair_step::drop_items : repair_step::new_items;
+    if (has_old_items(i)) return stays ? repair_step::drop_items : repair_step::new_items;
     const bool is_stale = loses_input(i, verdict);
     if (stays && is_stale && task.expanded) {
       plan_.stale_groups.push_back(i);

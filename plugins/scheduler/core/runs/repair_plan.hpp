@@ -21,7 +21,6 @@ struct repair_request {
   std::uint32_t root = 0;                       ///< The named task, or the named item's group.
   repair_step root_step = repair_step::keep;    ///< The step that the root gets.
   task_state root_state = task_state::blocked;  ///< The root's state after the repair.
-  bool can_drop_items = true;                   ///< The ensemble has feature level 5.
 };
 
 struct repair_plan {

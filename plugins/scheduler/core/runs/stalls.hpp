@@ -1,5 +1,5 @@
-/// A worker is stalled once it has not started a task in time. A library before release 0.7.0 does
-/// that while a handler hangs, because it goes on offering the handler's slot.
+/// A worker is stalled once it has not started a task in time. That happens if it goes on
+/// offering the slot of a handler that hangs.
 #pragma once
 
 #include <algorithm>

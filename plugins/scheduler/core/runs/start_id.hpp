@@ -1,5 +1,5 @@
 /// A run stores the id of the start that created it, so that every attempt of that start learns
-/// that the run is new. The id comes from the call's request id, and needs feature level 8.
+/// that the run is new. The id comes from the call's request id.
 #pragma once
 
 #include <cstdint>

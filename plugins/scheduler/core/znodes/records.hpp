@@ -23,7 +23,7 @@ struct job_record {
   bool paused = false;
   bool deleted = false;                ///< what is left of it goes in pieces
   std::vector<std::string> followers;  ///< jobs whose runs follow those of this one
-  bool by_program = false;  ///< A program's `define` may replace the definition. Needs level 7.
+  bool by_program = false;  ///< A program's `define` may replace the definition.
   bool operator==(const job_record&) const = default;
 };
 
@@ -88,7 +88,7 @@ enum class backlog_state : std::uint8_t {
   held,       ///< It may have run in a restore's lost interval, and waits for an operator.
 };
 
-/// A run in a job's backlog, which has no tasks yet. Needs level 7.
+/// A run in a job's backlog, which has no tasks yet.
 struct backlog_run {
   std::string run = {};  ///< The name of the record's znode.
   backlog_state state = backlog_state::in_line;
@@ -126,9 +126,9 @@ struct backlog_record {
   std::uint32_t restored = 0;       ///< The runs that were in line at the last restore.
   instant restored_at = 0;          ///< Elapsed time.
   bool repaired_last = false;       ///< A repair of `rerun_failed` has taken the last place.
-  std::uint32_t postponed = 0;      ///< The active runs that wait here. They need level 8.
+  std::uint32_t postponed = 0;      ///< The active runs that wait here.
   std::uint32_t due_lanes = 0;      ///< The lanes whose first postponed run waits for its turn.
-  std::uint32_t held_in_line = 0;   ///< The runs with `was_in_line`. An older leader resets it.
+  std::uint32_t held_in_line = 0;   ///< The runs with `was_in_line`.
 
   /// The runs that have not started.
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
@@ -146,7 +146,7 @@ struct backlog_cutoff {
   bool operator==(const backlog_cutoff&) const = default;
 };
 
-/// The deleted runs that a backlog has yet to remove. Needs level 8.
+/// The deleted runs that a backlog has yet to remove.
 struct backlog_deletion {
   std::vector<backlog_cutoff> cutoffs = {};
   std::string cursor = {};  ///< The key in the backlog's index at which the removal continues.
@@ -174,18 +174,18 @@ struct trigger_record {
   instant last_success = 0;          ///< When a run last ended with success.
   bool catching_up = false;          ///< A backfill has delayed the other runs (admission.hpp).
   backfill_options backfill = {};
-  /// The end of the wait after a restore. Below level 6, also the end of the job's `stops`.
+  /// The end of the wait after a restore. In data from below level 6, also that of the `stops`.
   instant stopping_until = 0;
   /// In the parent znode: the end of the newest lost interval. In a job's znode: the parent's
   /// value when the job's newest backfill began.
   instant lost_until = 0;
   std::vector<instant> held = {};  ///< Fire times that may have run in a lost interval; ascending.
-  /// The active runs that are in the job's index, and not in `active`. They need level 6.
+  /// The active runs that are in the job's index, and not in `active`.
   std::uint32_t indexed_executing = 0, indexed_waiting = 0;
   std::vector<unconfirmed_stop> stops = {};  ///< Only in the parent znode.
   job_incidents incidents = {};
-  std::uint32_t deferred = 0;  ///< The indexed runs that only wait for RetryLater. Needs level 7.
-  backlog_record backlog = {};  ///< Needs level 7.
+  std::uint32_t deferred = 0;  ///< The indexed runs that only wait for RetryLater.
+  backlog_record backlog = {};
   backlog_deletion deletion = {};
 
   [[nodiscard]] std::size_t active_count() const noexcept {
@@ -202,7 +202,7 @@ struct trigger_record {
 enum class run_state : std::uint8_t { active, succeeded, failed, cancelled };
 enum class run_cause : std::uint8_t { trigger, request, backfill, upstream, event };
 
-/// The place of a run that RetryLater has postponed, in its job's backlog. Needs level 8.
+/// The place of a run that RetryLater has postponed, in its job's backlog.
 struct postponement {
   instant until = 0;           ///< When the run is due, in elapsed time.
   std::uint64_t sequence = 0;  ///< From the backlog's `sequence`; 0 if the run is not postponed.
@@ -234,7 +234,7 @@ struct run_record {
   bool handles_failure = false;  ///< Another job's `on_failure` has started it.
   instant released = 0;          ///< When it last stopped waiting, in elapsed time.
   std::string started_by = {}, repaired_by = {};  ///< Users; empty without a login.
-  std::string key = {};  ///< Only if the run's name is the hash of its key. Needs level 7.
+  std::string key = {};  ///< Only if the run's name is the hash of its key.
   std::string tenant = {};
   std::int32_t priority = no_priority;  ///< The priority that the run was started with.
   std::uint32_t deferred_tasks = 0;
@@ -245,7 +245,7 @@ struct run_record {
   bool operator==(const run_record&) const = default;
 };
 
-/// triggers/<job>/rerun: the progress of `rerun_failed`. Needs level 7.
+/// triggers/<job>/rerun: the progress of `rerun_failed`.
 struct rerun_record {
   std::string after = {};  ///< The last entry of the index of failed runs that was handled.
   instant requested = 0;   ///< Later failures are left out; elapsed time.
@@ -266,18 +266,17 @@ enum class repair_step : std::uint8_t {
   new_items,      ///< Like `all`, but deletes the items, because their source is repeated.
   succeed_items,  ///< Marks the dead and cancelled items as succeeded.
   skip_items,     ///< Skips the dead and cancelled items.
-  drop_items,     ///< Deletes the items, and keeps the outcome of their group. Needs level 5.
+  drop_items,     ///< Deletes the items, and keeps the outcome of their group.
 };
 inline constexpr std::size_t repair_steps = 8;
 
-/// runs/<job>/<run>/~bulk: an operation on the whole run that takes several transactions. It has a
-/// znode of its own because a leader of release 0.1.0 would drop new fields of the run's record.
+/// runs/<job>/<run>/~bulk: an operation on the whole run that takes several transactions.
 struct bulk_record {
   bulk_phase phase = bulk_phase::cancel;
   reason why = reason::cancel_requested;  ///< The reason that cancelled tasks get.
   std::uint32_t definition = 0;           ///< Earlier tasks of the job's definition are done.
   std::uint32_t position = 0;             ///< How many of that task and its items are done.
-  /// Each task has a step for `reset`. Empty means `unsuccessful`; other plans need level 4.
+  /// Each task has a step for `reset`. Empty means `unsuccessful`.
   std::vector<repair_step> plan = {};
   bool operator==(const bulk_record&) const = default;
 };
@@ -330,7 +329,7 @@ struct task_record {
   bool behind = false;
   /// A repair repeats the inputs of its current attempt, or of the items of this ended group.
   bool stale = false;
-  bool deferred = false;  ///< It is in RETRY_WAIT because of RetryLater. Needs level 7.
+  bool deferred = false;  ///< It is in RETRY_WAIT because of RetryLater.
   bool operator==(const task_record&) const = default;
 };
 inline constexpr std::size_t most_result = 64 * 1024;  ///< bytes
@@ -382,16 +381,17 @@ struct class_record {
   bool operator==(const class_record&) const = default;
 };
 
-/// history/<job>: up to where the history has gaps, because runs were evicted. Needs level 5.
+/// history/<job>: up to where the history has gaps, because runs were evicted.
 struct eviction_record {
   instant fire_time = 0;  ///< The newest fire time whose run was evicted.
   instant keyed_end = 0;  ///< The latest end of an evicted run that had a key.
   instant at = 0;         ///< The last eviction, in elapsed time.
-  instant keys_until = 0;  ///< Surplus runs hold keys from the history until then; elapsed time.
+  /// Runs that were archived below level 7 hold their keys until then; elapsed time.
+  instant keys_until = 0;
   /// For a backfill: all evicted fire times in (listed_after, listed_until], ascending.
   instant listed_after = 0, listed_until = 0;
   std::vector<instant> listed = {};
-  std::uint32_t failures = 0;  ///< The failed runs that were evicted early. Needs level 8.
+  std::uint32_t failures = 0;  ///< The failed runs that were evicted early.
   instant failures_at = 0;     ///< The last such eviction, in elapsed time.
   bool operator==(const eviction_record&) const = default;
 };

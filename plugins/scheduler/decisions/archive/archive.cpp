@@ -247,6 +247,7 @@ std::optional<archived_run> archived_key_holder(book& with, const std::string& j
   if (!has_unique_keys(with, job)) {
     const auto evicted = evictions_of(with, job);
     if (evicted.at == 0 || evicted.at + with.common().keep_runs <= with.elapsed()) {
+      // Below level 7, compaction moved surplus runs to the history together with their keys.
       if (evicted.keys_until <= with.elapsed()) return std::nullopt;
       // A job with surplus runs can have thousands of folders. The day allows for a clock step.
       days.since = with.now() - with.common().keep_runs - one_day;
@@ -287,8 +288,6 @@ eviction_record evictions_of(book& with, const std::string& job) {
 }
 
 void store_evictions(book& with, const std::string& job, const eviction_record& record) {
-  TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_5),
-               "every possible leader respects the watermarks");
   create_archive_of_job(with, job);
   const auto path = with.paths().history(job);
   must(with.tree().set_data(path, encode(record), troupe::any_version), "write", path);

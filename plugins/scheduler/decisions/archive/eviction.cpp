@@ -28,8 +28,6 @@ constexpr duration budget_check_period = 1'000, eviction_idle_time = 2'000;
 constexpr duration quiet_idle_time = 60'000;
 constexpr duration eviction_cursor_life = 600'000, cut_short_time = 3'600'000;
 
-bool can_evict(book& with) { return with.tree().has_level(troupe::feature_level::v0_5); }
-
 /// Whether a write of about `bytes` may be refused. The estimates omit indexes and timers.
 bool is_room_tight(book& with, const std::string& job, std::size_t bytes) {
   return bytes > 0 && !job_has_room(with, job, 2 * bytes + (4 << 10));
@@ -273,9 +271,7 @@ private:
   }
 
   void count_failure(instant end) {
-    if (end + repair_window <= with_.elapsed() ||
-        !with_.tree().has_level(troupe::feature_level::v0_8))
-      return;
+    if (end + repair_window <= with_.elapsed()) return;
     marks_.failures = std::min(current_failures(with_, marks_), UINT32_MAX - 1) + 1;
     marks_.failures_at = with_.elapsed();
   }
@@ -354,7 +350,7 @@ bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
                        : lacks_room   ? eviction_reach::past_at_once
                                       : eviction_reach::past;
     if (victim.empty() && is_surplus_due(with, job)) victim = job;
-    if (victim.empty() || !can_evict(with)) return false;
+    if (victim.empty()) return false;
     if (!can_afford_eviction(with)) return true;
     if (measured.insert(victim).second) {
       measure_past(with, victim);
@@ -375,7 +371,6 @@ bool enforce_budget(book& with, const std::string& job, std::size_t bytes) {
 
 bool evict_for_run(book& with, const std::string& job, std::size_t bytes) {
   if (job_has_room(with, job, bytes)) return enforce_budget(with, job, bytes);
-  if (!can_evict(with)) return false;
   if (!can_afford_eviction(with)) return true;
   const auto missing = [&] { return bytes - room_of_job(with, job, bytes); };
   measure_past(with, job);
@@ -390,12 +385,12 @@ bool evict_for_run(book& with, const std::string& job, std::size_t bytes) {
 }
 
 bool is_over_budget(book& with, const std::string& job) {
-  return (!victim_for_job(with, job, 0).empty() || is_surplus_due(with, job)) && can_evict(with);
+  return !victim_for_job(with, job, 0).empty() || is_surplus_due(with, job);
 }
 
 std::vector<std::string> jobs_over_budget(book& with) {
   auto& hints = *with.common().retention;
-  if (with.elapsed() < hints.next_check || !can_evict(with)) return {};
+  if (with.elapsed() < hints.next_check) return {};
   hints.next_check = with.elapsed() + budget_check_period;
   std::vector<std::string> jobs;
   for (const auto& [job, own] : hints.jobs()) {

@@ -4,8 +4,6 @@
 /// in a job's quota. The rest stays free, because other clients' writes cannot wait for an
 /// eviction. Among the jobs that share a limit, those with a surplus (surplus.hpp) give way first,
 /// and of those, the one with the largest past.
-///
-/// Nothing is evicted below feature level 5, because an older leader ignores the watermarks.
 #pragma once
 
 #include <cstddef>
@@ -49,8 +47,8 @@ std::vector<std::string> jobs_over_budget(book& with);
 /// Whether the job's retention was cut short within the last hour, or that of a failed run within
 /// the last day.
 bool is_retention_cut_short(book& with, const std::string& job);
-/// Counts the failed runs that were evicted within their `repair_window`, from level 8 on. The
-/// count ends one such window after the last of these evictions.
+/// Counts the failed runs that were evicted within their `repair_window`. The count ends one such
+/// window after the last of these evictions.
 std::uint32_t evicted_failures(book& with, const std::string& job);
 
 }  // namespace scheduler

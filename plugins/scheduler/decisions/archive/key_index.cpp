@@ -12,12 +12,9 @@ constexpr std::size_t max_folders_of_key = 32;
 constexpr std::size_t key_entry_bytes = 320;
 constexpr std::string_view before_all_folders = "0";
 
-bool has_key_index(book& with) { return with.tree().has_level(troupe::feature_level::v0_7); }
-
 }  // namespace
 
 std::optional<std::vector<std::string>> key_index::find(const std::string& run) {
-  if (!has_key_index(with_)) return std::nullopt;
   const auto index = with_.tree().node(path_);
   if (!index || index->data.size() > 0) return std::nullopt;
   with_.budget.spend(work_kind::search, 2);
@@ -25,7 +22,7 @@ std::optional<std::vector<std::string>> key_index::find(const std::string& run) 
 }
 
 void key_index::open() {
-  if (!has_key_index(with_) || with_.tree().node(path_)) return;
+  if (with_.tree().node(path_)) return;
   const bool is_complete = children_count(with_.tree(), with_.paths().history(job_)) == 0;
   // The index of a closed job is closed too.
   troupe::create_op index{path_, troupe::blob{is_complete ? "" : before_all_folders},
@@ -34,7 +31,7 @@ void key_index::open() {
 }
 
 void key_index::insert(const std::string& run, const std::string& folder) {
-  if (!has_key_index(with_) || due_of(run)) return;
+  if (due_of(run)) return;
   auto folders = folders_of(run);
   const bool exists = !folders.empty();
   const auto place = std::ranges::lower_bound(folders, folder);
@@ -45,14 +42,14 @@ void key_index::insert(const std::string& run, const std::string& folder) {
 }
 
 void key_index::erase(const std::string& run, const std::string& folder) {
-  if (!has_key_index(with_) || due_of(run)) return;
+  if (due_of(run)) return;
   auto folders = folders_of(run);
   if (std::erase(folders, folder) > 0) store(run, folders, true);
 }
 
 bool key_index::catch_up() {
   const auto history = with_.paths().history(job_);
-  if (!has_key_index(with_) || !with_.tree().node(history)) return false;
+  if (!with_.tree().node(history)) return false;
   open();
   const auto cursor = with_.tree().node(path_).value().data;
   if (cursor.size() == 0) return false;

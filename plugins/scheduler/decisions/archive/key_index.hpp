@@ -1,4 +1,4 @@
-/// Finds a keyed run in the history without a search. It needs feature level 7.
+/// Finds a keyed run in the history without a search.
 ///
 /// triggers/<job>/keys/<run> names the folders that have a run of that name, in ascending order and
 /// separated by blanks. While older folders remain to be indexed, the data of `keys` is a cursor.

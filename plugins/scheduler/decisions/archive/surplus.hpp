@@ -1,5 +1,5 @@
 /// A job's surplus: its successful or cancelled runs beyond the newest 4,000, and its failed runs
-/// beyond 4,000 of their own. From feature level 7 on, the surplus stays while there is room.
+/// beyond 4,000 of their own. The surplus stays while there is room.
 ///
 /// The leader's ledger (room.hpp) knows the surplus as reclaimable data, so no limit refuses a
 /// write because of it. In return, eviction takes it when a limit is nine tenths full, and before

@@ -1,4 +1,4 @@
-/// The retry records of releases before 0.3.0. They are written only while such a member exists.
+/// Reads the retry records of releases before 0.3.0.
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,6 @@ namespace scheduler {
 /// only if the call was done, on every server; and a call that is made again, after a lost
 /// connection or a change of leader, finds it.
 
-/// A session has at most so many changing calls under way that it may make again.
-inline constexpr std::size_t most_answers_kept = 64;
-
 /// A call as its session named it.
 struct asked_call {
   troupe::session_id session;
@@ -29,10 +26,5 @@ struct asked_call {
 /// The answer to this call, if it was done before.
 std::optional<troupe::blob> answered_before(troupe::decision_tree& tree, const layout& paths,
                                             const asked_call& call);
-/// Remembers an answer as long as the session lives, and forgets the oldest ones. Does nothing
-/// without a request id, or for a session that is not open. Calls without a session share one
-/// persistent znode.
-void remember_answer(troupe::decision_tree& tree, const layout& paths, const asked_call& call,
-                     const troupe::blob& answer);
 
 }  // namespace scheduler

@@ -76,7 +76,6 @@ const attempt_record& find_logged_attempt(const task_outcome& task, std::uint32_
 }  // namespace
 
 void append_logs(book& with, const std::string& worker, const std::vector<log_chunk>& chunks) {
-  with.tree().require_level(troupe::feature_level::v0_3, "storing task logs");
   log_store logs{with};
   for (const auto& chunk : chunks) {
     if (!is_attempt_of_worker(with, worker, chunk)) continue;

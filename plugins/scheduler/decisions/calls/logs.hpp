@@ -11,8 +11,7 @@
 namespace scheduler {
 
 /// Stores the chunks that belong to attempts of `worker`, and ignores the others. An attempt may
-/// have ended: a command that timed out prints its last lines after that. Refuses the decision
-/// while a member runs an older release.
+/// have ended: a command that timed out prints its last lines after that.
 void append_logs(book& with, const std::string& worker, const std::vector<log_chunk>& chunks);
 
 /// Reads the log of an attempt, also of a run in the history. Attempt 0 is the newest one. A page

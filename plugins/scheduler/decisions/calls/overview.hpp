@@ -28,7 +28,7 @@ struct job_status {
   end_counts recent = {};
   bool by_program = false;
   backlog_status backlog = {};
-  std::uint32_t repairable_runs = 0;  ///< The failed runs outside the history. Needs level 7.
+  std::uint32_t repairable_runs = 0;  ///< The failed runs outside the history.
 };
 
 struct job_page {

@@ -72,7 +72,6 @@ std::vector<std::string> folders_from(book& with, const std::string& job, const 
 }
 
 run_page list_runs_in_backlog(book& with, const run_query& query) {
-  with.tree().require_level(troupe::feature_level::v0_7, "a list of the backlog");
   if (query.job.empty())
     refuse(error_code::bad_arguments, "a list of the backlog needs a job; name one");
   if (with.job(query.job)->deleted) return {};
@@ -355,7 +354,6 @@ run_page list_runs(book& with, const run_query& query) {
   }
   if (query.backlog) return list_runs_in_backlog(with, query);
   if (!query.newest_first) return lister{with, query}.list();
-  with.tree().require_level(troupe::feature_level::v0_7, "a list with `newest_first`");
   if (query.job.empty())
     refuse(error_code::bad_arguments, "`newest_first` lists the runs of one job; name the job");
   return newest_first_lister{with, query}.list();

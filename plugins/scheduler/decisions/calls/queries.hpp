@@ -21,7 +21,7 @@ struct run_query {
   troupe::identities caller = {};  ///< The list omits the jobs that it may not read.
   bool skip_history = false;
   bool backlog = false;  ///< Lists the runs in the job's backlog instead.
-  bool newest_first = false;  ///< It needs a job, and level 7.
+  bool newest_first = false;  ///< It needs a job.
   std::optional<std::string> tenant = {};  ///< Only for `backlog`. Empty means "without a tenant".
 };
 

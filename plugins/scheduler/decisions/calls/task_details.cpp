@@ -15,8 +15,6 @@ void refuse_if_archived(book& with, const task_name& name) {
   if (archived->summary.is_evicted()) {
     cause = "early, because room was short; read results sooner, or raise the job's quota, "
             "max_mount_bytes or tree.max_bytes";
-    if (!with.tree().has_level(troupe::feature_level::v0_7))
-      cause += " (below feature level 7, a job also keeps only 4,000 finished runs)";
   }
   refuse(troupe::error_code::no_node,
          "there is no task " + name.task + " in the run " + name.run + " of job " + name.job +
@@ -46,8 +44,7 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   task_details details{*task, with.definition(name, *task),
                        parameters ? std::string{parameters->data.view()} : std::string{},
                        job.grace};
-  if (with.tree().has_level(troupe::feature_level::v0_5))
-    details.allowed = allowed_masking(job, details.definition, false);
+  details.allowed = allowed_masking(job, details.definition, false);
   details.allowed_in_stdout = allowed_masking(job, details.definition, true);
   details.has_dependents = !known.downstream[task->definition].empty();
   details.fanned_out = name.task == details.definition.name &&

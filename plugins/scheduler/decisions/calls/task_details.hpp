@@ -1,7 +1,6 @@
 /// The inputs and the result of one task, for callers that cannot decode the scheduler's records.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "core/runs/masking_rule.hpp"
@@ -14,8 +13,7 @@ struct task_details {
   task_definition definition;
   std::string parameters;     ///< Of the run.
   duration worker_grace = 0;  ///< Of the run's revision of the job.
-  /// Empty below level 5, where a later leader might refuse the report's note on the masking.
-  std::optional<masking> allowed = {};
+  masking allowed = masking::any;
   bool fanned_out = false;            ///< Also before the task has items.
   std::string key = {}, tenant = {};  ///< Of the run.
   masking allowed_in_stdout = masking::any;

@@ -132,8 +132,7 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
   const auto& record = *with.run(job, run);
   TROUPE_CHECK(record.state == run_state::active, "a finished run is counted as active");
   const std::size_t max_listed = with.common().counts.listed;
-  const bool is_list_full =
-      trigger.active.size() >= 2 * max_listed && with.tree().has_level(troupe::feature_level::v0_8);
+  const bool is_list_full = trigger.active.size() >= 2 * max_listed;
   if (record.cause == run_cause::backfill ||
       (newest_definition(with, job).overlap.most_active <= max_listed && !is_list_full))
     return trigger.active.push_back(run);
@@ -221,7 +220,6 @@ job_line line_of_job(book& with, const std::string& job) {
   load.catching_up = trigger.catching_up;
   load.deferred = trigger.deferred;
   count_backlog(trigger, load);
-  load.can_wait = with.tree().has_level(troupe::feature_level::v0_5);
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);
     const bool is_backfill = run != nullptr && run->cause == run_cause::backfill;

@@ -2,7 +2,7 @@
 ///
 /// The job's trigger lists them. If `max_active` exceeds `max_listed_runs`, the runs outside a
 /// backfill are in an index instead (layout.hpp), so that admission reads only the trigger's
-/// counts. From level 8 on, so are the runs that repairs and `--now` add to a long list.
+/// counts. So are the runs that repairs and `--now` add to a long list.
 #pragma once
 
 #include <string>

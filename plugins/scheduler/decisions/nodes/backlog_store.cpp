@@ -130,7 +130,6 @@ std::size_t size_in_backlog(const backlog_run& run) {
 }
 
 void add_to_backlog(book& with, const std::string& job, backlog_run run) {
-  TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_7), "every leader knows backlogs");
   with.common().touched->queues.insert(job);
   auto& record = trigger_of(with, job).backlog;
   if (record.size() == 0) create_backlog(with, job);
@@ -171,8 +170,6 @@ void move_in_backlog(book& with, const std::string& job, backlog_run run, backlo
 }
 
 postponement add_postponed(book& with, const std::string& job, const postponed_run& run) {
-  TROUPE_CHECK(with.tree().has_level(troupe::feature_level::v0_8),
-               "every leader knows postponed runs");
   auto& record = trigger_of(with, job).backlog;
   if (record.total() == 0) create_backlog(with, job);
   auto added = run;

@@ -39,7 +39,6 @@ bool push_followed_run(book& with, const std::string& job, const std::string& ru
     return true;
   }
   auto& tree = with.tree();
-  if (!tree.has_level(troupe::feature_level::v0_8)) return false;
   const auto names = followed_names(with, job), order = followed_order(with, job);
   const auto parent = tree.node(names);
   const auto unlisted = parent ? static_cast<std::size_t>(parent->stat.num_children) : 0;

@@ -8,8 +8,8 @@
 
 namespace scheduler {
 
-/// The job's trigger record lists the first runs. Further ones have znodes, from level 8 on, and
-/// those exist only while that list is full.
+/// The job's trigger record lists the first runs. Further ones have znodes, which exist only while
+/// that list is full.
 inline constexpr std::size_t max_listed_followed = 1'000;
 
 bool has_followed_run(book& with, const std::string& job, const std::string& run);

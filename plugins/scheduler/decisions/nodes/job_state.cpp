@@ -61,15 +61,7 @@ bool all_are_paused(book& with) {
 }
 
 bool is_full(book& with, const std::string& job) {
-  return with.tree().is_quota_full(with.paths().job(job)) || has_too_many_runs(with, job);
-}
-
-bool has_too_many_runs(book& with, const std::string& job) {
-  if (with.tree().has_level(troupe::feature_level::v0_8)) return false;
-  if (!with.tree().has_level(troupe::feature_level::v0_7))
-    return children_count(with.tree(), with.paths().runs(job)) >= with.common().counts.runs;
-  const auto* trigger = with.trigger(job);
-  return trigger != nullptr && trigger->active_count() >= with.common().counts.runs;
+  return with.tree().is_quota_full(with.paths().job(job));
 }
 
 void require_run_order(book& with, const std::string& job) {

@@ -23,9 +23,7 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job);
 /// Whether all jobs are paused (control.hpp).
 bool all_are_paused(book& with);
 
-/// Whether the job has reached `run_limits::runs`. Never from level 8 on.
-bool has_too_many_runs(book& with, const std::string& job);
-/// The same, or a hard quota of the job is full.
+/// Whether a hard quota of the job is full.
 bool is_full(book& with, const std::string& job);
 
 /// Refuses a run with `job "JOB" has EXCESS`. The released libraries raise `JobFull` only if the

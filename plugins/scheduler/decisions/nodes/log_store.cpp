@@ -138,10 +138,7 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
     keep_tail();
     return data.size();
   }
-  if (!tree_.has_room(segments_, room_for(data.size()))) {
-    is_mount_full_ = true;
-    return data.size();
-  }
+  if (!tree_.has_room(segments_, room_for(data.size()))) return data.size();
   if (!names.empty() && offset == end && last.size() < log_segment_bytes) {
     const auto part = data.substr(0, log_segment_bytes - last.size());
     const auto path = segment_path(names.back());
@@ -175,8 +172,6 @@ log_page log_store::read(const std::string& log, std::uint64_t offset) const {
 void log_store::trim() {
   const auto stored = segment_count();
   auto excess = stored - std::min(stored, max_segments_);
-  // Below level 5, nothing else gives way in a full mount.
-  if (is_mount_full_ && !tree_.has_level(troupe::feature_level::v0_5)) excess += segments_per_log;
   if (excess == 0) return;
   // A little more goes, so that one listing serves many appends.
   excess = std::min({excess + stored / 32, stored, max_trimmed_segments});

@@ -75,7 +75,6 @@ private:
   const std::string private_root_, segments_, index_;
   const std::size_t max_segments_;
   std::size_t freed_bytes_ = 0;
-  bool is_mount_full_ = false;
 };
 
 }  // namespace scheduler

@@ -68,7 +68,7 @@ std::string add_ready(book& with, const task_name& name, const task_record& task
   const auto& definition = with.definition(name, task);
   const auto& known = with.definition(name.job, with.run(name.job, name.run)->revision);
   class_record what{name.job, known.demands[task.definition], definition.weight, {}};
-  if (const auto units = suspect_units(with, task, definition); units > 0)
+  if (const auto units = suspect_units(task, definition); units > 0)
     what.needs.needs[suspect_resource] = units;
   const auto path = class_for(with, what);
   if (path.empty()) return {};

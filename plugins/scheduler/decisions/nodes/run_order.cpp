@@ -111,15 +111,13 @@ std::string run_order::path_of(run_list list) const {
 }
 
 bool run_order::is_complete() {
-  return tree_.has_level(troupe::feature_level::v0_7) &&
-         size(run_list::started) >= children_count(tree_, paths_.runs(job_));
+  return size(run_list::started) >= children_count(tree_, paths_.runs(job_));
 }
 
 std::size_t run_order::size(run_list list) { return children_count(tree_, path_of(list)); }
 
 bool run_order::insert(run_list list, const std::string& entry) {
   using troupe::error_code;
-  if (!tree_.has_level(troupe::feature_level::v0_7)) return true;
   const auto parent = path_of(list);
   const auto path = parent + "/" + entry;
   auto error = tree_.create({path, {}, {}}, {}).error;
@@ -134,7 +132,6 @@ bool run_order::insert(run_list list, const std::string& entry) {
 }
 
 void run_order::erase(run_list list, const std::string& entry) {
-  if (!tree_.has_level(troupe::feature_level::v0_7)) return;
   const auto path = path_of(list) + "/" + entry;
   const auto error = tree_.remove(path, troupe::any_version);
   if (error != troupe::error_code::no_node) must(error, "remove", path);
@@ -142,7 +139,6 @@ void run_order::erase(run_list list, const std::string& entry) {
 
 void run_order::adopt(const std::string& run) {
   constexpr std::size_t entries_bytes = 1'024;
-  if (!tree_.has_level(troupe::feature_level::v0_7)) return;
   const auto node = tree_.node(paths_.run(job_, run));
   if (!node || !tree_.has_room(path_of(run_list::started), entries_bytes)) return;
   const auto entry = order_entry(node->stat.czxid, run);

@@ -1,4 +1,4 @@
-/// The index by time of a job's runs outside the history. It needs feature level 7.
+/// The index by time of a job's runs outside the history.
 ///
 /// An entry is ZXID.RUN, with the transaction that has created the run, so entries sort by start
 /// and never move. Compaction and eviction read the index from its oldest end, and lists from its
@@ -28,12 +28,11 @@ public:
   run_order(troupe::decision_tree& tree, const layout& paths, std::string job)
       : tree_(tree), paths_(paths), job_(std::move(job)) {}
 
-  /// Whether every run has its entry. Never below level 7.
+  /// Whether every run has its entry.
   [[nodiscard]] bool is_complete();
   [[nodiscard]] std::size_t size(run_list list);
 
-  /// Does nothing below level 7, or if the entry exists. Returns false if the job's trigger has no
-  /// znode yet.
+  /// Does nothing if the entry exists. Returns false if the job's trigger has no znode yet.
   bool insert(run_list list, const std::string& entry);
   void erase(run_list list, const std::string& entry);
   /// Adds the missing entries of a run as the tree has it, if there is room for them.

@@ -19,14 +19,10 @@ inline constexpr const char* suspect_resource = "~suspect";
 /// Holds one suspect and, in all other slots of the largest worker, tasks that need one unit.
 inline constexpr std::int64_t suspect_capacity = 20'002;
 
-/// Returns how much of `suspect_resource` the task needs. Older leaders do not provide it.
-inline std::int64_t suspect_units(book& with, const task_record& task,
-                                  const task_definition& definition) {
+/// Returns how much of `suspect_resource` the task needs.
+inline std::int64_t suspect_units(const task_record& task, const task_definition& definition) {
   const auto max_losses = definition.retry.most_losses;
-  if (task.losses == 0 || max_losses == std::numeric_limits<std::uint32_t>::max() ||
-      !with.tree().has_level(troupe::feature_level::v0_4)) {
-    return 0;
-  }
+  if (task.losses == 0 || max_losses == std::numeric_limits<std::uint32_t>::max()) return 0;
   if (task.losses >= max_losses) return suspect_capacity;
   return std::uint64_t{2} * task.losses >= max_losses ? (suspect_capacity / 2) + 1 : 1;
 }

@@ -44,9 +44,6 @@ void remember_stop(book& with, const task_name& name, const task_record& task) {
   auto mount = with.mount_trigger();
   mount.stops.push_back(stop);
   with.set_mount_trigger(std::move(mount));
-  if (auto* trigger = with.trigger(name.job);
-      trigger != nullptr && !with.tree().has_level(troupe::feature_level::v0_6))
-    trigger->stopping_until = std::max(trigger->stopping_until, task.until);
 }
 
 void confirm_stop(book& with, const task_name& name, const claim& by) {

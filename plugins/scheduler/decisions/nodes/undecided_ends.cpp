@@ -49,9 +49,7 @@ std::string undecided_ends::timer() {
 bool undecided_ends::push(const run_end& end, std::size_t limit) {
   auto& tree = with_.tree();
   const auto count = size();
-  if (!tree.has_level(troupe::feature_level::v0_8) || count >= limit ||
-      !tree.has_room(with_.paths().job(job_), undecided_end_bytes))
-    return false;
+  if (count >= limit || !tree.has_room(with_.paths().job(job_), undecided_end_bytes)) return false;
   for (const auto& path : {parent_, path_})
     if (count == 0 && !tree.node(path)) create_node(tree, path, {});
   const auto path = path_ + "/" + order_entry(tree.next_zxid(), end.run);

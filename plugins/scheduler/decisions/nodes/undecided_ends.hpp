@@ -1,6 +1,5 @@
-/// The ends of a job's runs for which it is not yet decided whether they start a follower. They
-/// need level 8. They are stored with the followed job, because the follower's znodes may be
-/// corrupt.
+/// The ends of a job's runs for which it is not yet decided whether they start a follower. They are
+/// stored with the followed job, because the follower's znodes may be corrupt.
 #pragma once
 
 #include <cstddef>
@@ -32,7 +31,7 @@ public:
   /// Returns the path of the timer's entry, or nothing if the list is empty.
   [[nodiscard]] std::string timer();
 
-  /// Returns false below level 8, without room, or if the list has `limit` entries.
+  /// Returns false without room, or if the list has `limit` entries.
   bool push(const run_end& end, std::size_t limit);
   /// Returns the oldest ends.
   std::vector<run_end> first(std::size_t limit);

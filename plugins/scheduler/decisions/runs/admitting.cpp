@@ -128,16 +128,6 @@ void create_tasks(book& with, const std::string& job, const run_offer& offer,
   }
 }
 
-/// Beside thousands of active runs, the limit could be reached before the periodic compaction.
-void request_compaction_if_crowded(book& with, const std::string& job) {
-  constexpr std::size_t margin = 600;
-  if (with.tree().has_level(troupe::feature_level::v0_7)) return;
-  const auto runs = with.tree().node(with.paths().runs(job));
-  if (runs &&
-      static_cast<std::size_t>(runs->stat.num_children) + margin > with.common().counts.runs)
-    with.common().retention->crowded_jobs.insert(job);
-}
-
 /// A name of the form `k-KEY` has the key already.
 std::string stored_key_of(const run_offer& offer) {
   return offer.run.starts_with("k-") ? std::string{} : offer.inputs.key;
@@ -149,7 +139,7 @@ void store_inputs(book& with, const std::string& job, const run_offer& offer, ru
   run.started_by = inputs.user;
   run.tenant = inputs.tenant;
   run.start_id = inputs.start_id;
-  if (with.tree().has_level(troupe::feature_level::v0_7)) run.priority = inputs.priority;
+  run.priority = inputs.priority;
   const auto& parameters =
       inputs.takes_job_parameters() ? newest_definition(with, job).parameters : inputs.parameters;
   if (parameters.empty()) return;
@@ -158,7 +148,6 @@ void store_inputs(book& with, const std::string& job, const run_offer& offer, ru
 }
 
 void create_run(book& with, const std::string& job, const run_offer& offer, bool waits) {
-  request_compaction_if_crowded(with, job);
   vacate_key(with, job, offer.run);
   TROUPE_CHECK(with.run(job, offer.run) == nullptr, "a run is created twice");
   const auto& definition = newest_definition(with, job);
@@ -342,8 +331,7 @@ std::size_t ready_tasks_wanted(book& with, const std::string& job, std::size_t f
 admission_request backlog_request(book& with, const std::string& job, run_source source,
                                   std::size_t free_slots) {
   admission_request request{source};
-  request.is_saturated =
-      has_too_many_runs(with, job) || ready_tasks_wanted(with, job, free_slots) == 0;
+  request.is_saturated = ready_tasks_wanted(with, job, free_slots) == 0;
   return request;
 }
 

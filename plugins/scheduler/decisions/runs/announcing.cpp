@@ -206,7 +206,6 @@ void check_failure_action(book& with, const job_definition& job, const troupe::i
   refuse_failure_cycle(with, job);
   const auto action = defined_action(with, job, definer);
   if (!action) return;
-  with.tree().require_level(troupe::feature_level::v0_4, "a job's `on_failure`");
   try {
     if (action->triggers.empty())
       refuse(troupe::error_code::bad_arguments, with.common().announcements.problem);

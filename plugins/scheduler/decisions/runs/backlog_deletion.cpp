@@ -79,7 +79,6 @@ void remove_stored_if_cut_off(book& with, const std::string& job, const run_in_l
 
 std::uint32_t delete_backlog_runs(book& with, const std::string& job,
                                   const std::optional<std::string>& tenant) {
-  with.tree().require_level(troupe::feature_level::v0_8, "deleting a job's backlog");
   const auto* record = with.job(job);
   if (record == nullptr || record->deleted) {
     refuse(troupe::error_code::no_node,

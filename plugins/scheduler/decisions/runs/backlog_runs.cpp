@@ -125,7 +125,7 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
     if (!may_leave_in_decision(with, job)) return false;
     if (wanted == 0) wanted = ready_tasks_wanted(with, job, free_slots);
     admission_request request{run_source::backlog_run};
-    request.is_saturated = wanted == 0 || has_too_many_runs(with, job);
+    request.is_saturated = wanted == 0;
     if (would_hold(with, job, request)) break;
     evict_for_run(with, job, bytes_for_run(with, job));
     const bool has_room = has_room_to_leave(with, job);
@@ -162,10 +162,6 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
 bool start_from_backlog_now(book& with, const std::string& job, const std::string& run) {
   const auto found = find_after_due_runs(with, job, run);
   if (!found) return false;
-  if (has_too_many_runs(with, job)) {
-    refuse_as_full(job, std::to_string(with.common().counts.runs) +
-                            " active runs, which is the limit; try again when some have ended");
-  }
   create_out_of_turn(with, job, *found, due_at_start(with, *found));
   return true;
 }
@@ -180,7 +176,7 @@ bool leave_line_early(book& with, const std::string& job, const run_in_line& run
     return true;
   }
   const auto& waiting = std::get<backlog_run>(run);
-  if (waiting.state != backlog_state::in_line || has_too_many_runs(with, job)) return false;
+  if (waiting.state != backlog_state::in_line) return false;
   evict_for_run(with, job, bytes_for_run(with, job) + waiting.inputs.parameters.size());
   if (!has_room_to_leave(with, job) && !may_create_in_reserve(trigger_of(with, job))) return false;
   create_out_of_turn(with, job, waiting, due_at_start(with, waiting));

@@ -123,8 +123,7 @@ void review_deferral(book& with, const run_name& name) {
       is_being_deleted(with, name.job, name.run))
     return;
   if (run->is_postponed() ||
-      (with.tree().has_level(troupe::feature_level::v0_8) &&
-       newest_definition(with, name.job).overlap.policy == overlap_policy::allow))
+      newest_definition(with, name.job).overlap.policy == overlap_policy::allow)
     return review_postponement(with, name, *run);
   const bool is_deferred = is_deferrable(with, name, *run);
   if (set_deferred(with, name.job, name.run, is_deferred) && is_deferred)

@@ -1,8 +1,8 @@
 /// Frees the place of a run that only waits for RetryLater.
 ///
 /// Under `overlap: allow`, such a run is postponed: it waits in the job's backlog, and its tasks
-/// have no timer for their retry. Under other policies, and below level 8, it is deferred: it stays
-/// in the index of active runs, keeps its turn, and continues by its tasks' timers.
+/// have no timer for their retry. Under other policies it is deferred: it stays in the index of
+/// active runs, keeps its turn, and continues by its tasks' timers.
 #pragma once
 
 #include <string>

@@ -4,7 +4,6 @@
 #include <charconv>
 #include <functional>
 #include <limits>
-#include <utility>
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/key_index.hpp"
@@ -20,9 +19,6 @@ namespace {
 constexpr std::size_t max_history_scanned = 1'000;
 /// Tasks of a run that goes as a whole, and of a larger one those that go before.
 constexpr std::size_t most_together = 2'000, most_before = 1'500;
-
-/// Below level 5 nothing is evicted, so runs are retained only while there is this much room.
-constexpr std::size_t retention_headroom = std::size_t{1} << 20U;
 
 /// Of a run with so many tasks, in accesses.
 std::size_t cost_of_moving(std::size_t tasks) { return 16 + 4 * tasks; }
@@ -50,28 +46,18 @@ void shorten(book& with, const std::string& job, const std::string& run) {
 class run_retention {
 public:
   run_retention(book& with, const std::string& job, instant before, duration keep_failed)
-      : with_(with), job_(job), before_(before), keep_failed_(keep_failed),
-        retains_(keep_failed > 0 &&
-                 (with.tree().has_level(troupe::feature_level::v0_5) ||
-                  with.tree().has_room(with.paths().folder("runs"), retention_headroom))) {}
+      : with_(with), job_(job), before_(before), keep_failed_(keep_failed) {}
 
-  /// Marks the run if it stays beyond `keep_runs`. `has_surplus` applies below level 7.
-  bool keeps(const std::string& run, run_record& record, bool has_surplus,
-             compact_place& place) {
+  /// Marks the run if it stays beyond `keep_runs`.
+  bool keeps(const std::string& run, run_record& record) {
     const auto end = elapsed_end(with_, job_, run);
+    if (end >= before_) return true;
+    // `vacate_key` has only one decision.
+    if (keep_failed_ <= 0 || (!due_of(run) && record.tasks > most_together)) return false;
     const auto* trigger = with_.trigger(job_);
     const bool is_newest = trigger != nullptr && trigger->newest_finished == run;
-    const bool has_failed = record.state == run_state::failed;
-    const bool goes_last = has_failed || is_newest;
-    if (has_surplus && !place.takes_recent && !goes_last && end >= before_)
-      place.recent_ends.push_back(end);
-    const bool is_oldest = place.surplus_end == 0 || end <= place.surplus_end;
-    const bool is_evicted = has_surplus && end + result_grace <= with_.elapsed() &&
-                            (goes_last ? place.takes_failed : place.takes_recent && is_oldest);
-    if (end >= before_) return !is_evicted;
-    // `vacate_key` has only one decision.
-    if (!retains_ || (!due_of(run) && record.tasks > most_together)) return false;
-    const bool is_repairable = has_failed && end + keep_failed_ > with_.elapsed() && !is_evicted;
+    const bool is_repairable =
+        record.state == run_state::failed && end + keep_failed_ > with_.elapsed();
     if (!is_repairable && !is_newest) return false;
     record.retained_end = end;
     return true;
@@ -90,30 +76,7 @@ private:
   const std::string& job_;
   const instant before_;
   const duration keep_failed_;
-  const bool retains_;
 };
-
-/// A run that moves within `keep_runs` takes its key along.
-void archive_with_key(book& with, const std::string& job, const std::string& run) {
-  const auto key_until = elapsed_end(with, job, run) + with.common().keep_runs;
-  if (due_of(run) || key_until <= with.elapsed() ||
-      !with.tree().has_level(troupe::feature_level::v0_5))
-    return archive_run(with, job, run);
-  archive_run(with, job, run, key_until);
-  auto evicted = evictions_of(with, job);
-  if (evicted.keys_until >= key_until) return;
-  evicted.keys_until = with.elapsed() + with.common().keep_runs;  // One write serves many runs.
-  store_evictions(with, job, evicted);
-}
-
-/// Prepares another pass over a job that still has `surplus` runs too many.
-void begin_surplus_pass(compact_place& place, std::size_t surplus) {
-  auto ends = std::exchange(place.recent_ends, {});
-  std::ranges::sort(ends);
-  if (surplus <= ends.size()) place.surplus_end = ends[surplus - 1];
-  place.takes_failed = std::exchange(place.takes_recent, true);
-  place.run.clear();
-}
 
 /// Continues the walk of the phase `by_age`.
 class run_walker {
@@ -126,12 +89,6 @@ public:
         runs_(children_count(with.tree(), with.paths().runs(job))) {
     if (place_.walk == run_walk::undecided) place_.walk = choose_walk();
     if (!uses_settled_runs()) settled_ = {};
-    if (keep_failed == 0) place_.takes_recent = place_.takes_failed = true;
-    if (with.tree().has_level(troupe::feature_level::v0_7)) return;
-    const auto* trigger = with.trigger(job);
-    const auto max_runs =
-        with.common().counts.kept + (trigger == nullptr ? 0 : trigger->active_count());
-    surplus_ = runs_ - std::min(runs_, max_runs);
   }
 
   /// Visits one page, in about `most` accesses beside the visits. Returns the size of the page.
@@ -177,8 +134,6 @@ private:
   }
 
   void finish() {
-    reply_.more = surplus_ > 0 && !place_.takes_failed && place_.surplus_end == 0;
-    if (reply_.more) return begin_surplus_pass(place_, surplus_);
     if (place_.walk == run_walk::all_by_start) {
       with_.common().retention->of(job_).next_full_walk =
           with_.elapsed() + static_cast<duration>(runs_ * 60'000 / full_walk_runs_);
@@ -208,7 +163,7 @@ private:
     if (has_bulk) reply_.bulk_runs.push_back(run);
     note_visit(run, record, has_bulk);  // A run that this decision marks or moves is due again.
     if (record != nullptr && record->state != run_state::active && !has_bulk &&
-        !retention_.keeps(run, *record, surplus_ > 0, place_))
+        !retention_.keeps(run, *record))
       return archive(run, *record, most);
     if (record != nullptr) place_.needed.insert(record->revision);
     if (record == nullptr) place_.knows_all = false;
@@ -234,9 +189,8 @@ private:
       return false;
     }
     spent_ += cost;
-    archive_with_key(with_, job_, run);
+    archive_run(with_, job_, run);
     ++reply_.compacted;
-    if (surplus_ > 0) --surplus_;
     return true;
   }
 
@@ -251,8 +205,8 @@ private:
   settled_runs::range visited_{std::numeric_limits<instant>::max(), false};
   const std::size_t runs_;
   /// Full walks visit so many runs a minute, however large the job is.
-  const std::size_t full_walk_runs_ = with_.common().counts.runs;
-  std::size_t surplus_ = 0, spent_ = 0;
+  const std::size_t full_walk_runs_ = with_.common().counts.walked;
+  std::size_t spent_ = 0;
 };
 
 /// Unlike `book::job`, this does not refuse a corrupt record.

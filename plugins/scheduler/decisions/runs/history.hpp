@@ -34,11 +34,6 @@ struct compact_place {
   std::set<std::uint32_t> needed = {};  ///< definitions of the runs that were looked at, and stay
   bool knows_all = true;                ///< every run could be read
   run_walk walk = run_walk::undecided;
-  /// The job still had too many runs after a pass that spared those younger than `keep_runs`.
-  bool takes_recent = false;
-  std::vector<instant> recent_ends = {};  ///< Of the spared runs that have not failed.
-  instant surplus_end = 0;  ///< Enough of those have ended by then; 0 if all of them are too few.
-  bool takes_failed = false;  ///< The same after a further pass that spared the failed runs.
   compact_phase phase = compact_phase::by_age;
 };
 
@@ -53,9 +48,9 @@ struct compact_reply {
 /// Definitions that stay, the newest ones, because the history may name them.
 inline constexpr std::size_t most_definitions_kept = 100;
 
-/// Replaces runs that ended before `before`, and below level 7 the oldest of those that are too
-/// many, by their outcomes, history/<job>/<day>/<run>: text of one line for the run and one for
-/// each task, with attempts, times, workers and reasons. Looks at some of the runs after `from`.
+/// Replaces runs that ended before `before` by their outcomes, history/<job>/<day>/<run>: text of
+/// one line for the run and one for each task, with attempts, times, workers and reasons. Looks at
+/// some of the runs after `from`.
 /// Once nothing is to be replaced, forgets days that the job does not keep, and then definitions
 /// that no run has and that were replaced before those days. All this in about `most` accesses,
 /// beside the names of definitions. A run goes as a whole, unless it has thousands of tasks.

@@ -106,11 +106,6 @@ public:
     new_revision_ = newest;
   }
 
-  void plan_unsuccessful() {
-    if (with_.tree().has_level(troupe::feature_level::v0_4)) return plan({});
-    plan_.steps.assign(tasks().size(), repair_step::unsuccessful);
-  }
-
   void plan_from(const task_name& name) {
     repair_request request{repair_kind::from_task, index_of(name)};
     if (name.task != tasks()[request.root].name) {
@@ -125,8 +120,7 @@ public:
 
   void plan_rerun(const rerun_options& options) {
     if (options.latest) use_latest();
-    if (options.task.empty()) return plan_unsuccessful();
-    with_.tree().require_level(troupe::feature_level::v0_4, "rerunning a single task");
+    if (options.task.empty()) return plan({});
     plan_from({job_, run_name_, options.task});
   }
 
@@ -219,8 +213,7 @@ private:
     return task->definition;
   }
 
-  void plan(repair_request request) {
-    request.can_drop_items = with_.tree().has_level(troupe::feature_level::v0_5);
+  void plan(const repair_request& request) {
     plan_ = plan_repair(known_->graph, records_, request);
     for (std::size_t i = 0; i < surveys_.size(); ++i) {
       if (request.kind == repair_kind::from_task && plan_.steps[i] != repair_step::keep)
@@ -293,7 +286,6 @@ private:
 void repeat_premature_task(book& with, const task_name& name) {
   std::optional<run_repair> repair;
   try {
-    with.tree().require_level(troupe::feature_level::v0_4, "repeating a task");
     repair.emplace(with, name.job, name.run).plan_repeat(name);
   } catch (const troupe::decision_refused& refusal) {
     with.seen.notices.push_back(
@@ -349,7 +341,6 @@ std::optional<std::string> try_rerun(book& with, const std::string& job, const s
 void resolve_dead_task(book& with, const task_name& name, task_state to,
                        const rerun_options& options) {
   TROUPE_CHECK(with.task(name)->state == task_state::dead, "a task that is not dead is resolved");
-  with.tree().require_level(troupe::feature_level::v0_4, "skipping or marking a dead task");
   run_repair repair{with, name.job, name.run};
   repair.plan_resolution(name, to);
   repair.start(options);

@@ -73,7 +73,6 @@ std::size_t rerun_next_runs(book& with, const std::string& job, std::size_t max_
 }  // namespace
 
 std::size_t rerun_failed(book& with, const std::string& job, bool latest, const std::string& user) {
-  with.tree().require_level(troupe::feature_level::v0_7, "rerunning all failed runs");
   const auto* record = with.job(job);
   if (record == nullptr || record->deleted) {
     refuse(troupe::error_code::no_node,

@@ -1,4 +1,4 @@
-/// Repairs all failed runs of a job, as `rerun` (repair.hpp) repairs one. It needs feature level 7.
+/// Repairs all failed runs of a job, as `rerun` (repair.hpp) repairs one.
 ///
 /// A cursor in the tree walks the job's failed runs in the order of their starts. It only moves
 /// forward, so a run that fails again is not repaired twice. The job's trigger continues the walk

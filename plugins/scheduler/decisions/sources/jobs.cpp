@@ -7,7 +7,6 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
-#include "core/runs/key_levels.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
@@ -35,28 +34,20 @@ void check_room_for_job(book& with, const troupe::identities& caller) {
   }
 }
 
-void check_key(book& with, const std::string& key) {
-  if (is_name(key)) return;
-  if (!is_key(key)) {
-    refuse(error_code::bad_arguments,
-           "\"" + std::string{troupe::utf8_prefix(key, 80)} +
-               "\" is not a valid key; use UTF-8 text of 1 to " + std::to_string(max_key_bytes) +
-               " bytes");
-  }
-  with.tree().require_level(troupe::feature_level::v0_7,
-                            "a key that is not 1 to 64 of the characters a-z A-Z 0-9 _ -");
+void check_key(const std::string& key) {
+  if (is_key(key)) return;
+  refuse(error_code::bad_arguments, "\"" + std::string{troupe::utf8_prefix(key, 80)} +
+                                        "\" is not a valid key; use UTF-8 text of 1 to " +
+                                        std::to_string(max_key_bytes) + " bytes");
 }
 
 void check_backlog_options(book& with, const run_request& request) {
-  if (!request.inputs.tenant.empty())
-    with.tree().require_level(troupe::feature_level::v0_7, "a run with a tenant");
   if (request.inputs.tenant.size() > max_tenant_bytes || !troupe::is_utf8(request.inputs.tenant) ||
       request.inputs.tenant.find('\0') != std::string::npos) {
     refuse(error_code::bad_arguments, "the tenant is invalid; use UTF-8 text of at most " +
                                           std::to_string(max_tenant_bytes) + " bytes");
   }
   if (request.delay == 0 && request.start_at == 0) return;
-  with.tree().require_level(troupe::feature_level::v0_7, "a run with a start time");
   if (request.now || (request.delay != 0 && request.start_at != 0))
     refuse(error_code::bad_arguments, "give only one of a delay, a start time and `now`");
   if (request.delay < 0 || request.delay > max_duration || request.start_at < 0 ||
@@ -92,8 +83,7 @@ bool may_join_line(const overlap_rules& rules, const run_request& request) {
   std::string cure;
   if (rules.most_active < max_active_limit)
     cure = ", or raise the limit, up to " + std::to_string(max_active_limit);
-  if (rules.backlog == 0 && with.tree().has_level(troupe::feature_level::v0_7))
-    cure += ", or give the job a `backlog`";
+  if (rules.backlog == 0) cure += ", or give the job a `backlog`";
   refuse_as_full(request.job, "reached its limit of " + std::to_string(rules.most_active) +
                                   (rules.most_active == 1 ? " active run" : " active runs") +
                                   " (max_active); try again when fewer runs are active" + cure);
@@ -173,11 +163,6 @@ void check_definition(book& with, const job_definition& job,
   if (const auto checked = check_new_job(job); !checked) {
     refuse(error_code::bad_arguments, checked.error().message);
   }
-  for (const auto& [level, key, is_used, condition] : key_levels()) {
-    if (!is_used(job)) continue;
-    with.tree().require_level(level,
-                              "the job key `" + std::string{key} + "`" + std::string{condition});
-  }
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
@@ -220,11 +205,9 @@ run_reply request_run(book& with, const run_request& request) {
 run_reply request_run(book& with, const run_request& request, manual_offers& offers) {
   const auto& definition = newest_definition(with, request.job);
   const auto run = run_of_key(request.inputs.key);
-  check_key(with, request.inputs.key);
+  check_key(request.inputs.key);
   check_backlog_options(with, request);
   if (request.inputs.priority != no_priority) check_priority(request.inputs.priority);
-  if (request.inputs.allow_empty)
-    with.tree().require_level(troupe::feature_level::v0_7, "a run with `allow_empty`");
   const auto parameter_bytes = request.inputs.parameters.size();
   if (parameter_bytes > most_parameters) {
     refuse(error_code::bad_arguments,
@@ -253,14 +236,7 @@ run_reply request_run(book& with, const run_request& request, manual_offers& off
   admit_due_runs(with, request.job);
   admission_request wanted{run_source::manual, now};
   wanted.is_scheduled = request.delay > 0 || request.start_at > with.now();
-  const bool may_join = wanted.is_scheduled || may_join_line(definition.overlap, request);
-  if (!may_join && is_full(with, request.job)) {
-    refuse_as_full(request.job, std::to_string(with.common().counts.runs) +
-                                    " runs, which is the limit; try again in a minute, when ended "
-                                    "runs have moved to the history");
-  }
   run_offer offer{wanted, run, with.now(), request.inputs, request.delay, request.start_at};
-  if (!with.tree().has_level(troupe::feature_level::v0_8)) offer.inputs.start_id = no_start_id;
   if (offers.offer(with, request.job, offer) == admission::refuse) refuse_at_limit(with, request);
   if (trigger_of(with, request.job).backlog.total() > 0)
     with.events.backlog_jobs.insert(request.job);

@@ -36,11 +36,10 @@ pending_event read_event(std::string_view name, std::string_view data) {
   return {data.substr(0, key_end), data.substr(key_end + 1), name[message_flag_at] == 'd'};
 }
 
-/// Returns the name and the data. A leader of release 0.7.0 knows only events.
+/// Returns the name and the data.
 std::pair<std::string, std::string> encode_message(book& with,
                                                    const troupe::recipe_message& message) {
   const std::string key{message.id}, parameters{message.data};
-  if (!with.tree().has_level(troupe::feature_level::v0_8)) return {key, parameters};
   const auto waiting = children_count(with.tree(), with.paths().events(message.target));
   return {"~" + troupe::sdk::sortable_name(with.tree().next_zxid().value) + "-" +
               troupe::sdk::sortable_name(waiting, 4) + (message.is_droppable ? "-d-" : "-w-") +
@@ -79,21 +78,14 @@ void check_message(book& with, const std::string& job, const troupe::recipe_mess
             " are allowed as parameters, so pass a reference to the data instead",
         with.paths().job(job), most_parameters, message.data.size()};
   }
-  if (is_name(message.id) || (message.check_only && message.id.empty())) return;
-  if (!is_key(message.id)) {
-    refuse(error_code::bad_arguments, "the id of the message for job \"" + job +
-                                          "\" is not a valid key; use UTF-8 text of 1 to " +
-                                          std::to_string(max_key_bytes) + " bytes");
-  }
-  with.tree().require_level(troupe::feature_level::v0_8,
-                            "a message whose id is not 1 to 64 of the characters a-z A-Z 0-9 _ -");
+  if (is_key(message.id) || (message.check_only && message.id.empty())) return;
+  refuse(error_code::bad_arguments, "the id of the message for job \"" + job +
+                                        "\" is not a valid key; use UTF-8 text of 1 to " +
+                                        std::to_string(max_key_bytes) + " bytes");
 }
 
 /// The key could expire while the message waits, so it counts at the time of sending.
 bool is_repeated_message(book& with, const std::string& job, std::string_view key) {
-  if (is_name(key) && with.tree().node(with.paths().events(job) + "/" + std::string{key}) &&
-      !with.tree().has_level(troupe::feature_level::v0_8))
-    return true;
   // A run that holds the key may have been deleted, and only `offer_event` can remove it.
   return trigger_of(with, job).deletion.cutoffs.empty() &&
          is_name_taken(with, job, run_of_key(key));

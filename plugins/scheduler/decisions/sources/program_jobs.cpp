@@ -52,7 +52,6 @@ std::optional<std::uint32_t> identical_revision(book& with, job_definition job,
 }
 
 std::uint32_t define_by_program(book& with, job_definition job, const troupe::identities& caller) {
-  with.tree().require_level(troupe::feature_level::v0_7, "a program's `define`");
   job.job_set.clear();
   if (const auto* const stored = current_definition(with, job.name)) {
     const auto& record = *with.job(job.name);
@@ -65,7 +64,6 @@ std::uint32_t define_by_program(book& with, job_definition job, const troupe::id
 }
 
 void hand_over_job(book& with, const std::string& job) {
-  with.tree().require_level(troupe::feature_level::v0_7, "handing a job over");
   auto definition = newest_definition(with, job);
   definition.job_set.clear();
   define_job(with, definition);

@@ -18,7 +18,7 @@ std::optional<std::uint32_t> identical_revision(book& with, job_definition job,
                                                 const troupe::identities& caller);
 
 /// Like `define_job`, but refuses to replace a definition that is not a program's. The job belongs
-/// to no set of files, so `--prune` never deletes it. Needs level 7.
+/// to no set of files, so `--prune` never deletes it.
 std::uint32_t define_by_program(book& with, job_definition job, const troupe::identities& caller);
 
 /// Lets programs replace the job's definition, and takes the job out of its set of files.

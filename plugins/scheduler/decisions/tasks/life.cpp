@@ -99,7 +99,7 @@ void occupy(book& with, const task_name& name, const task_record& task) {
   holding.load += definition.weight;
   for (const auto& [resource, amount] : definition.needs.needs)
     if (amount > 0) holding.used[resource] += amount;
-  if (const auto units = suspect_units(with, task, definition); units > 0)
+  if (const auto units = suspect_units(task, definition); units > 0)
     holding.used[suspect_resource] += units;
   if (!definition.needs.apart.empty()) holding.apart.push_back(definition.needs.apart);
   count_in_group(holding, name.job, definition.needs, 1);
@@ -135,7 +135,7 @@ void release(book& with, const task_name& name, task_record& task, reason why) {
     if (used <= 0) holding->used.erase(resource);
   }
   if (const auto used = holding->used.find(suspect_resource); used != holding->used.end()) {
-    used->second -= suspect_units(with, task, definition);
+    used->second -= suspect_units(task, definition);
     if (holding->tasks == 0 || used->second <= 0) holding->used.erase(used);
   }
   std::erase(holding->apart, definition.needs.apart);

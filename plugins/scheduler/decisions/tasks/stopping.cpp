@@ -34,9 +34,7 @@ void stop_task(book& with, const task_name& name, task_record& task, reason why)
     task.why = why;
     return;
   }
-  // A leader of release 0.5 would take a timeout's stop for a cancellation.
-  const bool can_wait = !is_timeout(why) || with.tree().has_level(troupe::feature_level::v0_6);
-  if (!can_wait || !begin_grace(with, name, task)) return end_stopped_task(with, name, task, why);
+  if (!begin_grace(with, name, task)) return end_stopped_task(with, name, task, why);
   with.budget.add_bytes(task.item.size() + with.definition(name, task).payload.size());
   move(with, name, task, task_state::cancelling, why);
 }

@@ -324,7 +324,7 @@ private:
     fitting_.push_back(std::move(kind));
   }
 
-  /// A leader before 0.6.0 puts tasks with and without a command in one class. Once a worker
+  /// A leader before 0.6.0 put tasks with and without a command in one class. Once a worker
   /// matches it, this moves its first tasks to their own classes, where they keep their age.
   void requeue(const std::string& name, waiting_class& mixed) {
     list_heads(with_, mixed, limits_.tasks, limits_.tasks);

@@ -100,7 +100,7 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   const auto matters =
       importance_of(task->priority, with_.elapsed() - task->ready, with_.common().growth);
   const auto& needs = known.demands[task->definition];
-  const bool is_suspect = suspect_units(with_, *task, definition) > 0;
+  const bool is_suspect = suspect_units(*task, definition) > 0;
   into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}, is_suspect});
 }
 

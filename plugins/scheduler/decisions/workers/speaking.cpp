@@ -104,13 +104,8 @@ void fail_now(book& with, const task_name& name, task_record& task, reason why,
   after_failed_attempt(with, name, task, why, error_class);
 }
 
-void fail_for_later(book& with, const task_name& name, task_record& task,
-                    std::string_view error_class, std::string_view message, duration wait) {
-  if (!with.tree().has_level(troupe::feature_level::v0_7)) {
-    const std::string cause = "RetryLater needs feature level 7, so this attempt has failed";
-    return fail_now(with, name, task, reason::attempt_failed, error_class,
-                    cause + (message.empty() ? "" : ": ") + std::string{message});
-  }
+void fail_for_later(book& with, const task_name& name, task_record& task, std::string_view message,
+                    duration wait) {
   auto& attempt = task.attempts.back();
   attempt.error = without_zeros(shortened(message, most_words));
   if (attempt.note.empty()) attempt.note = "RetryLater, which uses no attempt";
@@ -258,7 +253,7 @@ hearing fail(book& with, const task_name& name, const claim& by, std::string_vie
     task = resume_lost_attempt(with, name, by);
   if (task == nullptr || is_timing_out(*task)) return confirm_late_end(with, name, task, by);
   if (retry_after >= 0 && task->state != task_state::cancelling) {
-    fail_for_later(with, name, *task, error_class, message, retry_after);
+    fail_for_later(with, name, *task, message, retry_after);
   } else {
     fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,
              error_class, message);

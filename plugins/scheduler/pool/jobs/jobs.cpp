@@ -8,33 +8,14 @@ namespace {
 using client::fault;
 using detail::error_of, detail::title_of;
 
-constexpr const char* level_7_advice =
-    " needs release 0.7.0 on all members and feature level 7; upgrade them";
-
-/// Names the option that an older server refuses, and what it needs. Empty if there is none.
-std::string missing_support(const start_run& request) {
-  const std::string option = request.allow_empty          ? "allow_empty"
-                             : !request.tenant.empty()    ? "a tenant"
-                             : request.delay.count() != 0 ? "a delay"
-                             : request.start_at           ? "a start time"
-                                                          : "";
-  if (!option.empty()) return option + level_7_advice;
-  return request.priority ? "a priority needs release 0.6.0 on all members; upgrade them" : "";
-}
-
-call_error explained(const detail::start_outcome<start_run>& outcome, const start_run& request,
-                     const run_handle& run) {
+call_error explained(const detail::start_outcome<start_run>& outcome, const run_handle& run) {
   auto error = outcome.reply.error();
   if (!outcome.is_sent) error.message = title_of(run) + " was not started: " + error.message;
   if (outcome.is_in_doubt) {
     error.message = title_of(run) + " may have started; start it again with the key " + run.key() +
                     " (" + error.message + ")";
-    return error;
   }
-  const auto missing = missing_support(request);
-  if (missing.empty() || !error.is(fault::unimplemented)) return error;
-  return error_of(fault::unimplemented, title_of(run) + " was not started, because " + missing +
-                                            ", or omit it (" + error.message + ")");
+  return error;
 }
 
 /// The start has succeeded, so a failure of this read is no error.
@@ -56,7 +37,7 @@ detail::single_start detail::start_one(job_client_state& state, const run_handle
   const auto deadline = deadline_after(options.timeout.value_or(wait_forever));
   const auto outcome = send_start(state, request, deadline);
   const auto& reply = outcome.reply;
-  if (!reply) return {explained(outcome, request, run), outcome.is_in_doubt};
+  if (!reply) return {explained(outcome, run), outcome.is_in_doubt};
   if (reply->used_default && !options.allow_empty && state.should_warn_of_default(run.job())) {
     warn("the parameters are empty, so " + title_of(run) +
          " has the job's default parameters; set allow_empty to true to pass an empty "
@@ -92,10 +73,7 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
   definition.on_failure = options.on_failure;
   const auto defined = client_->session.call(define_job{.job = definition, .by_program = true});
   if (defined) return *this;
-  if (!defined.error().is(fault::unimplemented)) return defined.error();
-  return error_of(fault::unimplemented, "job " + name_ + " was not defined, because `define`" +
-                                            level_7_advice + ", or use `troupe tasks apply` (" +
-                                            defined.error().message + ")");
+  return defined.error();
 }
 
 call_result<run_handle> job_handle::start(const start_options& options) const {

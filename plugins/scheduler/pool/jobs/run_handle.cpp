@@ -56,8 +56,7 @@ struct named_task {
   /// `details` is a `describe_task_result` or a `task_details`.
   named_task(std::string task_name, auto details)
       : name(std::move(task_name)), result(std::move(details.result)), items(details.items),
-        // A server before 0.7.0 does not set `fanned_out`.
-        is_fanned_out(details.fanned_out || items > 0 || details.reason == "upstream_done") {}
+        is_fanned_out(details.fanned_out) {}
 
   std::string name, result;
   std::uint32_t items;
@@ -92,7 +91,7 @@ public:
       if (found->summary->state != state::active)
         return run_end{{.summary = found->summary}, *found};
       if (is_late()) {
-        const auto& reason = found->waiting.empty() ? found->summary->waiting : found->waiting;
+        const auto& reason = found->waiting;
         return timed_out(reason.empty() ? "the run is active" : "the run is waiting: " + reason);
       }
       pause(quarantine_pause);
@@ -321,8 +320,6 @@ std::string run_handle::name() const {
 call_result<run_status> run_handle::status() const {
   auto found = existing_run(*this, client_->session.call(describe_run{.job = job_, .run = name()}));
   if (!found) return found.error();
-  // A server before 0.7.0 gives a reason only in the summary.
-  if (found->waiting.empty()) found->waiting = found->summary->waiting;
   return run_status{found->summary->state, std::move(found->waiting), std::move(found->progress)};
 }
 

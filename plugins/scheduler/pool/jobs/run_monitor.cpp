@@ -7,7 +7,7 @@
 namespace troupe::tasks::detail {
 namespace {
 
-/// After a refusal of `await_runs`, the servers may have been upgraded by then.
+/// After a refusal of `await_runs`, the leader may have room for the waits again by then.
 constexpr milliseconds polling_time{30'000};
 // Each request that finds a run still active delays the next round by its cost.
 constexpr milliseconds describe_cost{20}, task_cost{1}, page_cost{500};

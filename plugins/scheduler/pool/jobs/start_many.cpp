@@ -90,7 +90,7 @@ private:
     if (outcome.is_in_doubt) doubt_end_ = next() + sent;
     if (outcome.is_in_doubt || !outcome.is_sent) return outcome.reply.error();
     if (!outcome.reply) {
-      call_runs_ = outcome.reply.error().is(client::fault::unimplemented) ? 0 : (sent + 1) / 2;
+      call_runs_ = (sent + 1) / 2;
       return start_next();
     }
     std::size_t bytes = 0;
@@ -121,7 +121,7 @@ private:
   std::size_t first_empty_ = 0;
   std::vector<bool> are_new_;
   std::size_t doubt_end_ = 0;
-  std::size_t call_runs_ = max_call_runs;  ///< The size of the next call. Zero: an older server.
+  std::size_t call_runs_ = max_call_runs;  ///< The size of the next call.
   /// On a thin link, a large call would delay the session's pings until the connection is dropped.
   client::batch_limit call_size_{milliseconds{1000}};
 };

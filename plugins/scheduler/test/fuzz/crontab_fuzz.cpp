@@ -13,7 +13,7 @@ void scheduler_tests::fuzz_crontab(std::string_view input) {
   std::set<std::uint32_t> lines;
   for (const auto& error : table.errors)
     TROUPE_CHECK(error.line > 0 && lines.insert(error.line).second, "an error has its own line");
-  for (const auto& [line, job, task_of_0_4] : table.entries) {
+  for (const auto& [line, job] : table.entries) {
     TROUPE_CHECK(lines.insert(line).second, "a line is at most one job or one error");
     TROUPE_CHECK(scheduler::is_name(job.name) && names.insert(job.name).second,
                  "names are valid and unique");

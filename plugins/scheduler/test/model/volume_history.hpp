@@ -135,7 +135,7 @@ private:
   }
   /// More than any count but the backlog's.
   std::uint32_t many() {
-    const auto runs = static_cast<std::uint32_t>(server_.common.counts.runs);
+    const auto runs = static_cast<std::uint32_t>(server_.common.counts.walked);
     return runs + 1 + below(runs);
   }
   std::string new_key() { return std::to_string(random_.below(1'000'000'000'000)); }

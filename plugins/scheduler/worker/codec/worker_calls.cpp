@@ -20,7 +20,11 @@ std::vector<std::string> strings_in(capnp::List<capnp::Text>::Reader texts) {
   return strings;
 }
 
-assignment_text assignment_from_fields(wire::Assignment::Reader received) {
+assignment_text parse_assignment(wire::Assignment::Reader received) {
+  if (!received.hasJob())
+    kj::throwFatalException(kj::Exception{
+        kj::Exception::Type::FAILED, __FILE__, __LINE__,
+        kj::str("the assignment ", received.getName().cStr(), " is corrupt; cancel its task")});
   variables env;
   for (const auto variable : received.getEnv())
     env[string_of(variable.getName())] = string_of(variable.getValue());
@@ -40,21 +44,9 @@ assignment_text assignment_from_fields(wire::Assignment::Reader received) {
           .is_brief = received.getBrief()};
 }
 
-/// A leader that serves brief polls sends no text, and the oldest leaders send nothing else.
-assignment_text parse_assignment(wire::Assignment::Reader received) {
-  if (!received.hasText()) return assignment_from_fields(received);
-  auto assignment = read_assignment(string_of(received.getText()));
-  if (!assignment)
-    kj::throwFatalException(
-        kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                      kj::str("the worker cannot parse the assignment ", received.getName().cStr(),
-                              "; upgrade the worker, or report this as a bug")});
-  return std::move(*assignment);
-}
-
 std::optional<described_task> parse_details(wire::TaskDetails::Reader details) {
   const auto use = string_of(details.getResultUse());
-  if (use.empty()) return std::nullopt;
+  if (use.empty()) return std::nullopt;  // The reply has no details.
   const auto kept_result = use == "cut" ? result_use::may_be_cut : result_use::whole;
   return described_task{
       {.command = string_of(details.getCommand()),
@@ -92,7 +84,7 @@ kj::Promise<void> worker_calls::register_worker(const worker_record& record,
   auto request = scheduler_.castAs<wire::Scheduler>().registerRequest();
   request.setWorker(text_of(worker_));
   request.setRecord(text_of(write_worker(record)));
-  if (!takeover_key.empty()) request.setTakeoverKey(text_of(takeover_key));
+  request.setTakeoverKey(text_of(takeover_key));
   return request.send().ignoreResult();
 }
 

@@ -40,7 +40,7 @@ public:
   /// Returns the worker's assignments as soon as their names differ from those in `known`, and at
   /// the latest after `timeout`.
   kj::Promise<received_tasks> poll(const std::vector<std::string>& known, duration timeout);
-  /// Returns nothing if the call fails, or if the leader is too old to return all inputs.
+  /// Returns nothing if the call fails.
   kj::Promise<std::optional<described_task>> describe(const task_name& task);
   kj::Promise<report_reply> report(const std::vector<outgoing_report>& reports);
   kj::Promise<void> append_logs(const std::vector<outgoing_log>& batch);

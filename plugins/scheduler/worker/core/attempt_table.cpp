@@ -209,12 +209,6 @@ void attempt_table::progressed(attempt_id id, std::string text, instant now) {
   one.report_at = std::min(now + progress_delay, one.report_at.value_or(now + progress_delay));
 }
 
-void attempt_table::amend(attempt_id id, report_text outcome) {
-  const auto found = attempts_.find(id);
-  if (found != attempts_.end() && holds_outcome(found->second))
-    found->second.outcome = std::move(outcome);
-}
-
 void attempt_table::responded(const outgoing_report& sent, report_response response, instant now) {
   const auto found = attempts_.find(sent.id);
   if (found == attempts_.end()) return;

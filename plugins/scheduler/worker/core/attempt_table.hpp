@@ -85,8 +85,6 @@ public:
   void interruptible(attempt_id id);
   /// The command and all its descendants have ended.
   void ended(attempt_id id, report_text outcome);
-  /// Replaces the outcome of an ended attempt, before the driver has sent its final report.
-  void amend(attempt_id id, report_text outcome);
   void responded(const outgoing_report& sent, report_response response, instant now);
 
   /// Lets running commands finish, and returns all other tasks to the scheduler.

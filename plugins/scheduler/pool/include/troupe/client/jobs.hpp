@@ -60,8 +60,8 @@ struct start_options {
   /// Ignores the job's `overlap`, and below `max_active` its backlog. A task that waits for its own
   /// job needs this, unless `overlap` is `allow`.
   bool now = false;
-  /// Decides what empty `parameters` mean. True passes them, and needs feature level 7. False uses
-  /// those of the job. So does the default, but it warns once per job on `std::clog`.
+  /// Decides what empty `parameters` mean. True passes them. False uses those of the job. So does
+  /// the default, but it warns once per job on `std::clog`.
   std::optional<bool> allow_empty = {};
   std::string tenant = {};  ///< In the job's backlog, the runs of different tenants take turns.
   /// The run starts no earlier than after `delay`, or at `start_at`. Set at most one of them.
@@ -93,8 +93,7 @@ public:
   [[nodiscard]] const std::string& key() const noexcept { return key_; }
   /// The run's name for workers and for the request structs.
   [[nodiscard]] std::string name() const;
-  /// Whether the `start` that returned this handle has created the run. Below feature level 8, it
-  /// can be false for a key of yours if the call had to be repeated.
+  /// Whether the `start` that returned this handle has created the run.
   [[nodiscard]] bool is_new() const noexcept { return is_new_; }
   /// Reads the run's current state, without waiting for its end.
   [[nodiscard]] call_result<run_status> status() const;

@@ -77,7 +77,7 @@ struct work_result {
 };
 
 /// Returns the answer that repeats the task after `delay`, and uses no attempt. The delay counts
-/// towards `total_timeout`. Below feature level 7, the answer is an ordinary failure.
+/// towards `total_timeout`.
 [[nodiscard]] inline work_result retry_later(milliseconds delay, std::string message = {}) {
   return {.output = std::move(message), .error_class = "RetryLater", .retry_after = delay};
 }
