@@ -360,7 +360,7 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
            << '\n';
     return exit_refused;
   }
-  at.show.document("job", shown.dump(), yaml_of(show_job(definition, key_style::standard)));
+  at.show.document("job", shown.dump(), masked_yaml_of(show_job(definition, key_style::standard)));
   if (const auto job = scheduler::decode_job(definition))
     for (const auto& warning : ineffective_key_warnings(*job))
       at.err << "warning: " << harmless(warning) << '\n';

@@ -69,6 +69,23 @@ TEST_CASE("job file: what does not fit is said with its place", "[cli]") {
   REQUIRE_FALSE(errors_of("a: 'b\n").empty());
 }
 
+TEST_CASE("job file: the text of `tasks show` masks a webhook's URL", "[cli]") {
+  using Catch::Contains;
+  const auto shown_with = [](const std::string& action) {
+    const auto file = read_job_file("job", "name: a\ntasks: [ { name: t } ]\n" + action);
+    REQUIRE(file.errors.empty());
+    return show_job(file.jobs.at(0).job, troupe::cli::key_style::standard);
+  };
+  const auto text = troupe::cli::masked_yaml_of(
+      shown_with("on_failure: { webhook: 'https://u:SECRET@chat.example/T0/SECRET?k=SECRET' }"));
+  CHECK_THAT(text, Contains("https://chat.example/***") && Contains("--json"));
+  CHECK_THAT(text, !Contains("SECRET"));
+  CHECK(errors_of(text).empty());
+  for (const char* action :
+       {"", "on_failure: { queue: failed }", "on_failure: { webhook: 'https://chat.example/' }"})
+    CHECK(troupe::cli::masked_yaml_of(shown_with(action)) == yaml_of(shown_with(action)));
+}
+
 TEST_CASE("job file: nodes that hold something else are not read", "[cli]") {
   REQUIRE(show_job("").is_null());
   REQUIRE(show_job("text").is_null());

@@ -13,6 +13,7 @@
 #include <schemas/scheduler.capnp.h>
 #include <yaml-cpp/yaml.h>
 
+#include <troupe/base/masked_url.hpp>
 #include <troupe/base/quantities.hpp>
 #include <troupe/config/scalars.hpp>
 #include <troupe/sdk/component_type.hpp>
@@ -461,6 +462,17 @@ std::string yaml_of(const nlohmann::ordered_json& job) {
   YAML::Emitter out;
   emit(out, job);
   return out.c_str();
+}
+
+std::string masked_yaml_of(nlohmann::ordered_json job) {
+  const nlohmann::ordered_json::json_pointer webhook{"/on_failure/webhook"};
+  if (!job.contains(webhook)) return yaml_of(job);
+  const auto url = job.at(webhook).get<std::string>();
+  const auto masked = masked_url(url);
+  if (masked == url) return yaml_of(job);
+  job.at(webhook) = masked;
+  return "# The webhook's URL is masked. --json prints a job file with the whole URL.\n" +
+         yaml_of(job);
 }
 
 }  // namespace troupe::cli

@@ -38,5 +38,8 @@ enum class key_style : std::uint8_t { original, standard };
 nlohmann::ordered_json show_job(std::string_view bytes, key_style style = key_style::original);
 /// The same as YAML.
 std::string yaml_of(const nlohmann::ordered_json& job);
+/// The same without the parts of a webhook's URL that may hold a token. A comment then says so.
+/// @param job has the style `standard`.
+std::string masked_yaml_of(nlohmann::ordered_json job);
 
 }  // namespace troupe::cli
