@@ -9,6 +9,7 @@
 #include "begun.hpp"
 #include "decisions/calls/backfill_report.hpp"
 #include "decisions/calls/overview.hpp"
+#include "decisions/tasks/life.hpp"
 #include "decisions/work.hpp"
 #include "triggered.hpp"
 
@@ -124,6 +125,18 @@ TEST_CASE("an attempt whose input a repair repeats does not count", "[repair]") 
   CHECK(f.complete("clean", {"w", 1, 1}) == hearing::accepted);
   CHECK(f.state("clean") == task_state::blocked);
   CHECK(f.execute() == executed{"a", "clean"});
+}
+
+TEST_CASE("a task that release 0.4.0 has started before its input is repeated", "[repair]") {
+  repair_bench f{{task("a"), task("b", {"a"})}};
+  f.decide([&](book& with) {
+    move(with, f.name("b"), *with.task(f.name("b")), task_state::ready, reason::upstream_done);
+  });
+  f.assign();
+  REQUIRE(f.complete("b", {"w", 1, 1}) == hearing::accepted);
+  REQUIRE(f.complete("a", {"w", 1, 1}) == hearing::accepted);
+  CHECK(f.execute() == executed{"b"});
+  CHECK(f.end() == run_state::succeeded);
 }
 
 TEST_CASE("a repair runs a shard that was paused when its group was skipped", "[repair]") {
