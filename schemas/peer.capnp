@@ -21,18 +21,17 @@ struct PeerHello {
   hasSecret @5 :Bool;
   instance @6 :UInt64;         # of the process: random, another one after every start
   nonce @7 :Data;              # 32 random bytes
-  hasEnsembleIds @8 :Bool;     # False from release 0.1.0, which lacks the following fields.
+  hasEnsembleIds @8 :Bool;     # Always true. Only earlier releases read it.
   ensemble @9 :UInt64;         # The sender's ensemble id, or 0 if it has none.
   empty @10 :Bool;             # The sender has claimed no epoch.
   lineage @11 :UInt64;         # Equal in all copies of one history, or 0 if unknown.
-  # Release 0.3.0 added the following fields.
   strict @12 :Bool;            # All members of the sender's ensemble have stored its id.
   founder @13 :Bool;           # No other server has the sender's history yet.
   origin @14 :PeerOrigin;
   probe @15 :Bool;             # The handshake only compares histories, and makes no link.
   fault @16 :Data;             # Of a probe: a HandlerFault of the sender, which the proof covers.
-  takesReports @17 :Bool;      # The sender understands report and clients frames.
-  level @18 :UInt8;            # The program's feature level. 0 before 0.4.0: the flags tell it.
+  takesReports @17 :Bool;      # Always true. Only earlier releases read it.
+  level @18 :UInt8;            # The program's feature level. One below the lowest gets no link.
   # Release 0.9.0 added the following field.
   offersSecret @19 :Bool;      # The dialer has a secret, but also links without. hasSecret is false.
 }
@@ -49,7 +48,7 @@ struct PeerOrigin {
 }
 
 enum PeerRefusalReason {
-  version @0;                  # no version in common
+  version @0;                  # No version in common, or a program below the lowest level.
   wrongServer @1;              # it was not me whom you meant to reach
   notAMember @2;
   sameId @3;                   # two servers have one id
@@ -122,7 +121,6 @@ struct ClientExchange {
   firstSession @2 :UInt64;
   lastSession @3 :UInt64;
   clients @4 :List(Entry);
-  # Release 0.7.0 added the following fields. An older member answers without `usage`.
   wantsUsage @5 :Bool;
   usage @6 :Data;
 

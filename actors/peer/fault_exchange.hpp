@@ -38,7 +38,7 @@ public:
   void forget(server_id member) { progress_.erase(member); }
 
 private:
-  /// A release before 0.3.0 never takes a notice.
+  /// A member may refuse every attempt, for example after a change of its secret.
   static constexpr int max_attempts = 3;
 
   struct member_progress {

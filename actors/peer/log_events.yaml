@@ -28,7 +28,7 @@ sections:
     peer_refused:
       meaning: >-
         This server refused a handshake: the secrets or [ensemble ids](../operate/ensembles.md#the-ensemble-id) differ,
-        a server is missing from `members`, the servers share no protocol version, or two servers share an id.
+        a server is missing from `members`, the other server's release is too old, or two servers share an id.
       action: Follow `reason`.
     peer_refused_this_server:
       meaning: Another server refused the handshake, for one of the reasons of `peer_refused`.

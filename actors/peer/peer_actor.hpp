@@ -56,13 +56,6 @@ public:
   const char* name() const override { return "peer.tcp"; }
 
 private:
-  /// Whether a server with a higher id takes links that this server dials.
-  enum class reverse_dials : std::uint8_t {
-    unknown,   ///< Frequent probes ask the server.
-    accepted,  ///< Its last hello announced that, and it has been reachable since.
-    refused,   ///< It runs an older program.
-  };
-
   /// Another server on one channel.
   struct route {
     server_id server;
@@ -132,9 +125,6 @@ private:
   [[nodiscard]] bool may_dial(const route& to) const;
   void dial_soon(route& to);
   void dial_later(route& to);
-  void retry_dial(route& to);
-  void note_announcement(const connection& answered);
-  [[nodiscard]] reverse_dials reverse_dials_of(server_id server) const;
   void dial(route& to);
   kj::Promise<void> connect(route& to, std::uint64_t attempt);
   void dialed(route& to, std::uint64_t attempt, kj::Own<kj::AsyncIoStream> socket);
@@ -184,7 +174,6 @@ private:
   duplicate_ids duplicates_{identity_.self, dial_retry_, 3 * limits_.periods.silence};
   std::map<std::pair<server_id, peer::channel>, route> routes_;
   std::map<server_id, route> probes_;
-  std::map<server_id, reverse_dials> reverse_dials_;
   std::array<role::peer::client, role::peer::channels> clients_;
   std::array<handle<role::peer::links_withheld>, role::peer::channels> on_withheld_;
   /// A server that has refused this one as no member, since the last link came up.

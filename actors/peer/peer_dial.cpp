@@ -1,5 +1,4 @@
 // How `peer.tcp` dials links, and probes members that have no link.
-#include <algorithm>
 #include <utility>
 
 #include <kj/debug.h>
@@ -13,21 +12,8 @@ namespace troupe::peer {
 namespace log = sdk::log;
 
 bool peer_actor::may_dial(const route& to) const {
-  const bool is_accepted =
-      to.server < identity_.self || reverse_dials_of(to.server) == reverse_dials::accepted;
-  return started_ && !stopping_ && is_accepted && !to.link && is_used(to.on) &&
+  return started_ && !stopping_ && !to.link && is_used(to.on) &&
          identity_.members.contains(to.server);
-}
-
-peer_actor::reverse_dials peer_actor::reverse_dials_of(server_id server) const {
-  const auto found = reverse_dials_.find(server);
-  return found == reverse_dials_.end() ? reverse_dials::unknown : found->second;
-}
-
-/// An older program may refuse a probe without a hello, which counts as one of level 1.
-void peer_actor::note_announcement(const connection& answered) {
-  reverse_dials_[answered.server()] =
-      dials_both_ways(answered.other()) ? reverse_dials::accepted : reverse_dials::refused;
 }
 
 void peer_actor::dial_all(channel on) {
@@ -48,15 +34,6 @@ void peer_actor::dial_soon(route& to) {
   if (!may_dial(to) || to.dial != 0) return;
   if (to.server < identity_.self) return dial(to);
   if (!to.timer) dial_later(to);
-}
-
-/// Follows an attempt that made no link. An unreachable server may return with an older program,
-/// so a probe must ask it again.
-void peer_actor::retry_dial(route& to) {
-  if (!guard_.survey().is_linked(to.server) &&
-      reverse_dials_of(to.server) == reverse_dials::accepted)
-    reverse_dials_.erase(to.server);
-  dial_later(to);
 }
 
 void peer_actor::dial_later(route& to) {
@@ -132,7 +109,7 @@ void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string
   if (to.dial != attempt) return;
   to.dial = 0;
   if (stopping_) return;
-  // A member with a higher id gets only probes, so the log must explain a forbidden one too.
+  // A server that withholds its links only probes, so the log must explain a forbidden probe too.
   const bool is_reported = !to.is_probe || !may_reach(to.address);
   if (const auto left_out = is_reported ? failed_dials_.take(now()) : std::nullopt) {
     log::info("peer_not_reached", {{"component", component_},
@@ -143,7 +120,7 @@ void peer_actor::dial_failed(route& to, std::uint64_t attempt, const std::string
   }
   if (to.is_probe) return probe_ended(to, {{to.server, evidence::contact::unreachable, {}}});
   ++counted_.dials_failed;
-  retry_dial(to);
+  dial_later(to);
 }
 
 void peer_actor::probe_members() {
@@ -155,10 +132,7 @@ void peer_actor::probe_members() {
     interval = dial_retry_;
   if (guard_.verdict().action == history_action::delay) interval = nanoseconds{0};
   for (auto& [server, probe] : probes_) {
-    const bool awaits_announcement =
-        server > identity_.self && reverse_dials_of(server) == reverse_dials::unknown;
-    const auto pause = awaits_announcement ? std::min(interval, dial_retry_) : interval;
-    if (probe.dial == 0 && now() - probe.probed_at >= pause &&
+    if (probe.dial == 0 && now() - probe.probed_at >= interval &&
         identity_.members.contains(server) && !guard_.survey().is_linked(server))
       dial(probe);
     if (guard_.survey().is_linked(server)) send_stored_fault(server);

@@ -130,7 +130,6 @@ void peer_actor::link_is_up(link_stream& stream) {
   to.link = &stream;
   unlisted_by_.reset();
   to.up_since = now();
-  note_announcement(state);
   log::info("peer_link_up", {{"component", component_},
                              {"server", server.value},
                              {"channel", name_of(state.on())},
@@ -165,13 +164,7 @@ void peer_actor::probe_has_ended(link_stream& stream) {
   member_survey::sighting seen{state.finding(), state.instance()};
   seen.member.authenticated =
       seen.member.authenticated && (state.has_proven_secret() || listener_.tls().is_mutual());
-  if (state.end() == side::dialed) {
-    if (state.server() > identity_.self && seen.member.contact == evidence::contact::answered) {
-      note_announcement(state);
-      dial_now(state.server());
-    }
-    return probe_ended(probes_.at(state.server()), seen);
-  }
+  if (state.end() == side::dialed) return probe_ended(probes_.at(state.server()), seen);
   if (!seen.member.history) return;
   duplicates_.saw(state.server(), state.instance(), host_of(stream), now());
   guard_.survey().record_visit(seen, now());
@@ -240,8 +233,7 @@ void peer_actor::link_has_ended(link_stream& stream) {
   if (to == nullptr) return;
   const bool is_own_attempt = stream.dial != 0 && to->dial == stream.dial;
   if (is_own_attempt) to->dial = 0;
-  if (is_own_attempt && !stream.told_up) return retry_dial(*to);
-  if (stream.told_up && to->dial == 0) dial_later(*to);
+  if ((is_own_attempt || stream.told_up) && to->dial == 0) dial_later(*to);
 }
 
 /// The connection ended or stalled before either end had objected to the other.

@@ -1,16 +1,6 @@
 #include "actors/peer/report_relay.hpp"
 
-#include <string>
-
 namespace troupe::peer {
-namespace {
-
-/// A newer release sends its version in its reports.
-std::string older_release_of(feature_level level) {
-  return level < feature_level::v0_3 ? first_release_of(level) : std::string{};
-}
-
-}  // namespace
 
 void report_relay::start(role::members::carrier carrier) {
   carrier_ = std::move(carrier);
@@ -33,7 +23,7 @@ void report_relay::set_members(server_id self, const std::set<server_id>& member
 void report_relay::link_up(const connection& link) {
   const auto found = links_.find(link.server());
   if (link.on() != carrying_channel || found == links_.end()) return;
-  found->second = {link.server(), link.number(), older_release_of(link.other().level)};
+  found->second = {link.server(), link.number()};
   publish();
 }
 

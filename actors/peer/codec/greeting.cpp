@@ -55,14 +55,6 @@ void write_history(const history_info& history, wire::PeerHello::Builder root) {
   origin.setReplacedEpoch(history.origin.replaced_epoch);
 }
 
-/// Releases before 0.4.0 send no level, but each has added a flag.
-feature_level read_level(wire::PeerHello::Reader root) {
-  const auto level = static_cast<feature_level>(root.getLevel());
-  if (level > feature_level::v0_3) return level;
-  if (root.getTakesReports()) return feature_level::v0_3;
-  return root.getHasEnsembleIds() ? feature_level::v0_2 : feature_level::v0_1;
-}
-
 history_info read_history(wire::PeerHello::Reader root) {
   const auto origin = root.getOrigin();
   const auto kind = static_cast<origin_kind>(origin.getKind());
@@ -90,11 +82,12 @@ std::string encode(const hello& what) {
     root.setOffersSecret(what.offers_secret);
     root.setInstance(what.instance);
     root.setNonce({reinterpret_cast<const kj::byte*>(what.nonce.data()), what.nonce.size()});
-    root.setHasEnsembleIds(what.level >= feature_level::v0_2);
     write_history(what.history, root);
     root.setProbe(what.probe);
-    root.setTakesReports(what.level >= feature_level::v0_3);
-    if (what.level > feature_level::v0_3) root.setLevel(static_cast<std::uint8_t>(what.level));
+    root.setLevel(static_cast<std::uint8_t>(what.level));
+    // Only earlier releases read these two flags.
+    root.setHasEnsembleIds(true);
+    root.setTakesReports(true);
     if (!what.fault.empty())
       root.setFault({reinterpret_cast<const kj::byte*>(what.fault.data()), what.fault.size()});
   });
@@ -118,13 +111,14 @@ std::optional<hello> decode_hello(std::string_view bytes) {
     const auto nonce = root.getNonce();
     const auto fault = root.getFault().asChars();
     const auto number = static_cast<std::uint16_t>(root.getChannel());
+    const auto level = static_cast<feature_level>(root.getLevel());
     if (nonce.size() != nonce_bytes || number >= role::peer::channels) return std::nullopt;
     return hello{
         root.getLeastVersion(),       root.getNewestVersion(),
         server_id{root.getFrom()},    server_id{root.getTo()},
         static_cast<channel>(number), root.getHasSecret(),
         root.getInstance(),           {reinterpret_cast<const char*>(nonce.begin()), nonce.size()},
-        read_level(root),             read_history(root),
+        level,                        read_history(root),
         root.getProbe(),              {fault.begin(), fault.end()},
         root.getOffersSecret()};
   });

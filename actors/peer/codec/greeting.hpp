@@ -16,10 +16,7 @@ namespace troupe::peer {
 using role::peer::channel;
 
 /// Versions of the protocol on a link that this program speaks.
-inline constexpr std::uint16_t least_version = 1, newest_version = 2;
-/// What others of version 1 take, unless they are configured otherwise. Later ones take as much as
-/// `link_limits` says.
-inline constexpr std::size_t message_bytes_of_version_1 = 16 << 20;
+inline constexpr std::uint16_t least_version = 2, newest_version = 2;
 
 inline constexpr std::size_t nonce_bytes = 32;
 
@@ -31,10 +28,10 @@ struct hello {
   bool has_secret = false;
   std::uint64_t instance = 0;  ///< of the process: random, another one after every start
   std::string nonce;           ///< `nonce_bytes` random bytes
-  /// The program's level. Level 1 lacks the following fields; levels below 3 get no report frames.
-  feature_level level = feature_level::v0_1;
+  /// The program's level, whatever its `max_level` or the level of its data is.
+  feature_level level = program_level;
   history_info history = {};
-  bool probe = false;  ///< The handshake makes no link. Releases before 0.3.0 ignore this field.
+  bool probe = false;  ///< The handshake makes no link.
   std::string fault = {};  ///< Of a probe: an encoded `sdk::fault_notice` of the sender, or empty.
   /// The dialer has a secret but also links without one, so `has_secret` is false. The acceptor's
   /// `has_secret` then decides whether the handshake uses it.
@@ -43,7 +40,7 @@ struct hello {
 };
 
 enum class refusal_reason : std::uint8_t {
-  version,         ///< no version in common
+  version,         ///< No version in common, or a program below `min_level`.
   wrong_server,    ///< not the one who was meant
   not_a_member,    ///< of the same deployment
   same_id,         ///< two servers have one id

@@ -137,13 +137,12 @@ void connection::review_secret() {
 }
 
 bool connection::admit_message(std::size_t size) {
-  if (size <= most_bytes()) {
+  if (size <= limits_.message_bytes) {
     ++counts_.messages_out;
     return true;
   }
-  fail("a message has " + std::to_string(size) + " bytes, but version " +
-       std::to_string(handshake_.version()) + " of the peer protocol allows only " +
-       std::to_string(most_bytes()));
+  fail("a message has " + std::to_string(size) + " bytes, but the peer protocol allows only " +
+       std::to_string(limits_.message_bytes));
   return false;
 }
 
@@ -161,14 +160,14 @@ void connection::put_message(const blob& head, std::span<const blob> tail) {
 }
 
 void connection::send_report(const std::optional<member_report>& report) {
-  if (phase_ != phase::up || other().level < feature_level::v0_3) return;
+  if (phase_ != phase::up) return;
   const auto payload = report ? encode_report(*report) : std::string{};
   put(frame_kind::report, payload);
   bound_output(payload.size());
 }
 
 void connection::send_clients(const client_exchange& exchange) {
-  if (phase_ != phase::up || other().level < feature_level::v0_3) return;
+  if (phase_ != phase::up) return;
   const auto payload = encode_clients(exchange);
   put(frame_kind::clients, payload);
   bound_output(payload.size());
@@ -201,11 +200,6 @@ void connection::tick(monotonic_time now, bool listens) {
 
 void connection::close(std::string why) {
   if (phase_ <= phase::up) finish(phase::closing, std::move(why));
-}
-
-std::size_t connection::most_bytes() const noexcept {
-  if (handshake_.version() > 1) return limits_.message_bytes;
-  return std::min(limits_.message_bytes, message_bytes_of_version_1);
 }
 
 void connection::put(frame_kind kind, std::string_view payload) {

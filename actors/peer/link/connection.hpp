@@ -77,9 +77,8 @@ public:
             std::span<const std::vector<blob>> tails = {});
   /// Like `send`, for `role::peer::send::is_urgent`.
   void send_urgent(std::span<const blob> messages, monotonic_time now);
-  /// Sends a report, or without one a request. Does nothing if the other end takes no reports.
+  /// Sends a report, or without one a request.
   void send_report(const std::optional<member_report>& report);
-  /// Does nothing if the other end takes no reports.
   void send_clients(const client_exchange& exchange);
   /// Asks the other end for a sign of life, because the process `second` claims its id. An
   /// end that is too old for pings keeps the link with its heartbeats.
@@ -138,8 +137,6 @@ private:
   void put_message(const blob& head, std::span<const blob> tail);
   /// Ends the link if too many bytes wait after a payload of this size.
   void bound_output(std::size_t appended);
-  /// Of a message to the other end.
-  [[nodiscard]] std::size_t most_bytes() const noexcept;
   void fail(std::string why);
   void fail_greeting(std::string why);
   void finish(phase how, std::string why);

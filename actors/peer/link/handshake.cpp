@@ -95,7 +95,6 @@ hello hello_of(const identity& own, std::string nonce) {
   first.offers_secret = !own.secret.empty() && own.trusts_network;
   first.instance = own.instance;
   first.nonce = std::move(nonce);
-  first.level = program_level;
   return first;
 }
 
@@ -149,7 +148,7 @@ std::string handshake::on_hello(std::string_view payload) {
   if (auto found = only_asks ? objection_to_probe(other_) : objection_to(other_))
     return refuse(found->reason, std::move(found->why));
   if (is_probe() && !other_.probe) {
-    // An older release would turn the connection into a link once it has the proof.
+    // The other end has not recognised the probe, and would take the proof for that of a link.
     end_probe(false);
     return refuse(refusal_reason::not_ready, "the connection was a probe");
   }
@@ -249,7 +248,7 @@ void handshake::end_probe(bool proven) {
               proven && (has_proven_secret_ || is_certified)};
 }
 
-/// An older release refuses a probe from a smaller id, and any release one with another secret.
+/// A server that refuses a probe, for example for its secret, still shows that it runs.
 void handshake::note_refused_probe(const refusal& what) {
   if (what.server != own_.to) return;
   const bool is_loading = what.reason == refusal_reason::not_ready;
@@ -266,7 +265,7 @@ bool handshake::uses_secret_with(const hello& greeting) const {
 std::string handshake::dialer_proofs() const {
   if (!uses_secret_) return proof_of({}, side::dialed, dialers_hello_, acceptors_hello_);
   auto proofs = proof_of(identity_.secret, side::dialed, dialers_hello_, acceptors_hello_);
-  if (!identity_.next_secret.empty() && other_.level >= feature_level::v0_5)
+  if (!identity_.next_secret.empty())
     proofs += proof_of(identity_.next_secret, side::dialed, dialers_hello_, acceptors_hello_);
   return proofs;
 }
@@ -288,6 +287,11 @@ std::optional<std::string> handshake::proven_secret(side prover, std::string_vie
 
 std::optional<handshake::objection> handshake::objection_to(const hello& greeting) const {
   using reason = refusal_reason;
+  if (greeting.level < min_level) {
+    return objection{reason::version,
+                     "the other server runs a release before 0.8.0; upgrade it to 0.8.0 first, or "
+                     "stop all members once and start them all with this release"};
+  }
   const bool common = greeting.least_version <= greeting.newest_version &&
                       greeting.least_version <= own_.newest_version &&
                       greeting.newest_version >= own_.least_version;
@@ -303,12 +307,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
     return objection{reason::not_ready, "this server is still reading its history"};
   }
   auto verdict = judge_history(evidence::link{identity_.affiliation.history(), greeting.history});
-  if (!verdict.allows()) {
-    // Release 0.1.0 cannot decode the newer reason.
-    return objection{greeting.level >= feature_level::v0_2 ? reason::other_ensemble
-                                                           : reason::not_a_member,
-                     std::move(verdict.reason)};
-  }
+  if (!verdict.allows()) return objection{reason::other_ensemble, std::move(verdict.reason)};
   const auto self = identity_.self;
   if (greeting.from == self) {
     return objection{reason::same_id, "the other server has the same id as this server, " +
@@ -337,9 +336,7 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                          text_of(greeting.from) +
                          " in the option members; issue one for that host, or correct that option"};
   }
-  const bool may_dial =
-      side_ == side::dialed || greeting.from > self || dials_both_ways(greeting) || is_probe();
-  if (!may_dial || greeting.channel != own_.channel) {
+  if (greeting.channel != own_.channel) {
     return objection{reason::wrong_server,
                      "server " + text_of(greeting.from) +
                          " sent a handshake that violates the peer protocol; check that only "
@@ -363,7 +360,8 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   return std::nullopt;
 }
 
-/// A server answers probes from former members too, so that they learn of a new ensemble.
+/// A server answers probes from former members too, so that they learn of a new ensemble. It also
+/// answers a program that gets no link, because that server's history still counts.
 std::optional<handshake::objection> handshake::objection_to_probe(const hello& greeting) const {
   if (!identity_.knows_history)
     return objection{refusal_reason::not_ready, "this server is still reading its history"};

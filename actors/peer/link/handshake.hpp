@@ -1,7 +1,6 @@
 /// How two servers make sure of each other.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -33,12 +32,6 @@ struct identity {
 
 /// Returns the fields of a server's hello that are the same on every connection, and the nonce.
 hello hello_of(const identity& own, std::string nonce);
-
-/// Whether the sender of `greeting` makes and accepts links that the lower id has dialed. An older
-/// program refuses such a link, and logs a warning.
-[[nodiscard]] inline bool dials_both_ways(const hello& greeting) noexcept {
-  return greeting.level >= feature_level::v0_4;
-}
 
 /// What decides about a link beside identities.
 class gate {
@@ -104,10 +97,6 @@ public:
 
   /// The other end, as it says; proven when the handshake is done.
   [[nodiscard]] const hello& other() const noexcept { return other_; }
-  /// The newest version that both ends speak, when the handshake is done.
-  [[nodiscard]] std::uint16_t version() const noexcept {
-    return std::min(own_.newest_version, other_.newest_version);
-  }
   /// Who was meant, or who it says it is; 0 before anything is known.
   [[nodiscard]] server_id server() const noexcept;
   [[nodiscard]] channel on() const noexcept { return own_.channel; }
@@ -152,7 +141,7 @@ private:
   void note_refused_probe(const refusal& what);
   /// Whether the proofs use a secret, if the other end has sent `greeting`.
   [[nodiscard]] bool uses_secret_with(const hello& greeting) const;
-  /// One proof for each secret. Before level 5, an acceptor reads only one.
+  /// One proof for each secret.
   [[nodiscard]] std::string dialer_proofs() const;
   /// Returns a secret of this server for which `proofs` has a valid proof. It is empty in a
   /// handshake that uses none.

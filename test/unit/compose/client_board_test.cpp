@@ -124,8 +124,8 @@ TEST_CASE("client board: a listing has each session's latest client", "[client_b
   CHECK(world.asker.take().empty());
 }
 
-TEST_CASE("client board: members that are down or too old are not asked", "[client_board]") {
-  board_world world{{{server_id{2}, 0}, {server_id{3}, 1, "0.2.0"}}};
+TEST_CASE("client board: members that are down are not asked", "[client_board]") {
+  board_world world{{{server_id{2}, 0}, {server_id{3}, 0}}};
   world.gateway_answers(world.request(1), {});
   CHECK(world.peers.take().empty());
   CHECK((world.asker.take_one().unanswered == member_ids{{2}, {3}}));

@@ -1,4 +1,5 @@
 // The comparison of members' reports, their bound and their encoding.
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,8 +26,8 @@ member_report usual_report() {
 }
 
 /// Compares member 2 with members 1 and 3, which have the usual report.
-messages differences_with(compose::known_member second) {
-  const compose::known_member usual{"0.3.0", usual_report()};
+messages differences_with(std::optional<member_report> second) {
+  const auto usual = usual_report();
   messages found;
   for (const auto& difference : compose::compare_members(
            {{server_id{1}, usual}, {server_id{2}, std::move(second)}, {server_id{3}, usual}}))
@@ -61,9 +62,9 @@ TEST_CASE("a difference of releases stands for that of their bundled plugins", "
     report.version = release;
     report.plugins = {{"lock", plugin}};
     report.components[1].schema_hash = schema;
-    return compose::known_member{release, report};
+    return report;
   };
-  const auto count_with = [&](const compose::known_member& second) {
+  const auto count_with = [&](const member_report& second) {
     return compose::compare_members(
                {{server_id{1}, member("0.4.0", "0.4.0", "aa")}, {server_id{2}, second}})
         .size();
@@ -118,7 +119,7 @@ TEST_CASE("member reports: each kind of difference is found once", "[member_repo
     locks = {"locks", "recipe.sync", "recipe", "sync", "/locks", "bb", {{"dialect", "none"}}};
     expected = {"the mount /locks is recipe.lock on members 1, 3 and recipe.sync on member 2"};
   }
-  CHECK(differences_with({"0.3.0", report}) == expected);
+  CHECK(differences_with(report) == expected);
 }
 
 TEST_CASE("member reports: names, status and unknowns never differ", "[member_reports]") {
@@ -128,11 +129,11 @@ TEST_CASE("member reports: names, status and unknowns never differ", "[member_re
   report.components[1].schema_hash.clear();
   report.plugins.emplace_back("dns", "1.0");
   report.components.push_back({"dns", "gateway.dns", "dns", "dns", "", "", {{"ttl", "1s"}}});
-  CHECK(differences_with({"0.3.0", report}).empty());
+  CHECK(differences_with(report).empty());
 
-  CHECK(differences_with({}).empty());
-  CHECK(differences_with({"0.3.0", member_report{"0.3.0", {}, {}, {}, true}}).empty());
-  CHECK(differences_with({"0.2.0"}) ==
+  CHECK(differences_with(std::nullopt).empty());
+  CHECK(differences_with(member_report{"0.3.0", {}, {}, {}, true}).empty());
+  CHECK(differences_with(member_report{"0.2.0", {}, {}, {}, true}) ==
         messages{"the version of Troupe is 0.3.0 on members 1, 3 and 0.2.0 on member 2"});
 }
 
@@ -162,19 +163,6 @@ TEST_CASE("member reports: any overview fits a frame, and decodes", "[member_rep
     CHECK_FALSE(peer::decode_report(std::string_view{bytes}.substr(0, bytes.size() - 8)));
   }
   CHECK(any_truncated);
-}
-
-TEST_CASE("member reports: an older member is sent no report frame", "[member_reports]") {
-  test::link_end current{2}, older{1};
-  current.dial(1);
-  older.accept();
-  test::talk(current, older);
-  REQUIRE(current.is_up());
-  REQUIRE(current->other().level < feature_level::v0_3);
-  current->send_report(usual_report());
-  current->send_report(std::nullopt);
-  current->send_clients({});
-  CHECK(current->output().empty());
 }
 
 TEST_CASE("member reports: a corrupt one leaves the link up", "[member_reports]") {

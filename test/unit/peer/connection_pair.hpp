@@ -33,7 +33,6 @@ struct link_end {
 
   [[nodiscard]] peer::hello hello(char nonce) const {
     auto first = peer::hello_of(own, std::string(peer::nonce_bytes, nonce));
-    first.newest_version = newest_version;
     first.level = level;
     return first;
   }
@@ -60,8 +59,7 @@ struct link_end {
   }
 
   peer::identity own;
-  std::uint16_t newest_version = peer::newest_version;
-  feature_level level = feature_level::v0_1;
+  feature_level level = min_level;
   open_gate rules;
   peer::link_limits limits{1000, 4000, {200ms, 1s}};
   monotonic_time now{};

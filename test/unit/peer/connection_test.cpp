@@ -91,7 +91,6 @@ TEST_CASE("peer link: during a rotation, one secret in common is enough") {
   const auto& dialer = stages.at(GENERATE(0U, 1U, 2U, 3U));
   const auto& acceptor = stages.at(GENERATE(0U, 1U, 2U, 3U));
   pair_of_ends pair;
-  pair.acceptor.level = GENERATE(feature_level::v0_4, feature_level::v0_5);
   pair.dialer.own.secret = dialer[0];
   pair.dialer.own.next_secret = dialer[1];
   pair.acceptor.own.secret = acceptor[0];
@@ -100,8 +99,7 @@ TEST_CASE("peer link: during a rotation, one secret in common is enough") {
   const auto accepts = [&](const std::string& secret) {
     return !secret.empty() && (secret == acceptor[0] || secret == acceptor[1]);
   };
-  const bool links =
-      accepts(dialer[0]) || (pair.acceptor.level == feature_level::v0_5 && accepts(dialer[1]));
+  const bool links = accepts(dialer[0]) || accepts(dialer[1]);
   CAPTURE(dialer, acceptor);
   CHECK(pair.dialer.is_up() == links);
   CHECK(pair.acceptor.is_up() == links);
@@ -150,22 +148,37 @@ TEST_CASE("peer link: who is not who was meant is refused, with both values") {
   CHECK_FALSE(pair.dialer->was_up());
 }
 
-TEST_CASE("peer link: a lower id dials only if it announces that") {
-  link_end dialer{1}, acceptor{3};
-  const bool announces = GENERATE(false, true);
-  dialer.level = announces ? feature_level::v0_4 : feature_level::v0_3;
-  acceptor.level = feature_level::v0_4;
-  dialer.dial(3);
+TEST_CASE("peer link: a program below the lowest level is refused, with advice") {
+  pair_of_ends pair;
+  const bool older_dials = GENERATE(false, true);
+  auto& older = older_dials ? pair.dialer : pair.acceptor;
+  auto& newer = older_dials ? pair.acceptor : pair.dialer;
+  older.level = GENERATE(feature_level::none, feature_level::v0_7);
+  pair.greet();
+  CHECK_FALSE(older->was_up());
+  CHECK_FALSE(newer->was_up());
+  CHECK(newer->refused().value().worth_a_line);
+  CHECK_THAT(newer->why(), Contains("upgrade it to 0.8.0 first, or stop all members once"));
+  CHECK_THAT(older->why(), Contains("upgrade the older server"));
+}
+
+TEST_CASE("peer link: the previous release gets a link, whichever end dials") {
+  link_end previous{1}, current{3};
+  previous.level = feature_level::v0_8;
+  current.level = program_level;
+  const bool previous_dials = GENERATE(false, true);
+  auto& dialer = previous_dials ? previous : current;
+  auto& acceptor = previous_dials ? current : previous;
+  dialer.dial(acceptor.own.self.value);
   acceptor.accept();
   talk(dialer, acceptor);
-  CHECK(acceptor->was_up() == announces);
-  CHECK(dialer->was_up() == announces);
+  CHECK(dialer.is_up());
+  CHECK(acceptor.is_up());
 }
 
 TEST_CASE("peer link: of two connections, both ends keep the one that the higher id dialed") {
   const bool higher_dials = GENERATE(false, true);
   link_end dialer{higher_dials ? 3U : 1U}, acceptor{higher_dials ? 1U : 3U};
-  dialer.level = acceptor.level = feature_level::v0_4;
   auto& linked_end = GENERATE(false, true) ? dialer : acceptor;
   linked_end.rules.linked = true;
   dialer.dial(acceptor.own.self.value);
@@ -187,11 +200,10 @@ TEST_CASE("peer link: no version in common is refused, and both are named") {
   peer::put_frame(stream, peer::frame_kind::hello, peer::encode(newer));
   pair.acceptor->receive(stream, {});
   CHECK(pair.acceptor->why() == "the other server supports versions 4 to 6 of the peer protocol, "
-                                "but this server supports versions 1 to 2; upgrade the older "
-                                "server");
+                                "but this server supports version 2; upgrade the older server");
   carry(pair.acceptor, pair.dialer);
-  CHECK(pair.dialer->why() == "the other server supports versions 1 to 2 of the peer protocol, but "
-                              "this server supports versions 1 to 2; upgrade the older server");
+  CHECK(pair.dialer->why() == "the other server supports version 2 of the peer protocol, but "
+                              "this server supports version 2; upgrade the older server");
 }
 
 TEST_CASE("peer link: a channel that nobody uses is refused, and that is nothing to warn of") {
@@ -293,7 +305,7 @@ TEST_CASE("peer link: a message that is too long, or too much unsent, ends the s
   SECTION("too long") {
     pair.dialer->send(blobs({std::string(1001, 'x')}), {});
     CHECK(pair.dialer->why() ==
-          "a message has 1001 bytes, but version 2 of the peer protocol allows only 1000");
+          "a message has 1001 bytes, but the peer protocol allows only 1000");
   }
   SECTION("too much") {
     for (int i = 0; i < 4; ++i)
@@ -379,21 +391,6 @@ TEST_CASE("peer link: shared chunks count towards the limits") {
     pair.dialer->send(blobs({"head"}), {}, tails);
     CHECK_THAT(pair.dialer->why(), Contains("max_unsent_bytes (4000)"));
   }
-}
-
-TEST_CASE("peer link: an older version is sent no message that it does not take") {
-  pair_of_ends pair;
-  const bool older_accepts = GENERATE(true, false);
-  auto& older = older_accepts ? pair.acceptor : pair.dialer;
-  auto& newer = older_accepts ? pair.dialer : pair.acceptor;
-  older.newest_version = 1;
-  newer.limits.message_bytes = 32 << 20;
-  pair.greet();
-  newer->send(blobs({std::string(1000, 'x')}), {});
-  talk(pair.dialer, pair.acceptor);
-  CHECK(older.take() == texts{std::string(1000, 'x')});
-  newer->send(blobs({std::string((16 << 20) + 1, 'x')}), {});
-  CHECK_THAT(newer->why(), Contains("version 1 of the peer protocol allows only 16777216"));
 }
 
 TEST_CASE("peer link: signs of life go out when nothing else does, and silence ends a link") {

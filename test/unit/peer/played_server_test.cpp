@@ -19,9 +19,7 @@ namespace {
 
 /// Server 2, which dials server 1.
 struct played_server {
-  played_server(peer_world& world, std::uint64_t instance,
-                feature_level level = feature_level::v0_1) {
-    end.level = level;
+  played_server(peer_world& world, std::uint64_t instance) {
     end.own.members = {server_id{1}, server_id{2}, server_id{3}};
     end.own.instance = instance;
     end.dial(1);
@@ -74,7 +72,7 @@ TEST_CASE("peers: a new connection of the same server takes the place of the old
   CHECK(heard.mistakes.empty());
 }
 
-TEST_CASE("peers: a lower id dials only a server whose program accepts that") {
+TEST_CASE("peers: a lower id dials a link that is missing") {
   peer_world all{3};
   all.start(1);
   all.world.run_for(10ms);
@@ -90,12 +88,7 @@ TEST_CASE("peers: a lower id dials only a server whose program accepts that") {
           })
           .then([&](kj::Own<kj::AsyncIoStream>&&) { is_dialed = true; })
           .eagerlyEvaluate(nullptr);
-  const bool announces = GENERATE(false, true);
-  played_server other{all, 7, announces ? feature_level::v0_4 : feature_level::v0_3};
-  REQUIRE(all.world.run_until([&] { return other.end.is_up(); }, 1s));
-  REQUIRE(all.world.network().break_one());
-  all.world.run_for(2s);
-  CHECK(is_dialed == announces);
+  CHECK(all.world.run_until([&] { return is_dialed; }, 2s));
 }
 
 TEST_CASE("peers: what is behind the end of a link in its connection is not delivered") {

@@ -46,6 +46,13 @@ TEST_CASE("peer probes: both ends learn the other's proven history", "[peer_prob
                                                    pair.prober.own.affiliation.history(), true});
 }
 
+TEST_CASE("peer probes: the history of a program that gets no link still counts", "[peer_probe]") {
+  probe_pair pair;
+  pair.target.level = feature_level::v0_7;
+  pair.run();
+  CHECK(pair.prober->finding().history == pair.target.own.affiliation.history());
+}
+
 TEST_CASE("peer probes: another secret proves nothing", "[peer_probe]") {
   probe_pair pair;
   pair.target.own.secret = "other";

@@ -233,11 +233,11 @@ TEST_CASE("peers: a secret file that cannot be read stops the server with the fi
 
 TEST_CASE("peers: an address that is another server's gives no link") {
   peer_world all{9};
-  all.members = "{ 1: \"host2:2888\", 2: \"host1:2888\", 3: \"host3:2888\" }";
+  all.members = "{ 1: \"host2:2888\", 2: \"host3:2888\", 3: \"host1:2888\" }";
   for (const std::uint32_t id : {1, 2, 3})
     all.start(id);
   all.world.run_for(3s);
-  // 3 dials where it believes 1 and 2 to be, and 2 dials itself.
+  // Each server reaches either itself or a server that it has not meant.
   for (const std::uint32_t id : {1, 2, 3}) {
     CHECK(all.books[id].election().events.empty());
     CHECK(all.machine("host" + std::to_string(id)).ready());

@@ -20,24 +20,24 @@ namespace troupe::role::members {
 ///
 ///     {"member": 1,
 ///      "members": [
-///        {"id": 1, "connected": true, "version": "0.3.0",
+///        {"id": 1, "connected": true, "version": "0.9.0",
 ///         "report": {
-///           "age_ms": 0, "truncated": false, "plugins": {"lock": "0.3.0"},
+///           "age_ms": 0, "truncated": false, "plugins": {"lock": "0.9.0"},
 ///           "status": {"ready": "true", "uptime_ms": "5120"},
 ///           "components": [
 ///             {"name": "locks", "type": "recipe.lock", "role": "recipe", "plugin": "lock",
 ///              "mount": "/troupe/locks", "schema_hash": "9f0c1d2e3a4b5c6d",
 ///              "ready": true, "answered": true, "restarts": 0,
 ///              "options": {"dialect": "curator"}, "status": {"leading": "true"}}]}},
-///        {"id": 2, "connected": true, "version": "0.2.0"},
+///        {"id": 2, "connected": true, "version": "0.9.1", "report": {...}},
 ///        {"id": 3, "connected": false}],
 ///      "differences": [
 ///        {"kind": "version", "subject": "Troupe",
-///         "values": [{"value": "0.3.0", "members": [1]}, {"value": "0.2.0", "members": [2]}],
-///         "message": "the version of Troupe is 0.3.0 on member 1 and 0.2.0 on member 2",
+///         "values": [{"value": "0.9.0", "members": [1]}, {"value": "0.9.1", "members": [2]}],
+///         "message": "the version of Troupe is 0.9.0 on member 1 and 0.9.1 on member 2",
 ///         "advice": "finish the rolling upgrade, one member at a time"}]}
 ///
-/// `version` is absent if it is unknown, and `report` if the member has sent none. A member that is
+/// `version` and `report` are absent if the member has sent no report. A member that is
 /// not connected keeps its last report. `plugin`, `mount` and `schema_hash` are absent if they are
 /// empty. `kind` is `version`, `plugin`, `mount`, `schema` or `option`. The document has the text
 /// `quorum_risk` while a voter is missing and one more failure can stop the ensemble.
@@ -65,8 +65,6 @@ struct link {
   server_id member;
   /// The number of the link that carries reports; zero while there is none.
   std::uint64_t number = 0;
-  /// The release of a connected member that is too old to send reports; otherwise empty.
-  std::string older_release = {};
 };
 
 /// The links to all other members. It replaces the previous list.

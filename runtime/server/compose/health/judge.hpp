@@ -1,5 +1,5 @@
 /// The one function that turns a member's facts into findings. Pure. A server applies it to its own
-/// facts, and `troupe doctor` to the report of every member, also of release 0.3.0.
+/// facts, and `troupe doctor` to the report of every member.
 #pragma once
 
 #include <array>

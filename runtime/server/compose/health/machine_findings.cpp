@@ -22,7 +22,7 @@ disk_state disk_state_of(const member_report& report) {
   const auto& broadcast = status_of_role(report, "broadcast");
   const auto space = text_in(broadcast, "space_available");
   if (space == "false") return disk_state::full;
-  // A member of release 0.3.0 does not say why it cannot log.
+  // The server of a trial does not say why it cannot log.
   if (text_in(broadcast, "logging") == "false")
     return space.empty() ? disk_state::full : disk_state::stalled;
   return amount_in(status_of_role(report, "storage"), "sync_pending_ms") >= stall_ms

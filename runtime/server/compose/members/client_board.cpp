@@ -71,7 +71,7 @@ void client_board::begin(session_range sessions, bool asks_members, completion d
   for (const auto& link : links_) {
     if (!asks_members) break;
     begun.unanswered.insert(link.member);
-    if (link.number == 0 || !link.older_release.empty()) continue;
+    if (link.number == 0) continue;
     begun.awaited_members.insert(link.member);
     carrier_.send(role::clients::send{link.member, {number, false, sessions}});
   }

@@ -77,7 +77,7 @@ difference_keys keys_of(const std::vector<member_difference>& differences) {
 member_board::member_board(server_id self, sdk::ports& ports, sdk::metrics& metrics,
                            sdk::mount_board& mounts, std::function<void()> request_overview)
     : self_(self), ports_(ports), mounts_(mounts), request_overview_(std::move(request_overview)),
-      known_{{self, {}}}, exchanges_{{self, {}}} {
+      known_{{self, std::nullopt}}, exchanges_{{self, {}}} {
   for (const auto kind : difference_kinds) {
     gauges_[kind] = metrics.gauge("troupe_member_differences",
                                   "Number of differences between the members, by kind: version, "
@@ -102,11 +102,11 @@ void member_board::refresh() {
 void member_board::on(const role::overview::report& overview) {
   collecting_ = false;
   auto report = report_from(overview);
-  const auto& previous = known_.at(self_).report;
+  const auto& previous = known_.at(self_);
   if (previous) keep_recipe_facts(report, *previous);
   const bool changed = !previous || compared_part(*previous) != compared_part(report);
   for (auto& [member, state] : exchanges_) {
-    if ((std::exchange(state.report_due, false) || changed) && state.takes_reports)
+    if ((std::exchange(state.report_due, false) || changed) && state.link != 0)
       carrier_.send(role::members::send{member, report});
   }
   store(self_, std::move(report));
@@ -123,12 +123,10 @@ void member_board::on(const role::members::links& message) {
   std::erase_if(known_, has_left);
   std::erase_if(exchanges_, has_left);
   for (const auto& link : message.all) {
-    auto& known = known_[link.member];
+    known_.try_emplace(link.member);
     auto& state = exchanges_[link.member];
     if (state.link == link.number) continue;
-    const bool takes_reports = link.number != 0 && link.older_release.empty();
-    state = {link.number, takes_reports, takes_reports, false, state.reported_at};
-    if (!link.older_release.empty()) known = {link.older_release};
+    state = {.link = link.number, .report_due = link.number != 0, .reported_at = state.reported_at};
     if (link.number != 0) deployment_changed();
   }
   publish_mounts();
@@ -149,8 +147,8 @@ void member_board::on(const role::members::request& message) {
   if (askers_.size() > 1) return;
   round_began_ = ports_.clock.now();
   for (auto& [member, state] : exchanges_) {
-    state.awaited = member == self_ || state.takes_reports;
-    if (state.takes_reports) carrier_.send(role::members::send{member, std::nullopt});
+    state.awaited = member == self_ || state.link != 0;
+    if (state.link != 0) carrier_.send(role::members::send{member, std::nullopt});
   }
   answer_deadline_ = ports_.timers.after(round_deadline, [this] { answer(); });
   refresh();
@@ -160,7 +158,7 @@ void member_board::poll(std::function<void()> then) {
   if (const auto now = ports_.clock.now(); now >= next_poll_) {
     next_poll_ = now + poll_interval;
     for (auto& [member, state] : exchanges_) {
-      if (!state.takes_reports) continue;
+      if (state.link == 0) continue;
       carrier_.send(role::members::send{member, std::nullopt});
       if (!state.polled_at) state.polled_at = now;
     }
@@ -187,7 +185,7 @@ health::current_reports member_board::others() const {
   health::current_reports reports;
   for (const auto& [member, state] : exchanges_) {
     if (member == self_ || state.link == 0) continue;
-    const auto& report = known_.at(member).report;
+    const auto& report = known_.at(member);
     const bool is_current = report && now - state.reported_at < max_polled_report_age &&
                             now - state.polled_at.value_or(now) < max_poll_silence;
     reports[member] = is_current ? &*report : nullptr;
@@ -214,9 +212,7 @@ void member_board::close() {
 }
 
 void member_board::store(server_id member, member_report report) {
-  auto& known = known_.at(member);
-  known.version = report.version;
-  known.report = std::move(report);
+  known_.at(member) = std::move(report);
   auto& state = exchanges_.at(member);
   state.reported_at = ports_.clock.now();
   state.awaited = false;
@@ -230,13 +226,13 @@ void member_board::store(server_id member, member_report report) {
 
 void member_board::publish_mounts() {
   sdk::mount_board::members all;
-  for (const auto& [member, known] : known_) {
+  for (const auto& [member, report] : known_) {
     if (member == self_) continue;
     auto& entry = all[member];
-    if (!known.report) continue;
+    if (!report) continue;
     const auto& state = exchanges_.at(member);
-    entry.is_current = state.link != 0 && state.has_reported && !known.report->truncated;
-    for (const auto& component : known.report->components)
+    entry.is_current = state.link != 0 && state.has_reported && !report->truncated;
+    for (const auto& component : report->components)
       if (!component.mount.empty()) entry.mounts[component.mount] = mount_offer_of(component);
   }
   mounts_.set_others(std::move(all));
@@ -271,13 +267,11 @@ std::string member_board::present_risk() const {
   if (exchanges_.size() == 1) return {};
   std::vector<server_id> working;
   for (const auto& [member, state] : exchanges_) {
-    const auto& report = known_.at(member).report;
-    const bool has_older_release = state.link != 0 && !state.takes_reports;
-    if (has_older_release ||
-        (report && state.reported_at >= round_began_ && acknowledges_writes(*report)))
+    const auto& report = known_.at(member);
+    if (report && state.reported_at >= round_began_ && acknowledges_writes(*report))
       working.push_back(member);
   }
-  return quorum_risk(known_.at(self_).report.value_or(member_report{}), working);
+  return quorum_risk(known_.at(self_).value_or(member_report{}), working);
 }
 
 void member_board::answer() {
@@ -285,8 +279,9 @@ void member_board::answer() {
   std::vector<listed_member> listed;
   for (const auto& [member, state] : exchanges_) {
     const auto age = ports_.clock.now() - state.reported_at;
+    const auto& report = known_.at(member);
     listed.push_back({member, member == self_ || state.link != 0,
-                      std::chrono::duration_cast<milliseconds>(age), &known_.at(member)});
+                      std::chrono::duration_cast<milliseconds>(age), report ? &*report : nullptr});
   }
   const role::members::document document{
       reports_document(self_, listed, differences_, present_risk())};

@@ -48,10 +48,9 @@ public:
 private:
   /// The exchange with one member.
   struct exchange {
-    std::uint64_t link = 0;      ///< Zero while the member is not connected.
-    bool takes_reports = false;  ///< The member is connected, and its release has reports.
-    bool report_due = false;     ///< The member gets this server's next report in any case.
-    bool awaited = false;        ///< `askers_` wait for the member's report.
+    std::uint64_t link = 0;   ///< Zero while the member is not connected.
+    bool report_due = false;  ///< The member gets this server's next report in any case.
+    bool awaited = false;     ///< `askers_` wait for the member's report.
     monotonic_time reported_at = {};
     /// When `poll` first asked for the report that is still missing.
     std::optional<monotonic_time> polled_at = {};
@@ -75,7 +74,7 @@ private:
   const std::function<void()> request_overview_;
   role::members::carrier carrier_;  ///< Empty on a single server.
   /// These two have the same keys: this server and the other current members.
-  std::map<server_id, known_member> known_;
+  known_reports known_;
   std::map<server_id, exchange> exchanges_;
   std::vector<member_difference> differences_;
   std::map<difference_kind, sdk::gauge> gauges_;

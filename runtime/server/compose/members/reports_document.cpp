@@ -31,9 +31,9 @@ report_json component_json(const member_report::component& component) {
 
 report_json member_json(const listed_member& member) {
   report_json object{{"id", member.id.value}, {"connected", member.connected}};
-  const auto& [version, report] = *member.known;
-  if (!version.empty()) object["version"] = version;
-  if (!report) return object;
+  const auto* const report = member.report;
+  if (report == nullptr) return object;
+  object["version"] = report->version;
   auto components = report_json::array();
   for (const auto& component : report->components)
     components.push_back(component_json(component));

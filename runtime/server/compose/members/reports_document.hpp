@@ -15,7 +15,7 @@ struct listed_member {
   server_id id;
   bool connected = false;
   milliseconds report_age{0};
-  const known_member* known = nullptr;  ///< Never null.
+  const member_report* report = nullptr;  ///< Null if the member has sent none.
 };
 
 blob reports_document(server_id self, const std::vector<listed_member>& members,

@@ -47,8 +47,6 @@ void usage_poll::request(const role::usage::asker& asker) {
     auto& state = answers_[link.member].state;
     if (link.number == 0)
       state = progress::not_connected;
-    else if (!link.older_release.empty())
-      state = progress::older_release;
     else
       carrier_.send(role::clients::send{link.member, {.round = round_, .wants_usage = true}});
   }
@@ -79,8 +77,7 @@ void usage_poll::close() {
 void usage_poll::store(std::uint64_t round, server_id member, const blob& document) {
   const auto found = answers_.find(member);
   if (round != round_ || found == answers_.end()) return;
-  found->second = {document.view().empty() ? progress::older_release : progress::answered,
-                   document};
+  found->second = {progress::answered, document};
   const auto is_awaited = [](const auto& entry) { return entry.second.state == progress::awaited; };
   if (std::ranges::none_of(answers_, is_awaited)) finish();
 }
@@ -92,9 +89,8 @@ void usage_poll::finish() {
       members.push_back(std::move(top));
       continue;
     }
-    const auto* const reason = answer.state == progress::not_connected   ? "not_connected"
-                               : answer.state == progress::older_release ? "older_release"
-                                                                         : "no_answer";
+    const auto* const reason =
+        answer.state == progress::not_connected ? "not_connected" : "no_answer";
     missing.push_back({{"member", member.value}, {"reason", reason}});
   }
   const poll_json all{

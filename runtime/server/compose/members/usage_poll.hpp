@@ -17,9 +17,7 @@ namespace troupe::compose {
 /// Drops the quietest rows of a member's document until it fits into a frame.
 [[nodiscard]] std::string fitting_usage(const blob& document);
 
-/// Collects the document of `troupe top` from every member. It uses the frames of `client_board`,
-/// so a member before release 0.7.0 takes the question for one about clients, and answers it
-/// without a document.
+/// Collects the document of `troupe top` from every member. It uses the frames of `client_board`.
 class usage_poll {
 public:
   /// Passes this member's document for privileged callers to its argument, perhaps later.
@@ -37,7 +35,7 @@ public:
   void close();
 
 private:
-  enum class progress : std::uint8_t { awaited, answered, not_connected, older_release };
+  enum class progress : std::uint8_t { awaited, answered, not_connected };
   struct member_answer {
     progress state = progress::awaited;
     blob document = {};

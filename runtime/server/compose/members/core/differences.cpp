@@ -9,12 +9,12 @@ namespace troupe::compose {
 namespace {
 
 /// Returns the plugins that have the version of Troupe on every member that loads them.
-std::set<std::string> bundled_plugins(const std::map<server_id, known_member>& members) {
+std::set<std::string> bundled_plugins(const known_reports& members) {
   std::set<std::string> bundled, separate;
-  for (const auto& [id, member] : members) {
-    if (!member.report) continue;
-    for (const auto& [name, version] : member.report->plugins)
-      (version == member.report->version ? bundled : separate).insert(name);
+  for (const auto& [id, report] : members) {
+    if (!report) continue;
+    for (const auto& [name, version] : report->plugins)
+      (version == report->version ? bundled : separate).insert(name);
   }
   std::erase_if(bundled, [&](const std::string& name) { return separate.contains(name); });
   return bundled;
@@ -31,6 +31,7 @@ public:
 
   void add_report(server_id member, const member_report& report,
                   const std::set<std::string>& bundled) {
+    add(difference_kind::version, "Troupe", {}, member, report.version);
     for (const auto& [name, version] : report.plugins)
       if (!bundled.contains(name)) add(difference_kind::plugin, name, {}, member, version);
     for (const auto& component : report.components) {
@@ -130,16 +131,14 @@ std::string member_difference::message() const {
   return text;
 }
 
-std::vector<member_difference> compare_members(const std::map<server_id, known_member>& members) {
+std::vector<member_difference> compare_members(const known_reports& members) {
   value_table table;
   const auto bundled = bundled_plugins(members);
-  for (const auto& [id, member] : members) {
-    if (!member.version.empty())
-      table.add(difference_kind::version, "Troupe", {}, id, member.version);
-    if (member.report) table.add_report(id, *member.report, bundled);
+  for (const auto& [id, report] : members) {
+    if (report) table.add_report(id, *report, bundled);
   }
-  for (const auto& [id, member] : members) {
-    if (member.report && !member.report->truncated) table.add_missing_mounts(id);
+  for (const auto& [id, report] : members) {
+    if (report && !report->truncated) table.add_missing_mounts(id);
   }
   return table.differences();
 }

@@ -24,11 +24,8 @@ std::string_view name_of(difference_kind kind) noexcept;
 /// What an operator does about a difference of this kind.
 std::string_view advice_for(difference_kind kind) noexcept;
 
-/// What this server knows about one member.
-struct known_member {
-  std::string version = {};  ///< Empty if unknown. A member without a report may have one.
-  std::optional<member_report> report = {};
-};
+/// The last report of each member, or nothing for a member that has sent none.
+using known_reports = std::map<server_id, std::optional<member_report>>;
 
 /// One thing that has at least two values in the ensemble.
 struct member_difference {
@@ -57,6 +54,6 @@ inline constexpr std::string_view not_mounted = "not mounted";
 /// members that report it, so a member may have a gateway that others lack. Recipes are matched by
 /// mount and type, and other components by type; the names of components never count. A difference
 /// of releases stands for that of the versions and schemas of their bundled plugins.
-std::vector<member_difference> compare_members(const std::map<server_id, known_member>& members);
+std::vector<member_difference> compare_members(const known_reports& members);
 
 }  // namespace troupe::compose
