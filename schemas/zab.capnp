@@ -27,34 +27,31 @@ struct ZabMessage {
     snapshotTaken @16 :Void;
     snapshotBegin @17 :SnapshotBegin;
     snapshotChunk @18 :Data;
-    snapshotEnd @19 :Void;
+    snapshotEnd @19 :Void;      # Refused: countedEnd has replaced it.
     sessionClaims @20 :List(SessionClaim);
     sessionAnswers @21 :List(SessionAnswer);
     sessionsMoved @22 :List(UInt64);
     treeDigest @23 :TreeDigest;
     treeDiffers @24 :UInt64;    # zxid
     committedMembers @29 :MembershipRecord;
-    # Only to a learner with Join.takesStream.
     compressedChunk @33 :Data;  # a snapshotChunk as one zstd frame that states its content size
     countedEnd @34 :UInt64;     # a snapshotEnd after so many chunks
-    # Only at feature level 7 and above.
     watchQuery @37 :WatchQuery;
     watchAnswer @38 :WatchAnswer;
   }
   # Of pong and leaderAccepted: nanoseconds for which the sender is bound to a leader by its lease.
   bound @25 :UInt64;
-  # The sender's ensemble id (docs/internals/replication.md). Release 0.1.0 leaves all three at
-  # zero.
-  hasEnsembleIds @26 :Bool;
+  # The sender's ensemble id (docs/internals/replication.md).
+  hasEnsembleIds @26 :Bool;    # Always true. Only the previous release reads it.
   ensemble @27 :UInt64;        # 0: the sender has none yet.
   ensembleStrict @28 :Bool;    # Every member has stored the id.
-  excludesOlderReleases @30 :Bool;  # Releases before 0.3.0 must not get the sender's history.
-  # From 4 on, the lowest feature level that may get the sender's history. Otherwise 0.
+  excludesOlderReleases @30 :Bool;  # requiredLevel is not 0. Only the previous release reads it.
+  # The lowest feature level that may get the sender's history, or 0.
   requiredLevel @31 :UInt8;
-  clock @32 :ClockReading;     # Of join, newLeader, ping and pong, from 0.4.0 on.
+  clock @32 :ClockReading;     # Of join, newLeader, ping and pong.
   loading @35 :Bool;           # Of pong: the sender has loaded more of a snapshot since its last one.
   declinesLead @36 :Bool;      # Of pong: the sender has recently been unable to lead.
-  proof @39 :QuorumProof;      # Of leaderAccepted, ping and pong, from 0.8.0 on.
+  proof @39 :QuorumProof;      # Of leaderAccepted, ping and pong.
 }
 
 # A learner sets only learnerTime. The leader returns the newest one in its pings.
@@ -93,14 +90,15 @@ struct Join {
   member @3 :Bool;
   wantsSnapshot @4 :Bool;
   shared @5 :Bool;
-  canReconfigure @6 :Bool;
-  hasRetryStore @7 :Bool;
-  allowsDowngrade @8 :Bool;
-  level @9 :UInt8;             # The program's feature level. 0 before 0.4.0: the flags tell it.
+  # Only the previous release reads the next three flags and takesStream.
+  canReconfigure @6 :Bool;     # Always true.
+  hasRetryStore @7 :Bool;      # Always true.
+  allowsDowngrade @8 :Bool;    # Always false.
+  level @9 :UInt8;             # The program's feature level.
   maxLevel @10 :UInt8;         # The sender's option max_level, or 0.
-  takesStream @11 :Bool;       # The sender takes compressed chunks, and 64 unacknowledged ones.
+  takesStream @11 :Bool;       # Always true: the sender takes compressed chunks, 64 at a time.
   backsFounder @12 :Bool;      # The sender has stored NewEpoch.founding, and has claimed no epoch.
-  hasRestarted @13 :Bool;      # The sender's process has not served yet. False before 0.8.0.
+  hasRestarted @13 :Bool;      # The sender's process has not served yet.
 }
 
 struct MembershipRecord {
@@ -218,13 +216,12 @@ struct WriteRequest {
   requestId @3 :UInt64;
   op @4 :WriteOp;
   since @5 :UInt64;            # zxid that its server had when the client's connection began; 0: not known
-  # A script with a key travels here. `op` is then a script with an invalid path, so that a leader
-  # without the retry store refuses the request instead of ignoring the key. With the key 0, only
-  # the fingerprint counts, and `op` is the script.
+  # A script with a key travels here. `op` is then a script whose steps do not count. With the key 0,
+  # only the fingerprint counts, and `op` is the script.
   keyed @6 :KeyedScript;
-  revert @7 :RevertOp;         # As with a key, `op` is then a script that an older leader refuses.
+  revert @7 :RevertOp;         # As with a key, `op` is then a script whose steps do not count.
   access @8 :AccessOp;         # The same.
-  requiredSession @9 :UInt64;  # Unless 0, this session must be open. Sent from feature level 7 on.
+  requiredSession @9 :UInt64;  # Unless 0, this session must be open.
 }
 
 # The fields mean what those of `access_op` in operation.hpp do, and the enumerants have its numbers.
@@ -239,7 +236,7 @@ struct AccessOp {
   lifetimeMs @7 :Int64;
   mode @8 :UInt16;
   required @9 :UInt16;
-  laterAction @10 :UInt16;   # unless 0, an action of release 0.4.0; release 0.3.0 sees `status`
+  laterAction @10 :UInt16;   # Unless 0, it replaces `action`. The actions after set_mode use it.
   document @11 :Data;
 }
 

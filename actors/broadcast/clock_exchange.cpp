@@ -20,15 +20,14 @@ void clock_exchange::receive(const zab::member& core, server_id from,
                              const zab::message& incoming) {
   staleness_.received(core, from, incoming);
   const auto& reading = incoming.clock;
-  if (reading && reading->elapsed && !time_->is_set()) time_->set(local_, *reading->elapsed);
+  if (!reading) return;
+  if (reading->elapsed && !time_->is_set()) time_->set(local_, *reading->elapsed);
   if (std::holds_alternative<zab::pong>(incoming.body) ||
       std::holds_alternative<zab::join>(incoming.body)) {
-    // A member of an older release sends no reading, and accepts the leader's clock.
-    const auto wall = reading ? reading->wall : local_.wall();
-    const auto elapsed = reading && reading->elapsed ? *reading->elapsed : time_->elapsed(local_);
-    return skews_.record(from, local_.now(), wall - elapsed - time_->offset());
+    const auto elapsed = reading->elapsed ? *reading->elapsed : time_->elapsed(local_);
+    return skews_.record(from, local_.now(), reading->wall - elapsed - time_->offset());
   }
-  if (!reading || !reading->elapsed || core.leader_id() != from) return;
+  if (!reading->elapsed || core.leader_id() != from) return;
   const auto own = time_->elapsed(local_);
   const auto ahead = *reading->elapsed - own;
   const auto correction = std::holds_alternative<zab::new_leader>(incoming.body)

@@ -12,7 +12,6 @@
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/fault_board.hpp>
-#include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/codec/txn_origin.hpp"
 #include "actors/broadcast/level_start.hpp"
@@ -25,37 +24,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
-sdk::option_spec downgrade_option() {
-  return sdk::option_spec::boolean(
-             "allow_downgrade",
-             "Prepares a downgrade to release 0.2.0: the leader stores retry results as that "
-             "release does, and each server's /status shows when the downgrade is allowed. "
-             "Meanwhile, a write to the tree with an Idempotency-Key needs a session, and "
-             "the keys must be increasing numbers. Although members must otherwise agree, it is "
-             "enough to set this option on one member. That downgrade is impossible once the "
-             "feature level has been 4 or higher.")
-      .must_agree()
-      .by_default(false);
-}
-
 sdk::option_spec max_level_option() {
   return sdk::option_spec::integer(
              "max_level",
-             "Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the "
-             "data and join. It does not lower a level that has been reached. Without this option, "
-             "the level rises as soon as all members are upgraded.")
+             "Holds the feature level during an upgrade: at its lowest value, the previous "
+             "release can still open the data and join. It does not lower a level that has been "
+             "reached. Without this option, the level rises as soon as all members are upgraded.")
       .not_required()
       .for_example("8")
-      .between(static_cast<std::int64_t>(feature_level::v0_3),
-               static_cast<std::int64_t>(program_level));
-}
-
-void warn_of_downgrade(const sdk::component_context& context) {
-  if (!context.options.boolean("allow_downgrade")) return;
-  sdk::log::warning("downgrade_requested",
-                    {{"effect", "on all members, a write to the tree with an Idempotency-Key needs "
-                                "a session, and the keys must be increasing numbers"},
-                     {"do", "finish the downgrade, or restart without allow_downgrade"}});
+      .between(static_cast<std::int64_t>(min_level), static_cast<std::int64_t>(program_level));
 }
 
 sdk::declarations declare_local(const sdk::option_values& options, server_id /*self*/) {
@@ -139,7 +116,7 @@ sdk::component_type local_type() {
           "restores the data directory from itself, as `troupe backup restore` does.")
           .by_default(1)
           .between(1, 2'000'000'000),
-      max_level_option(), downgrade_option()};
+      max_level_option()};
   type.check = [](const sdk::option_values& options) -> std::vector<sdk::option_problem> {
     if (!options.has("supersede") || parse_ensemble_id(options.text("supersede"))) return {};
     return {{"supersede", "an ensemble id has 16 hexadecimal digits, not all of them 0",
@@ -148,7 +125,6 @@ sdk::component_type local_type() {
   type.declare = declare_local;
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
-    warn_of_downgrade(context);
     return sdk::component_instance{sdk::spawn_pinned<local_actor>(context.unit, context)};
   };
   return type;
@@ -206,7 +182,6 @@ std::vector<sdk::option_spec> zab_options() {
           .by_default(std::int64_t{256} * 1024 * 1024)
           .between(1024, std::int64_t{64} * 1024 * 1024 * 1024),
       max_level_option(),
-      downgrade_option(),
   };
 }
 
@@ -270,7 +245,6 @@ sdk::component_type zab_type() {
   type.declare = declare_zab;
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {
-    warn_of_downgrade(context);
     return sdk::component_instance{
         sdk::spawn_pinned<zab_actor>(context.unit, context, settings_of(context))};
   };

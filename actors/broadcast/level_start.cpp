@@ -10,20 +10,18 @@ level_offer own_level_offer(const sdk::option_values& options) {
   level_offer own;
   if (options.has("max_level"))
     own.max_level = static_cast<feature_level>(options.integer("max_level"));
-  own.allow_downgrade = options.boolean("allow_downgrade");
   return own;
 }
 
 feature_level recover_required_level(const role::storage::recovery::end& stored,
                                      feature_level loaded, const level_offer& own) {
-  const auto flagged = stored.excludes_older_releases ? feature_level::v0_3 : feature_level::none;
-  const auto required = std::max({stored.required_level, flagged, loaded});
-  if (required > feature_level::v0_3 && own.status_of({}).level < required) {
+  const auto required = std::max(stored.required_level, loaded);
+  if (own.max_level != feature_level::none && own.max_level < required) {
     sdk::log::warning("downgrade_impossible",
                       {{"reason", "the data has reached feature level " + to_string(required) +
                                       ", which no option takes back"},
-                       {"do", "restart without max_level and allow_downgrade; for an older "
-                              "release, restore a backup from before the upgrade"}});
+                       {"do", "restart without max_level; for an older release, restore a backup "
+                              "from before the upgrade"}});
   }
   return required;
 }

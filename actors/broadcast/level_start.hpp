@@ -8,7 +8,7 @@
 
 namespace troupe::broadcast {
 
-/// Reads the options `max_level` and `allow_downgrade`.
+/// Reads the option `max_level`.
 [[nodiscard]] level_offer own_level_offer(const sdk::option_values& options);
 
 /// Returns the level that the recovered history requires, by the mark of its storage and by what

@@ -1,5 +1,6 @@
 #include "actors/broadcast/local_actor.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <limits>
@@ -12,7 +13,6 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
 
-#include "actors/broadcast/core/empty_write.hpp"
 #include "actors/broadcast/level_start.hpp"
 #include "actors/broadcast/member_requests.hpp"
 #include "runtime/base/internal/restore_epoch.hpp"
@@ -87,7 +87,6 @@ caf::behavior local_actor::make_behavior() {
 
 void local_actor::on_exit() {
   linger_end_.reset();
-  downgrade_poll_.reset();
   // Listeners point backwards along the wires; keeping them would keep a cycle of actors alive.
   listeners_.clear();
 }
@@ -240,16 +239,7 @@ void local_actor::lead() {
   // Clients such as Curator would move to the listed servers.
   if (std::exchange(has_former_members_, false)) prepare(publish_members({}));
   if (!early_.empty()) prepare({std::exchange(early_, {})});
-  poll_for_downgrade();
   report_ready();
-}
-
-void local_actor::poll_for_downgrade() {
-  if (!offer_.allow_downgrade || required_level_ != feature_level::v0_3) return;
-  downgrade_poll_ = timers_.after(downgrade_poll_interval, [this] {
-    if (phase_ == phase::serving && leading_ && !withdrawing_) prepare({{empty_write()}});
-    poll_for_downgrade();
-  });
 }
 
 // ------------------------------------------------------------------ writes
@@ -274,7 +264,6 @@ void local_actor::submit(role::broadcast::submit& message) {
 void local_actor::prepare(role::tree::prepare batch) {
   ++preparing_;
   batch.offer = offer_.status_of(server_);
-  batch.support = support_of(batch.offer);
   tree_.send(std::move(batch));
 }
 
@@ -333,7 +322,7 @@ void local_actor::refuse(std::vector<role::tree::request>& requests) {
 void local_actor::prepared(role::tree::prepared& message) {
   if (message.epoch != epochs_.current || !leading_) return;  // of a time when it still led
   if (!message.unasked) --preparing_;
-  required_level_ = required_after(required_level_, message.required_level);
+  required_level_ = std::max(required_level_, message.required_level);
   linger(message.lingers);
   order_.proposed(std::move(message.proposals));
   if (withdrawing_) return settle_space();
@@ -371,8 +360,8 @@ void local_actor::advance() {
 }
 
 void local_actor::append(std::vector<encoded_txn> txns, bool may_block) {
-  storage_.send(storage::append{std::move(txns), order_.committed(), may_block, false,
-                                required_level_ >= feature_level::v0_3, required_level_});
+  storage_.send(
+      storage::append{std::move(txns), order_.committed(), may_block, false, required_level_});
 }
 
 bool local_actor::epoch_is_full() const {

@@ -37,7 +37,6 @@ private:
   void history_complete();
   void take_epoch();
   void lead();
-  void poll_for_downgrade();
   void append(std::vector<encoded_txn> txns, bool may_block);
   [[nodiscard]] bool epoch_is_full() const;
   void next_epoch_if_drained();
@@ -85,7 +84,7 @@ private:
   monotonic_time others_wait_until_;  ///< some `submit` was not `disk_bound`
   bool held_ = false;                 ///< what is proposed waits for more of the same turn
   bool lingers_ = false;              ///< nobody waits for anything of it
-  sdk::timer linger_end_, downgrade_poll_;
+  sdk::timer linger_end_;
   feature_level required_level_ = feature_level::none;  ///< As in `role::storage::append`.
   bool withdrawing_ = false;     ///< space ran out, and the tree has not answered everything yet
   std::uint64_t preparing_ = 0;  ///< batches that the tree has not answered yet

@@ -7,11 +7,8 @@ sections:
       meaning: This member's disk hangs, so it does not count towards the quorum.
       action: Fix the disk.
     downgrade_impossible:
-      meaning: The server has `max_level` or `allow_downgrade`, but its data has already reached a higher feature level.
+      meaning: The server has `max_level`, but its data has already reached a higher feature level.
       action: Restart without the option. An older release needs a [backup from before the upgrade](../operate/upgrade.md#downgrade).
-    downgrade_requested:
-      meaning: The server has started with `allow_downgrade`.
-      action: Finish the [downgrade](../operate/upgrade.md#downgrade), or restart without the option.
     recovered_without_restore:
       meaning: >-
         `supersede`, `leave_ensemble` or `min_epoch` has only raised the epoch, because a restore cannot read the data of

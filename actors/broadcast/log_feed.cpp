@@ -12,9 +12,7 @@ namespace storage = role::storage;
 
 storage::append log_feed::make_append(std::vector<encoded_txn> txns, zxid committed,
                                       bool disk_bound) const {
-  return {
-      std::move(txns), committed, disk_bound, disk_bound, required_level_ >= feature_level::v0_3,
-      required_level_};
+  return {std::move(txns), committed, disk_bound, disk_bound, required_level_};
 }
 
 std::optional<storage::append> log_feed::append(effect::append& effect, monotonic_time now) {

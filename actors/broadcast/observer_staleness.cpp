@@ -53,10 +53,9 @@ void observer_staleness::received(const zab::member& core, server_id from,
                                   const zab::message& incoming) {
   const auto* const ping = std::get_if<zab::ping>(&incoming.body);
   if (ping == nullptr || core.leader_id() != from) return;
-  const auto last = ping->proof ? ping->last : core.log().last();
   freshness_.pinged(incoming.conversation, ports_.clock.uptime(),
                     incoming.clock ? incoming.clock->elapsed : std::nullopt,
-                    core.serves() ? std::optional{last} : std::nullopt);
+                    core.serves() ? std::optional{ping->last} : std::nullopt);
 }
 
 /// A worker writes the file, because the serving thread must not wait for the disk. A write that

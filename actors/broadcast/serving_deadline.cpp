@@ -9,11 +9,11 @@
 
 namespace troupe::broadcast {
 
-void serving_deadline::watch(bool leads, std::optional<monotonic_time> proof_until) {
+void serving_deadline::watch(bool leads, monotonic_time proof_until) {
   TROUPE_CHECK(!serves_until_, "a member stops serving before it begins again");
   // A leader has more time, because its successor begins to count only when it is elected.
   max_pause_ = leads ? sync_limit_ : sync_limit_ / 2;
-  proof_until_ = proof_until.value_or(monotonic_time{nanoseconds::max()});
+  proof_until_ = proof_until;
   serves_until_ = std::make_shared<std::atomic<monotonic_time>>();
   paused_ = has_lapsed_ = false;
   logged_lapse_at_.reset();

@@ -20,8 +20,7 @@ namespace troupe::broadcast {
 /// keeps its role.
 ///
 /// The second stops a process that was paused. The other members may have dropped it, but their
-/// older messages still wait in the sockets. The member gives up its role after such a pause. Under
-/// a leader that shares no proof, this is the only bound.
+/// older messages still wait in the sockets. The member gives up its role after such a pause.
 class serving_deadline {
 public:
   using deadline = std::shared_ptr<std::atomic<monotonic_time>>;
@@ -30,7 +29,7 @@ public:
       : sync_limit_(sync_limit), tick_interval_(tick_interval) {}
 
   /// The member begins to serve. Makes a new deadline, so that an expired one stays expired.
-  void watch(bool leads, std::optional<monotonic_time> proof_until = {});
+  void watch(bool leads, monotonic_time proof_until);
   void stop_watching() noexcept { serves_until_.reset(); }
   /// Call before every step of the core. Extends the deadline, unless the last step is too old.
   void step(monotonic_time now);

@@ -13,9 +13,7 @@ void watch_relay::ask(const zab::member& core, const role::watches::query& query
   for (const auto& learner : core.look_around().learners) {
     if (!learner.synced) continue;
     awaited_.insert(learner.server);
-    // An older program cannot decode the query, and the round then fails for lack of its answer.
-    if (learner.level >= feature_level::v0_7)
-      send_(learner.server, {0, zab::watch_query{query.round, query.subtrees, query.reclaimable}});
+    send_(learner.server, {0, zab::watch_query{query.round, query.subtrees, query.reclaimable}});
   }
   finish_if_complete();
 }

@@ -8,6 +8,7 @@
 
 #include <troupe/sdk/log.hpp>
 
+#include "actors/broadcast/core/empty_write.hpp"
 #include "runtime/base/internal/overloaded.hpp"
 
 namespace troupe::broadcast {
@@ -207,8 +208,8 @@ void zab_actor::tick() {
   if (!snapshots_.replaces_history()) store_if(log_.begin_refill(core_->log().last()));
   // A member that catches up receives more than its disk takes, and serves only when all is logged.
   if (auto error = log_.overflow(core_->log()); error && core_->serves()) fail(*std::move(error));
-  if (auto due = serving_.leads() ? levels_.take_due(*core_, deadline_.last_step()) : std::nullopt)
-    prepare(*std::move(due));
+  // An empty batch lets the level change although no client writes.
+  if (serving_.leads() && !core_->hands_over() && core_->lowest_offer() != sent_offer_) prepare({});
   tick_timer_ = tick_after(settings_.tick_interval());
 }
 
@@ -257,7 +258,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       [this](effect::locate& e) { storage_.send(storage::locate{e.token, e.at}); },
       [this](effect::read_snapshot& e) { storage_.send(snapshots_.begin_read(e)); },
       [this](effect::next_snapshot_chunk& e) {
-        storage_.send(storage::next_snapshot_chunk{e.token, e.may_compress});
+        storage_.send(storage::next_snapshot_chunk{.token = e.token, .may_compress = true});
       },
       [this](effect::release_snapshot& e) { storage_.send(snapshots_.end_read(e.token)); },
       [this](effect::install_begin& e) { store_if(log_.begin_install(e)); },
@@ -314,7 +315,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
 void zab_actor::lead(std::uint32_t epoch) {
   clocks_.tick(*core_);
   tree_.send(role::tree::lead{epoch, ports_.entropy.secret(32), true, settings_.sync_limit * 3 / 4,
-                              levels_.take_offer(*core_)});
+                              take_offer()});
   log::info("leading", {{"epoch", epoch}, {"last_zxid", to_string(core_->log().last())}});
   if (auto batch = member_requests_.publication(core_->members())) send_to_tree(*std::move(batch));
 }
@@ -454,8 +455,7 @@ void zab_actor::prepare(std::vector<write_request> requests) {
 
 void zab_actor::send_to_tree(role::tree::prepare batch) {
   joins_.batch_sent();
-  batch.offer = levels_.take_offer(*core_);
-  batch.support = support_of(batch.offer);
+  batch.offer = take_offer();
   tree_.send(std::move(batch));
 }
 
@@ -464,7 +464,7 @@ void zab_actor::prepared(role::tree::prepared& message) {
       message.unasked ? server_id{} : member_requests_.prepared(message, joins_.batch_answered());
   step([&] {
     if (core_->leads() && core_->on_disk().current == message.epoch)
-      core_->require_level(required_after(core_->required_level(), message.required_level));
+      core_->require_level(std::max(core_->required_level(), message.required_level));
     core_->proposed(message.epoch, std::move(message.proposals));
     if (heir != server_id{} && core_->leads()) core_->hand_over("a handover was requested", heir);
   });

@@ -1,6 +1,7 @@
 /// The broadcast of an ensemble.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,7 +15,6 @@
 #include "actors/broadcast/core/join_queue.hpp"
 #include "actors/broadcast/ensemble_identity.hpp"
 #include "actors/broadcast/history_recovery.hpp"
-#include "actors/broadcast/level_poll.hpp"
 #include "actors/broadcast/level_start.hpp"
 #include "actors/broadcast/local_writes.hpp"
 #include "actors/broadcast/log_feed.hpp"
@@ -92,6 +92,8 @@ private:
   void submit(role::broadcast::submit& message);
   void send_unsent(std::vector<write_request> untracked = {});
   void prepare(std::vector<write_request> requests);
+  /// Returns the offer for a message to the tree.
+  [[nodiscard]] level_status take_offer() { return sent_offer_ = core_->lowest_offer(); }
   void send_to_tree(role::tree::prepare batch);
   void prepared(role::tree::prepared& message);
 
@@ -128,7 +130,7 @@ private:
   snapshot_transfers snapshots_;
   local_writes writes_{server_, 2 * settings_.message_bytes};
   join_queue joins_;
-  level_poll levels_;
+  level_status sent_offer_;  ///< The newest offer that the tree has been sent.
   serving_state serving_{server_, settings_.max_unnoticed()};
   serving_deadline deadline_{settings_.sync_limit, settings_.tick_interval()};
   member_status status_{server_, settings_.lease > nanoseconds{0}};

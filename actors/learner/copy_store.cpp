@@ -5,10 +5,10 @@
 namespace troupe::zk_learner {
 namespace {
 
-/// Earlier releases do not know that this directory must not lead, so they must not open it.
+/// The copy has no leader of Troupe's to name its level, so it gets the lowest one.
 role::storage::append append_of(std::vector<encoded_txn> txns) {
   const auto last = txns.empty() ? zxid{} : txns.back().zxid;
-  return {std::move(txns), last, false, false, true, feature_level::v0_4};
+  return {std::move(txns), last, false, false, min_level};
 }
 
 }  // namespace

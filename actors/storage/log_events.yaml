@@ -9,13 +9,8 @@ sections:
       action: Follow `reason`, and take another.
     backup_sent:
       meaning: The server has sent the last of the `bytes` of a backup at `zxid`.
-    downgrade_allowed:
-      meaning: Older releases can open the data directory again.
-      action: Go on with the [downgrade](../operate/upgrade.md#downgrade).
     downgrade_blocked:
-      meaning: >-
-        Older releases refuse the data directory from now on: the feature level has risen, or access control or new
-        retry records exclude releases before 0.3.0.
+      meaning: The feature level has risen, so older releases refuse the data directory from now on.
     encryption_complete:
       meaning: Every segment and snapshot is encrypted with the key `key_id`.
       action: Retire older keys.

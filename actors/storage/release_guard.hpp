@@ -34,7 +34,7 @@ private:
 
   sdk::disk& disk_;
   const directory_identity identity_;
-  const bool has_history_;
+  bool has_history_;    ///< Also true after the first `catch_up`. `storing_` guards it.
   std::mutex storing_;  ///< Only workers take it.
   std::atomic<feature_level> stored_;
   std::atomic<feature_level> wanted_;

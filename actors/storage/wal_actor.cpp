@@ -115,7 +115,6 @@ void wal_actor::on_open(std::shared_ptr<recovery> source) {
 messages::recovery::end wal_actor::recovery_end() const {
   const auto& epochs = parts_->epochs.stored();
   auto history = parts_->ranges.description(0);
-  const auto required = parts_->appender.releases()->required_level();
   return {.epochs = {epochs.accepted, epochs.current, epochs.member, epochs.shared,
                      epochs.offered},
           .last = history.last.zxid,
@@ -124,8 +123,7 @@ messages::recovery::end wal_actor::recovery_end() const {
           .log_after = history.log_after,
           .epoch_ends = std::move(history.epoch_ends),
           .blank = !epochs.member,
-          .excludes_older_releases = required >= feature_level::v0_3,
-          .required_level = required};
+          .required_level = parts_->appender.releases()->required_level()};
 }
 
 bool wal_actor::admit(const char* message, bool ready) {
@@ -195,13 +193,11 @@ void wal_actor::report(std::uint64_t token) {
   status_fields fields;
   if (parts_) {
     const auto& log = parts_->directory.log;
-    const bool excluded = parts_->appender.releases()->required_level() != feature_level::none;
     fields = {{"last_zxid", to_text(log.appended())},
               {"durable_zxid", to_text(log.durable())},
               {"committed_zxid", to_text(log.committed())},
               {"log_after_zxid", to_text(log.history().log_after())},
-              {"waiting_transactions", std::to_string(log.waiting())},
-              {"downgrade", excluded ? "blocked" : "allowed"}};
+              {"waiting_transactions", std::to_string(log.waiting())}};
   }
   monitor_.report_usage(fields);
   const auto add = [&](const char* key, auto n) { fields.emplace_back(key, std::to_string(n)); };

@@ -24,11 +24,6 @@ namespace {
 using builder = wire::ZabMessage::Builder;
 using reader = wire::ZabMessage::Reader;
 
-/// Up to level 3, the released flags say everything.
-std::uint8_t level_number(feature_level level) {
-  return level > feature_level::v0_3 ? static_cast<std::uint8_t>(level) : std::uint8_t{0};
-}
-
 void put_body(builder into, const zab::join& m) {
   auto join = into.initJoin();
   join.setAcceptedEpoch(m.accepted_epoch);
@@ -37,12 +32,12 @@ void put_body(builder into, const zab::join& m) {
   join.setMember(m.member);
   join.setWantsSnapshot(m.wants_snapshot);
   join.setShared(m.shared);
-  join.setCanReconfigure(m.offer.program >= feature_level::v0_2);
-  join.setHasRetryStore(m.offer.program >= feature_level::v0_3);
-  join.setAllowsDowngrade(m.offer.allow_downgrade);
-  join.setLevel(level_number(m.offer.program));
+  join.setLevel(static_cast<std::uint8_t>(m.offer.program));
   join.setMaxLevel(static_cast<std::uint8_t>(m.offer.max_level));
-  join.setTakesStream(m.takes_stream);
+  // Only the previous release reads these three flags.
+  join.setCanReconfigure(true);
+  join.setHasRetryStore(true);
+  join.setTakesStream(true);
   join.setBacksFounder(m.backs_founder);
   join.setHasRestarted(m.has_restarted);
 }
@@ -101,9 +96,7 @@ void put_body(builder into, const zab::snapshot_chunk& m) {
   if (m.compressed) return into.setCompressedChunk(bytes_of(m.bytes.view()));
   into.setSnapshotChunk(bytes_of(m.bytes.view()));
 }
-void put_body(builder into, const zab::snapshot_end& m) {
-  m.chunks ? into.setCountedEnd(*m.chunks) : into.setSnapshotEnd();
-}
+void put_body(builder into, const zab::snapshot_end& m) { into.setCountedEnd(m.chunks); }
 void put_body(builder into, const zab::entries& m) {
   auto all = into.initEntries(static_cast<unsigned>(m.txns.size()));
   for (unsigned i = 0; i < m.txns.size(); ++i) {
@@ -210,23 +203,13 @@ zab::sessions_moved get_moved(capnp::List<std::uint64_t>::Reader from) {
   return said;
 }
 
-std::optional<zab::ensemble_tag> get_ensemble(reader from) {
-  if (!from.getHasEnsembleIds()) return std::nullopt;
+zab::ensemble_tag get_ensemble(reader from) {
   return zab::ensemble_tag{from.getEnsemble(), from.getEnsemble() != 0 && from.getEnsembleStrict()};
 }
 
 level_offer get_offer(wire::Join::Reader join) {
-  const auto flagged = join.getHasRetryStore()    ? feature_level::v0_3
-                       : join.getCanReconfigure() ? feature_level::v0_2
-                                                  : feature_level::v0_1;
-  return {std::max(flagged, static_cast<feature_level>(join.getLevel())),
-          static_cast<feature_level>(join.getMaxLevel()), join.getAllowsDowngrade()};
-}
-
-feature_level get_required_level(reader from) {
-  const auto level = static_cast<feature_level>(from.getRequiredLevel());
-  if (level > feature_level::v0_3) return level;
-  return from.getExcludesOlderReleases() ? feature_level::v0_3 : feature_level::none;
+  return {static_cast<feature_level>(join.getLevel()),
+          static_cast<feature_level>(join.getMaxLevel())};
 }
 
 std::optional<zab::clock_reading> get_clock(reader from) {
@@ -259,8 +242,7 @@ zab::body get_body(reader from) {
     const auto join = from.getJoin();
     return zab::join{join.getAcceptedEpoch(), join.getCurrentEpoch(),  {join.getLast()},
                      join.getMember(),        join.getWantsSnapshot(), join.getShared(),
-                     get_offer(join),         join.getTakesStream(),   join.getBacksFounder(),
-                     join.getHasRestarted()};
+                     get_offer(join),         join.getBacksFounder(),  join.getHasRestarted()};
   }
   case wire::ZabMessage::COMMITTED_MEMBERS:
     return zab::committed_members{
@@ -307,7 +289,7 @@ zab::body get_body(reader from) {
   case wire::ZabMessage::SNAPSHOT_CHUNK:
     return zab::snapshot_chunk{blob{view_of(from.getSnapshotChunk())}};
   case wire::ZabMessage::SNAPSHOT_END:
-    return zab::snapshot_end{};
+    throw not_understood{"the end of a snapshot states no number of chunks"};
   case wire::ZabMessage::COMPRESSED_CHUNK:
     return zab::snapshot_chunk{decompress_chunk(view_of(from.getCompressedChunk()))};
   case wire::ZabMessage::COUNTED_END:
@@ -355,13 +337,12 @@ unsigned words_for(const zab::message& said) {
 builder init_envelope(capnp::MessageBuilder& message, const zab::message& said) {
   auto into = message.initRoot<wire::ZabMessage>();
   into.setConversation(said.conversation);
-  into.setExcludesOlderReleases(said.required_level >= feature_level::v0_3);
-  into.setRequiredLevel(level_number(said.required_level));
-  if (said.ensemble) {
-    into.setHasEnsembleIds(true);
-    into.setEnsemble(said.ensemble->id);
-    into.setEnsembleStrict(said.ensemble->strict);
-  }
+  into.setRequiredLevel(static_cast<std::uint8_t>(said.required_level));
+  into.setEnsemble(said.ensemble.id);
+  into.setEnsembleStrict(said.ensemble.strict);
+  // Only the previous release reads these two flags.
+  into.setExcludesOlderReleases(said.required_level != feature_level::none);
+  into.setHasEnsembleIds(true);
   if (said.clock) {
     auto clock = into.initClock();
     clock.setHasElapsed(said.clock->elapsed.has_value());
@@ -450,7 +431,7 @@ result<zab::message> decode(const blob& bytes) {
         {reinterpret_cast<const capnp::word*>(words), view.size() / sizeof(capnp::word)}, limits};
     const auto root = message.getRoot<wire::ZabMessage>();
     return zab::message{root.getConversation(), get_body(root), get_ensemble(root),
-                        get_required_level(root), get_clock(root)};
+                        static_cast<feature_level>(root.getRequiredLevel()), get_clock(root)};
   } catch (const kj::Exception& e) {
     return refusal(e.getDescription().cStr());
   } catch (const not_understood& e) {

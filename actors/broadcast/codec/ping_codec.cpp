@@ -1,7 +1,6 @@
 // The messages that carry a lease or a proof of a quorum.
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 
 #include "actors/broadcast/codec/capnp_values.hpp"
 #include "actors/broadcast/core/zab/lease.hpp"
@@ -9,13 +8,12 @@
 namespace troupe::broadcast::codec {
 namespace {
 
-void put_learner_time(wire::ZabMessage::Builder into, std::optional<monotonic_time> time) {
-  if (time) into.initProof().setLearnerTime(time->since_start.count());
+void put_learner_time(wire::ZabMessage::Builder into, monotonic_time time) {
+  into.initProof().setLearnerTime(time.since_start.count());
 }
 
 /// The limits keep a peer's values from overflowing a sum.
-std::optional<monotonic_time> get_learner_time(wire::ZabMessage::Reader from) {
-  if (!from.hasProof()) return std::nullopt;
+monotonic_time get_learner_time(wire::ZabMessage::Reader from) {
   constexpr std::int64_t max_ns = std::int64_t{1} << 62;
   return monotonic_time{nanoseconds{std::clamp(from.getProof().getLearnerTime(), -max_ns, max_ns)}};
 }
@@ -59,11 +57,11 @@ zab::pong get_pong(wire::ZabMessage::Reader from) {
 }
 
 zab::ping get_ping(wire::ZabMessage::Reader from) {
+  if (!from.hasProof()) return {from.getPing()};
   const auto pong_sent_at = get_learner_time(from);
-  if (!pong_sent_at) return {from.getPing()};
   constexpr auto max_proof = std::chrono::hours{2};  // `sync_limit` is at most an hour.
   const auto remaining = at_most(max_proof, from.getProof().getRemaining());
-  return {from.getPing(), zab::proof_share{*pong_sent_at, remaining}, {from.getProof().getLast()}};
+  return {from.getPing(), zab::proof_share{pong_sent_at, remaining}, {from.getProof().getLast()}};
 }
 
 }  // namespace troupe::broadcast::codec

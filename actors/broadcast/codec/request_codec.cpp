@@ -120,10 +120,8 @@ void put_steps(capnp::List<wire::WriteOp>::Builder into, const std::vector<scrip
 void put(wire::WriteOp::Builder into, const script_op& op) {
   put_steps(into.initScript(static_cast<unsigned>(op.steps.size())), op.steps);
 }
-/// A leader of an older release sees only this script, and refuses it.
-void put(wire::WriteOp::Builder into, const revert_op&) {
-  put(into.initScript(1)[0], check_op{"undo needs release 0.3.0"});
-}
+/// The operation has a field of its own in the request, and `op` is an empty script.
+void put(wire::WriteOp::Builder into, const revert_op&) { into.initScript(0); }
 void put_revert(wire::RevertOp::Builder into, const revert_op& op) {
   into.setPath(bytes_of(op.path));
   into.setSince(op.since.value);
@@ -144,11 +142,8 @@ void put_revert(wire::RevertOp::Builder into, const revert_op& op) {
     encoded.setParentLastSequence(step.parent_last_sequence);
   }
 }
-void put(wire::WriteOp::Builder into, const access_op&) {
-  put(into.initScript(1)[0], check_op{std::string{access_op::unsupported}});
-}
+void put(wire::WriteOp::Builder into, const access_op&) { into.initScript(0); }
 void put_access(wire::AccessOp::Builder into, const access_op& op) {
-  // A leader of release 0.3.0 would drop the link at an unknown action.
   if (op.what > access_op::action::set_mode) {
     into.setLaterAction(static_cast<std::uint16_t>(op.what));
     into.setDocument(bytes_of(op.document));
@@ -358,7 +353,8 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
     keyed.setKey(script->key);
     keyed.setFingerprint(script->fingerprint);
     put_steps(keyed.initSteps(static_cast<unsigned>(script->steps.size())), script->steps);
-    return put(op.initScript(1)[0], check_op{"this Idempotency-Key needs release 0.3.0"});
+    op.initScript(0);
+    return;
   }
   if (const auto* revert = std::get_if<revert_op>(&from.op)) put_revert(into.initRevert(), *revert);
   if (const auto* access = std::get_if<access_op>(&from.op)) put_access(into.initAccess(), *access);

@@ -14,18 +14,17 @@ namespace troupe::broadcast {
 
 /// A copy *was current* at a time if its disk has every transaction that was committed by then.
 ///
-/// A ping names the last transaction that the leader has proposed. An older leader's ping names
-/// none, but follows that transaction on the link. Once it is durable, the copy was current when
-/// the ping was sent. The ping's arrival says nothing, because it may have waited in a queue. All
-/// times are those of the learner's clock.
+/// A ping names the last transaction that the leader has proposed. Once that is durable, the copy
+/// was current when the ping was sent. The ping's arrival says nothing, because it may have waited
+/// in a queue. All times are those of the learner's clock.
 class copy_freshness {
 public:
   /// Takes a time from before the start of the process.
   void recall(monotonic_time current_at) noexcept { current_at_ = current_at; }
   /// The learner has asked a leader for its history.
   void joined(std::uint64_t conversation, monotonic_time now);
-  /// `leader_time` is the ensemble's elapsed time in the ping; old releases send none. `last` is
-  /// that transaction, or nothing while the learner does not serve.
+  /// `leader_time` is the ensemble's elapsed time in the ping, if the leader has that yet. `last`
+  /// is that transaction, or nothing while the learner does not serve.
   void pinged(std::uint64_t conversation, monotonic_time now, std::optional<wall_time> leader_time,
               std::optional<zxid> last);
   /// Call it regularly, and before `current_at`.

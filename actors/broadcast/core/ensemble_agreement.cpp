@@ -20,23 +20,23 @@ void ensemble_agreement::stored(const tag& next) {
   own_ = next;
 }
 
-bool ensemble_agreement::received(server_id from, const std::optional<tag>& theirs) {
+bool ensemble_agreement::received(server_id from, const tag& theirs) {
   others_[from] = theirs;
-  if (!theirs || theirs->id == own_.id) return true;
+  if (theirs.id == own_.id) return true;
   evidence::link found;
   found.own.ensemble = own_.id;
-  found.other.ensemble = theirs->id;
+  found.other.ensemble = theirs.id;
   found.is_open = true;
   return judge_history(found).allows();
 }
 
-std::optional<zab::ensemble_tag> ensemble_agreement::tag_of(server_id server) const {
+zab::ensemble_tag ensemble_agreement::tag_of(server_id server) const {
   const auto found = others_.find(server);
-  return found == others_.end() ? std::nullopt : found->second;
+  return found == others_.end() ? tag{} : found->second;
 }
 
 zab::ensemble_tag ensemble_agreement::as_learner(server_id leader) const {
-  const auto theirs = tag_of(leader).value_or(tag{});
+  const auto theirs = tag_of(leader);
   if (own_.id == 0) return theirs;
   return {own_.id, own_.strict || (theirs.strict && theirs.id == own_.id)};
 }
@@ -45,8 +45,7 @@ bool ensemble_agreement::all_report(std::span<const server_id> servers,
                                     std::span<const server_id> synced, std::uint64_t id) const {
   return std::all_of(servers.begin(), servers.end(), [&](server_id server) {
     if (server == self_) return true;
-    const auto theirs = tag_of(server);
-    return theirs && theirs->id == id &&
+    return tag_of(server).id == id &&
            std::find(synced.begin(), synced.end(), server) != synced.end();
   });
 }
@@ -56,7 +55,7 @@ ensemble_agreement::as_leader(std::span<const server_id> synced,
                               const std::function<std::uint64_t()>& new_id) const {
   auto next = own_;
   for (const auto learner : synced) {
-    if (next.id == 0) next = tag_of(learner).value_or(tag{});
+    if (next.id == 0) next = tag_of(learner);
   }
   if (next.id == 0 && all_report(voters_, synced, 0)) next.id = new_id();
   if (next.id != 0 && all_report(voters_, synced, next.id) &&

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -38,7 +37,7 @@ public:
   void stored(const tag& next);
 
   /// Records the tag of a message. Returns false if the sender belongs to another ensemble.
-  [[nodiscard]] bool received(server_id from, const std::optional<tag>& theirs);
+  [[nodiscard]] bool received(server_id from, const tag& theirs);
 
   /// The tag to store once `leader` has accepted this server's history.
   [[nodiscard]] tag as_learner(server_id leader) const;
@@ -47,7 +46,8 @@ public:
                               const std::function<std::uint64_t()>& new_id) const;
 
 private:
-  [[nodiscard]] std::optional<tag> tag_of(server_id server) const;
+  /// Returns a tag without an id for a server that has sent nothing.
+  [[nodiscard]] tag tag_of(server_id server) const;
   /// Whether each of `servers` is this server, or is synchronised and reports `id`.
   [[nodiscard]] bool all_report(std::span<const server_id> servers,
                                 std::span<const server_id> synced, std::uint64_t id) const;
@@ -55,8 +55,7 @@ private:
   server_id self_;
   std::vector<server_id> voters_, observers_;
   tag own_;
-  /// From each server's newest message. Empty for a server of release 0.1.0.
-  std::map<server_id, std::optional<tag>> others_;
+  std::map<server_id, tag> others_;  ///< From each server's newest message.
 };
 
 }  // namespace troupe::broadcast

@@ -174,11 +174,6 @@ member_decision change_members(const member_request& request, const leader_view&
                      server_name(*pinned) + " is the leader of election.fixed and must stay a "
                                             "voter; change the option `leader` first");
   }
-  for (const auto& learner : view.ensemble.learners) {
-    if (learner.level >= feature_level::v0_2) continue;
-    return rejection(error_code::reconfig_disabled,
-                     server_name(learner.server) + " runs release 0.1.0; upgrade it first");
-  }
   if (auto problem = find_missing_quorum(*next, view))
     return rejection(error_code::new_config_no_quorum, *std::move(problem));
   return {{member_ruling::action::reconfigure, error_code::ok, next->lines()}};

@@ -20,7 +20,7 @@ constexpr const char* shared_title = "troupe-shared";
 constexpr const char* offered_title = "troupe-offered";
 
 /// Older releases print this text when they refuse the directory, so it says what to do. It is part
-/// of the format.
+/// of the format, and `level_of_identity` recognises the directories of every release by it.
 std::string identity_version(feature_level required) {
   if (required < feature_level::v0_3) return "1";
   if (required == feature_level::v0_3) {
@@ -30,7 +30,7 @@ std::string identity_version(feature_level required) {
   }
   return to_string(required) + " (NOT DAMAGED: this is valid data of feature level " +
          to_string(required) + ". Ignore the choices below, and do not empty or restore the " +
-         "directory. Run Troupe " + first_release_of(required) + " or later)";
+         "directory. Run Troupe 0." + to_string(required) + ".0 or later)";
 }
 
 /// Returns the level whose version the file `identity` has, or `none` for any other version.

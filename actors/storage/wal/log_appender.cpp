@@ -28,11 +28,7 @@ log_appender::log_appender(wal_context& context, data_directory& directory,
       pace_(context.settings.reactor_sync) {}
 
 void log_appender::append(messages::append& message) {
-  auto level = message.required_level;
-  // A broadcast that was written for release 0.3.0 sets only the flag.
-  if (level == feature_level::none && message.excludes_older_releases)
-    level = std::max(releases_->required_level(), feature_level::v0_3);
-  require(level);
+  require(message.required_level);
   if (const auto error = log_.append(std::move(message.txns), message.committed))
     return context_.fail(error->message);
   disk_bound_ = message.disk_bound;

@@ -98,7 +98,8 @@ directory_plan plan_restored_directory(const restore_source& source,
   plan.last = {state.applied(), options.machine.entropy->number()};
   plan.tree_digest = state.digest();
   plan.accepted_epoch = plan.current_epoch = state.applied().epoch();
-  plan.required_level = std::max(state.level().required(), source.identity.required_level);
+  plan.required_level =
+      std::max({min_level, state.level().required(), source.identity.required_level});
   plan.compress = options.compress;
   const history_origin origin{
       .kind = options.from_directory.empty() ? origin_kind::restored : origin_kind::recovered,
@@ -137,7 +138,6 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
                         server.value_or(source->identity.server)};
   auto plan = plan_restored_directory(*source, options);
   plan.server = report.server;
-  report.required_level = plan.required_level;
   plan.keys = *keys;
   tree::codec::snapshot_stream content{source->tree.state()};
   const chunk_source next_chunk = [&]() -> result<blob> { return content.next_chunk(); };

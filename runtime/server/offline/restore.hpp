@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 
-#include <troupe/base/feature_level.hpp>
 #include <troupe/base/restore_info.hpp>
 
 #include "runtime/server/offline/backup_file.hpp"
@@ -36,7 +35,6 @@ struct restore_report {
   restore_info record;
   server_id server;
   std::string kept = {};  ///< The path of the replaced history, if there was one.
-  feature_level required_level = feature_level::none;  ///< Releases below it cannot join.
 };
 
 /// Makes `directory` that of a server that has run alone, and so may found an ensemble. It checks

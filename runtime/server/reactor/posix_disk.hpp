@@ -25,7 +25,7 @@ public:
   sdk::io_status remove(const std::string& path) override;
   sdk::io_status sync_directory(const std::string& path) override;
   /// An flock(2) on the root directory, which holds even if files are deleted, and one on the file
-  /// `lock`, which release 0.1.0 and network file systems rely on. That file holds the owner's
+  /// `lock`, which network file systems rely on. That file holds the owner's
   /// process id for people to read. The kernel drops both locks with the process, so a stale file
   /// never blocks a start.
   sdk::io_result<std::unique_ptr<sdk::directory_lock>> lock() override;

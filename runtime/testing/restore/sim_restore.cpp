@@ -46,7 +46,7 @@ void write_restored_directory(sim_disk& disk, tree::state& restored, const resto
   plan.last = {restored.applied(), entropy->number()};
   plan.tree_digest = restored.digest();
   plan.accepted_epoch = plan.current_epoch = record.epoch;
-  plan.required_level = restored.level().required();
+  plan.required_level = std::max(min_level, restored.level().required());
   plan.extra_files.emplace_back(
       origin_file, encode_origin({origin_kind::restored, record.time, record.source_zxid}));
   const auto directory = [&disk](const std::string&) {

@@ -121,7 +121,6 @@ private:
       if (random_.chance(1, 16)) raise_level();
       messages::append batch{{}, model_.id(model_.committed)};
       batch.required_level = model_.sent_level;
-      batch.excludes_older_releases = model_.sent_level >= feature_level::v0_3;
       for (auto left = 1 + random_.below(4); left > 0; --left) {
         const auto last = model_.log.back().point;
         const encoded_txn txn{
@@ -134,10 +133,9 @@ private:
     }
   }
 
-  /// No format needs a level below 3.
   void raise_level() {
     const auto next = static_cast<feature_level>(static_cast<int>(model_.sent_level) + 1);
-    model_.sent_level = std::clamp(next, feature_level::v0_3, program_level);
+    model_.sent_level = std::clamp(next, min_level, program_level);
   }
 
   void await_acknowledgement() {

@@ -100,8 +100,6 @@ void storage_model::check(const role::storage::recovery::end& found) const {
          "required_level is " + std::to_string(static_cast<int>(found.required_level)) +
              " instead of " + std::to_string(static_cast<int>(wanted)) +
              "; store the level of an append before its transactions");
-  expect(found.excludes_older_releases == (wanted >= feature_level::v0_3),
-         "excludes_older_releases does not tell whether required_level is at least 3");
 }
 
 }  // namespace troupe::testing

@@ -237,9 +237,8 @@ private:
     replay_.push_back({recovery::uncommitted{txns_after({})}});
     const auto all = describe(0);
     const auto level = static_cast<feature_level>(level_);
-    replay_.push_back(
-        {recovery::end{epochs_, all.last.zxid, starts_, all.last.hash, all.log_after,
-                       all.epoch_ends, !epochs_.member, level >= feature_level::v0_3, level}});
+    replay_.push_back({recovery::end{epochs_, all.last.zxid, starts_, all.last.hash, all.log_after,
+                                     all.epoch_ends, !epochs_.member, level}});
     report_ready();
   }
 

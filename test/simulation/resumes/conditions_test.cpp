@@ -73,12 +73,6 @@ TEST_CASE("simulation: a request waits for its resume only if a condition fails"
   }
 }
 
-TEST_CASE("simulation: a request waits for its resume below feature level 7", "[simulation]") {
-  distant_member member{false, {.broadcast = ", max_level: 6"}};
-  for (const auto kind : all_actions)
-    CHECK(member.round_trips(member.next(kind)) == 2);
-}
-
 TEST_CASE("simulation: a request with a refused resume has no effect", "[simulation]") {
   distant_member member{GENERATE(false, true), {.is_restored = true}};
   const auto is_refused = [&](const api_request& request) {

@@ -64,7 +64,7 @@ bool only_check(role::session::resume& message, const role::session::lane& /*gat
   return true;
 }
 
-/// Sends writes without their `required_session`, which is what a 0.6.0 leader would see.
+/// Sends writes without their `required_session`.
 class lax_broadcast final : public proxy<lax_broadcast, role::broadcast::actor> {
 public:
   using proxy::proxy;

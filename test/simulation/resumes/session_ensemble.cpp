@@ -19,8 +19,7 @@ testing::sim_ensemble_options deployment_with(const ensemble_options& wanted) {
   native: { type: gateway.rpc, listen: "0.0.0.0:2190" }
   http: { type: gateway.http, listen: "0.0.0.0:2180", api: true }
   tasks: { type: recipe.scheduler, mount: /tasks }
-  broadcast: { type: broadcast.zab)" +
-                       wanted.broadcast + " }\n";
+)";
   return options;
 }
 

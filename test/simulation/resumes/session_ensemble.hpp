@@ -23,8 +23,6 @@ inline constexpr std::uint32_t observer = 4;
 enum class action : std::uint8_t { write, keyed_write, call, read };
 
 struct ensemble_options {
-  /// Further options of `broadcast.zab`, each behind a comma.
-  std::string broadcast = {};
   bool is_restored = false;  ///< The ensemble begins with a restore, which loses `lost_zxid`.
   std::function<void(sdk::catalog&)> plant = {};
 };

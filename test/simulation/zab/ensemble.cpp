@@ -224,13 +224,10 @@ void ensemble::deliver_next(const std::pair<server_id, server_id>& ends, link& w
   else
     conversations_[{ends.second, ends.first}] = next.conversation;
   falsify(to, next);
-  falsify_proof(ends.first, to, next);
-  if (auto* const opening = std::get_if<core::join>(&next.body)) {
-    // Release 0.4.0 neither sends nor reads these flags.
-    if (ends.first.value == options_.older || to.id.value == options_.older)
-      opening->takes_stream = opening->backs_founder = false;
-    if (opening->backs_founder && to.epochs.founds()) ++counts_.resumed_foundings;
-  }
+  falsify_proof(to, next);
+  const auto* const opening = std::get_if<core::join>(&next.body);
+  if (opening != nullptr && opening->backs_founder && to.epochs.founds())
+    ++counts_.resumed_foundings;
   to.process->received(ends.first, std::move(next));
   act(to);
 }
@@ -370,8 +367,7 @@ void ensemble::heal() {
     return std::all_of(servers_.begin(), servers_.end(), [this](const server& one) {
       if (options_.reconfigures && !members_.members.contains(one.id)) return true;
       const auto& log = one.process->log();
-      if (options_.proofs && one.process->proof_until().value_or(one.clock) < one.clock)
-        return false;
+      if (options_.proofs && one.process->proof_until() < one.clock) return false;
       return one.process->serves() && log.last() == at(voters_.voters()[0]).process->log().last() &&
              (!options_.fills_disks || log.durable() == log.last()) &&
              std::equal(one.tree.begin(), one.tree.end(), committed_.begin(), committed_.end(),

@@ -86,8 +86,7 @@ struct ensemble_options {
   quorum_kind quorums = quorum_kind::majority;
   std::uint32_t chosen = 0;  ///< if not zero, nobody else is ever elected
   bool reconfigures = false;
-  std::uint32_t older = 0;  ///< This server joins and is joined as in release 0.4.0.
-  bool syncs = false;       ///< Clients sync at all servers, and leaders are deposed unawares.
+  bool syncs = false;  ///< Clients sync at all servers, and leaders are deposed unawares.
   /// Each answer to a sync needs a quorum's confirmation, also if the answer is not stale.
   bool checks_confirmations = true;
   /// Delays grow, urgent messages overtake others, clocks drift, and all proofs are checked.
@@ -279,7 +278,7 @@ private:
   void check_proof(server& machine, const core::any_effect& effect);
   [[nodiscard]] core::overview view_of_sessions(const server& leader) const;
   void exchange_heartbeats(server& machine);
-  void falsify_proof(server_id from, const server& to, core::message& message) const;
+  void falsify_proof(const server& to, core::message& message) const;
   [[nodiscard]] drifting_clock clock_of(const server& machine) const {
     return {machine.clock, machine.speed, now_};
   }

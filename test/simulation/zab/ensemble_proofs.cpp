@@ -78,11 +78,7 @@ void ensemble::check_proof(server& machine, const core::any_effect& effect) {
     machine.leader = *settled;
   } else if (const auto* const serving = std::get_if<core::effect::serving>(&effect)) {
     if (!serving->serves) proofs_.stopped_serving(machine.id);
-    const bool is_mixed =
-        machine.id.value == options_.older || machine.leader.leader.value == options_.older;
-    if (serving->serves && !serving->leads && serving->proof_until.has_value() == is_mixed)
-      violated("a learner must need a proof exactly if both it and its leader can share one");
-    until = serving->proof_until;
+    if (serving->serves) until = serving->proof_until;
   } else if (const auto* const proven = std::get_if<core::effect::proven>(&effect)) {
     until = proven->until;
   }
@@ -109,24 +105,20 @@ core::overview ensemble::view_of_sessions(const server& leader) const {
 
 void ensemble::exchange_heartbeats(server& machine) {
   if (!machine.process || !machine.process->serves()) return;
-  const bool has_proof = machine.clock <= machine.process->proof_until().value_or(machine.clock);
+  const bool has_proof = machine.clock <= machine.process->proof_until();
   if (!has_proof) ++counts_.lapses;
   if (machine.leads != 0)
     return report(proofs_.check_heartbeats(view_of_sessions(machine), clock_of(machine)));
-  if (!has_proof || !machine.process->proof_until() || !random_.chance(1, 4)) return;
+  if (!has_proof || !random_.chance(1, 4)) return;
   machine.process->tell_touched({proofs_.heard(machine.id, now_)});
   act(machine);
 }
 
-void ensemble::falsify_proof(server_id from, const server& to, core::message& message) const {
-  const bool is_mixed = from.value == options_.older || to.id.value == options_.older;
+void ensemble::falsify_proof(const server& to, core::message& message) const {
   const auto planted = options_.planted;
   if (auto* const opening = std::get_if<core::join>(&message.body)) {
-    if (is_mixed || planted == bug::restart_unannounced) opening->has_restarted = false;
-  } else if (auto* const accepted = std::get_if<core::leader_accepted>(&message.body)) {
-    if (is_mixed) accepted->sent_at.reset();
+    if (planted == bug::restart_unannounced) opening->has_restarted = false;
   } else if (auto* const answer = std::get_if<core::pong>(&message.body)) {
-    if (is_mixed) answer->sent_at.reset();
     if (planted == bug::proof_from_pong_arrival && to.leads != 0) answer->number = to.last_ping;
   } else if (auto* const ping = std::get_if<core::ping>(&message.body); ping && ping->proof) {
     if (planted == bug::share_from_ping_arrival) ping->proof->pong_sent_at = to.clock;

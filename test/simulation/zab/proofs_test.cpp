@@ -39,7 +39,6 @@ TEST_CASE("zab: every proof of a quorum ends within the sessions' extra time") {
     auto options = shapes.at(seed % shapes.size());
     options.leases = seed % 3 == 0;
     options.wipes_disks = seed % 2 == 0 && options.quorums != quorum_kind::dominant;
-    options.older = seed % 5 == 0 ? 1 + seed / 5 % 3 : 0;
     return run_with_proofs(seed, options, counts);
   });
   std::cout << "leaders " << counts.established << ", proofs " << counts.proofs

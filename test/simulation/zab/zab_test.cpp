@@ -39,7 +39,6 @@ TEST_CASE("zab: three voters agree, whatever happens to them") {
   ensemble_counts counts;
   for_each_seed(150, [&](std::uint64_t seed) {
     ensemble_options options{3, 0, bug::none, seed % 2 == 0};
-    options.older = seed % 5;
     return one_course(seed, options, counts);
   });
   report(counts);
@@ -86,7 +85,6 @@ TEST_CASE("zab: a single server founds five voters, also if the founding is inte
     options.voters = 5;
     options.chosen = seed % 2 == 0 ? 0 : 1 + seed / 2 % 5;
     options.wipes_disks = options.chosen == 0;
-    options.older = seed % 11;
     return one_course(seed, options, counts, 50 + seed * 37 % 1000);
   });
   report(counts);

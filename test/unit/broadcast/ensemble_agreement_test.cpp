@@ -1,6 +1,5 @@
 #include <catch2/catch.hpp>
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,9 +19,7 @@ using tag = zab::ensemble_tag;
 struct agreement_of_leader {
   ensemble_agreement state{{1}, {{1}, {2}, {3}}, {{4}}};
 
-  void hear(std::uint32_t from, const std::optional<tag>& theirs) {
-    REQUIRE(state.received({from}, theirs));
-  }
+  void hear(std::uint32_t from, const tag& theirs) { REQUIRE(state.received({from}, theirs)); }
   [[nodiscard]] tag with(const std::vector<server_id>& synced) const {
     return state.as_leader(synced, [] { return std::uint64_t{77}; });
   }
@@ -30,12 +27,10 @@ struct agreement_of_leader {
 
 }  // namespace
 
-TEST_CASE("ensemble id: a leader creates one only when every voter follows it and can store it") {
+TEST_CASE("ensemble id: a leader creates one only when every voter follows it") {
   agreement_of_leader leader;
   leader.hear(2, tag{});
   CHECK(leader.with({{2}}) == tag{});
-  leader.hear(3, std::nullopt);
-  CHECK(leader.with({{2}, {3}}) == tag{});
   leader.hear(3, tag{});
   CHECK(leader.with({{2}}) == tag{});
   CHECK(leader.with({{2}, {3}}) == tag{77, false});
@@ -54,7 +49,7 @@ TEST_CASE("ensemble id: members become strict when the observers have it too") {
   leader.state.stored({5, false});
   leader.hear(2, tag{5, false});
   leader.hear(3, tag{5, false});
-  leader.hear(4, std::nullopt);
+  leader.hear(4, tag{});
   CHECK_FALSE(leader.with({{2}, {3}, {4}}).strict);
   leader.hear(4, tag{5, false});
   CHECK(leader.with({{2}, {3}, {4}}) == tag{5, true});
@@ -62,13 +57,12 @@ TEST_CASE("ensemble id: members become strict when the observers have it too") {
   CHECK(leader.state.as_learner({4}) == tag{5, false});
 }
 
-TEST_CASE("ensemble id: messages carry it, and those of release 0.1.0 carry none") {
-  const auto carried = [](const std::optional<tag>& sent) {
+TEST_CASE("ensemble id: messages carry it") {
+  const auto carried = [](const tag& sent) {
     return codec::decode(codec::encode({1, zab::ping{2}, sent})).value().ensemble;
   };
   CHECK(carried(tag{5, true}) == tag{5, true});
   CHECK(carried(tag{}) == tag{});
-  CHECK_FALSE(carried(std::nullopt).has_value());
 }
 
 TEST_CASE("ensemble id: the file gives back any id, and refuses a shortened text") {

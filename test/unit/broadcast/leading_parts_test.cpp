@@ -34,9 +34,9 @@ TEST_CASE("learner_table: conversations, quorums and removals", "[leading]") {
     CHECK(it.sent<leave>(2).size() == 1);
   }
   SECTION("an excluded release is refused with advice") {
-    it.required_level = feature_level::v0_3;
+    it.required_level = feature_level::v0_9;
     join older;
-    older.offer.program = feature_level::v0_2;
+    older.offer.program = feature_level::v0_8;
     CHECK(it.learners.admit({3}, 1, older) == nullptr);
     CHECK_THAT(it.sent<leave>(3).at(0).reason, Catch::Contains("Upgrade this member"));
   }

@@ -72,12 +72,12 @@ TEST_CASE("log feed: a refill waits for the core's truncation", "[zab_parts]") {
   CHECK(feed.begin_refill({}));
 }
 
-TEST_CASE("log feed: appends carry the exclusion and the hint about the thread", "[zab_parts]") {
+TEST_CASE("log feed: appends carry the level and the hint about the thread", "[zab_parts]") {
   log_feed feed{1024};
-  CHECK(feed.require_level(feature_level::v0_4));
-  CHECK_FALSE(feed.require_level(feature_level::v0_4));
-  CHECK(feed.marker().excludes_older_releases);
-  CHECK(feed_txn(feed, 2).value().required_level == feature_level::v0_4);
+  CHECK(feed.require_level(min_level));
+  CHECK_FALSE(feed.require_level(min_level));
+  CHECK(feed.marker().required_level == min_level);
+  CHECK(feed_txn(feed, 2).value().required_level == min_level);
   feed.keep_thread_free_until(monotonic_time{2s});
   CHECK_FALSE(feed_txn(feed, 3, monotonic_time{1s}).value().disk_bound);
   CHECK(feed_txn(feed, 4, monotonic_time{2s}).value().disk_bound);

@@ -95,7 +95,7 @@ std::vector<message> every_message() {
           {16, zab::snapshot_taken{}},
           {17, zab::snapshot_begin{zxid::of(1, 2), 8, 9}},
           {18, zab::snapshot_chunk{blob{"a piece"}}},
-          {19, zab::snapshot_end{}},
+          {19, zab::snapshot_end{3}},
           {20, zab::tree_digest{zxid::of(1, 2), 5}},
           {21, zab::tree_differs{zxid::of(1, 3)}},
           {20, zab::session_claims{{{1, {0x1122}, milliseconds{4000}}, {2, {3}, {}}}}},
@@ -140,7 +140,7 @@ TEST_CASE("messages of the ensemble: every kind comes back as it was") {
   }
 }
 
-TEST_CASE("messages of the ensemble: the times of a proof are optional") {
+TEST_CASE("messages of the ensemble: a proof keeps its times") {
   const auto sent_again = [](auto body) {
     return std::get<decltype(body)>(codec::decode(codec::encode({1, body})).value().body);
   };
@@ -153,8 +153,6 @@ TEST_CASE("messages of the ensemble: the times of a proof are optional") {
   CHECK(ping.proof.value().remaining == nanoseconds{8});
   CHECK(ping.last == zxid::of(2, 3));
 
-  CHECK_FALSE(sent_again(zab::pong{}).sent_at);
-  CHECK_FALSE(sent_again(zab::leader_accepted{}).sent_at);
   CHECK_FALSE(sent_again(zab::ping{}).proof);
 }
 
@@ -189,7 +187,7 @@ TEST_CASE("messages of the ensemble: chunks have the bytes of the whole message"
     message sent{0x1122334455667788, entries_of_sizes(sizes)};
     CHECK(bool{joined(codec::encode_in_chunks(sent)) == codec::encode(sent)});
     sent.ensemble = zab::ensemble_tag{5, true};
-    sent.required_level = feature_level::v0_3;
+    sent.required_level = min_level;
     sent.clock = zab::clock_reading{wall_time{1}, wall_time{2}};
     CHECK(bool{joined(codec::encode_in_chunks(sent)) == codec::encode(sent)});
   }

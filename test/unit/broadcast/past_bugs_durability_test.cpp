@@ -116,7 +116,8 @@ TEST_CASE("zab: ZOOKEEPER-4685 what a learner acknowledges before its claim wait
   CHECK(it.hears(three, durable{zxid::of(2, 1)}).empty());
   CHECK(it.persists(zxid::of(2, 1)).empty());
   CHECK(it.core.log().committed() == zxid{});
-  CHECK(it.hears(three, leader_accepted{2}) == "commit to 3, commit to 2, commit to 3, deliver");
+  CHECK(it.hears(three, leader_accepted{2}) ==
+        "ping to 3, commit to 3, commit to 2, commit to 3, deliver");
 }
 
 TEST_CASE("zab: ZOOKEEPER-4925 what a follower was sent in pieces, it sends on without holes") {

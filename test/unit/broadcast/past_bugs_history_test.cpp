@@ -120,7 +120,8 @@ TEST_CASE("zab: ZOOKEEPER-790 a new leader's log is committed when a quorum has 
   CHECK(it.core.log().committed() == zxid::of(1, 1));
   CHECK(it.delivered.empty());
   // The tree gets it before it is told to lead.
-  CHECK(it.hears(two, leader_accepted{2}) == "deliver, lead, serve, commit to 2, ping to 2");
+  CHECK(it.hears(two, leader_accepted{2}) ==
+        "deliver, lead, serve, ping to 2, commit to 2, ping to 2");
   CHECK(it.delivered == std::vector{zxid::of(1, 2)});
 }
 

@@ -119,7 +119,7 @@ TEST_CASE("zab: ZOOKEEPER-2959 who is no voter counts nowhere") {
   it.writes({10, 10, true, true});
   CHECK(it.hears(fourth, leader_accepted{10}).empty());
   CHECK(it.hears(two, leader_accepted{10}) ==
-        "lead, serve, commit to 2, commit to 4, ping to 2, ping to 4");
+        "lead, serve, ping to 2, commit to 2, ping to 4, commit to 4, ping to 2, ping to 4");
   it.core.proposed(10, {txn(10, 1), late_refusal(zxid::of(10, 1))});
   it.does();
   it.persists(zxid::of(10, 1));

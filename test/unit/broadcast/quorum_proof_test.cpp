@@ -15,6 +15,7 @@ TEST_CASE_METHOD(leading_fixture, "quorum proof: it counts from the sending of a
   constexpr monotonic_time learner_time{500s};
   auto& voter = add(2);
   auto& observer = add(4);
+  add(3);
   now = monotonic_time{10s};
   const auto pinged_at = now;
   pings.ping_all();
@@ -25,7 +26,7 @@ TEST_CASE_METHOD(leading_fixture, "quorum proof: it counts from the sending of a
   CHECK(pings.proof().until() == pinged_at + 3600ms);
 
   pings.ping_all();
-  CHECK_FALSE(sent<ping>(2).back().proof);  // Its pong had no time, as in an older release.
+  CHECK_FALSE(sent<ping>(3).back().proof);  // It has sent no time stamp yet.
   const auto share = sent<ping>(4).back().proof.value_or(proof_share{});
   CHECK(share.pong_sent_at == learner_time);
   CHECK(share.remaining == 2600ms);

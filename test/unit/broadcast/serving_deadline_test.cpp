@@ -13,7 +13,7 @@ TEST_CASE("serving deadline: a long pause freezes the deadline for good", "[zab_
   const monotonic_time start{100s};
   pauses.step(start);
   CHECK_FALSE(pauses.serves_until());
-  pauses.watch(leads);
+  pauses.watch(leads, start + 1h);
   const auto deadline = pauses.serves_until();
   CHECK(deadline->load() == start + max_pause + 50ms);
 
@@ -27,7 +27,7 @@ TEST_CASE("serving deadline: a long pause freezes the deadline for good", "[zab_
 
   pauses.stop_watching();
   CHECK_FALSE(pauses.paused());
-  pauses.watch(leads);
+  pauses.watch(leads, start + 1h);
   CHECK_FALSE(pauses.paused());
   CHECK(pauses.serves_until()->load() > frozen);
   CHECK(deadline->load() == frozen);

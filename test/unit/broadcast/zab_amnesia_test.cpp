@@ -27,7 +27,7 @@ TEST_CASE("zab: who lost its directory becomes a member when the others have ans
   CHECK(it.hears(two, pong{1}).empty());    // that was asked before it joined
   CHECK(it.hears(two, pong{2}) == "locate");
   CHECK(it.locates({}, std::nullopt) == "begins to 3");
-  CHECK(it.hears(three, leader_accepted{2}) == "commit to 3");
+  CHECK(it.hears(three, leader_accepted{2}) == "ping to 3, commit to 3");
   // Now it counts, with its promises as with its disk.
   it.core.link_down(two);
   it.core.proposed(2, {txn(2, 1)});

@@ -19,7 +19,7 @@ void admit_three(script& it) {
   it.hears(three, join{1, 1, {}, true, false, true});
   it.hears(three, epoch_promised{2, false, 1, {}, {}, {}});
   it.locates({}, std::nullopt);
-  REQUIRE(it.hears(three, leader_accepted{2}) == "commit to 3");
+  REQUIRE(it.hears(three, leader_accepted{2}) == "ping to 3, commit to 3");
 }
 
 /// Server 2 follows server 1 in epoch 2.

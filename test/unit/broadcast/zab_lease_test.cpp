@@ -116,7 +116,7 @@ TEST_CASE("zab: a leader is not established by those who are bound to another on
   CHECK(establish(it, 700ms).empty());
   // Neither by one that is free, if that is no quorum: this server itself is.
   CHECK(it.at(free + 600ms) == "ping to 2");
-  CHECK(it.at(free + 700ms) == "lead, serve, commit to 2, ping to 2");
+  CHECK(it.at(free + 700ms) == "lead, serve, ping to 2, commit to 2, ping to 2");
 }
 
 TEST_CASE("zab: after its start a server may be bound, so it does not count for itself") {
@@ -124,7 +124,7 @@ TEST_CASE("zab: after its start a server may be bound, so it does not count for 
   CHECK(establish(it).empty());
   it.core.link_up(three);
   CHECK(it.at(start + 999ms) == "ping to 2");
-  CHECK(it.at(free) == "lead, serve, commit to 2, ping to 2");
+  CHECK(it.at(free) == "lead, serve, ping to 2, commit to 2, ping to 2");
 }
 
 TEST_CASE("zab: two others that are free establish a leader that is bound itself") {
@@ -134,8 +134,8 @@ TEST_CASE("zab: two others that are free establish a leader that is bound itself
   it.hears(three, join{1, 1, {}, true, false, true});
   it.hears(three, epoch_promised{2, false, 1, {}, {}, {}});
   it.locates({}, std::nullopt);
-  CHECK(it.hears(three, leader_accepted{2}) == "lead, serve, commit to 2, commit to 3, "
-                                               "ping to 2, ping to 3");
+  CHECK(it.hears(three, leader_accepted{2}) ==
+        "lead, serve, ping to 2, commit to 2, ping to 3, commit to 3, ping to 2, ping to 3");
 }
 
 TEST_CASE("zab: who answered a ping tells the next leader for how long it is bound") {

@@ -63,7 +63,7 @@ TEST_CASE(
   CHECK(it.hears(two, epoch_promised{2, false, 1, {}, {}, {}}) == "write 2/2");
   CHECK(it.writes({2, 2, true, true}) == "locate");
   CHECK(it.locates({}, std::nullopt) == "begins to 2");
-  CHECK(it.hears(two, leader_accepted{2}) == "lead, serve, commit to 2, ping to 2");
+  CHECK(it.hears(two, leader_accepted{2}) == "lead, serve, ping to 2, commit to 2, ping to 2");
   it.core.proposed(2, {txn(2, 1)});
   CHECK(it.does() == "append, entries to 2");
   // Neither its own disk nor a follower's is a quorum.

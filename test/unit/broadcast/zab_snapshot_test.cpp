@@ -128,7 +128,7 @@ TEST_CASE("zab: a snapshot is taken piece by piece, and then what follows it") {
   CHECK(it.hears(one, snapshot_chunk{blob{"a"}}) == "install chunk");
   it.core.install_progress(false);
   CHECK(it.does() == "taken to 1");
-  CHECK(it.hears(one, snapshot_end{}) == "install end");
+  CHECK(it.hears(one, snapshot_end{1}) == "install end");
   // Its own history counts until the new one is complete.
   CHECK(it.core.log().last() == zxid{});
   it.core.installed(zxid::of(1, 9));
@@ -185,11 +185,11 @@ TEST_CASE("zab: who lacks more than the log has gets a snapshot") {
   CHECK(it.reads(no_snapshot{true}).empty());  // asked again later
   it.core.tick();
   CHECK(it.does() == "read snapshot");
-  CHECK(it.reads(snapshot_begin{zxid::of(2, 1), 1, 2}) == "snapshot to 3");
-  CHECK(it.hears(three, snapshot_taken{}) == "next chunk");
-  CHECK(it.reads(snapshot_chunk{blob{"a"}}) == "chunk to 3");
-  CHECK(it.hears(three, snapshot_taken{}) == "next chunk");
+  CHECK(it.reads(snapshot_begin{zxid::of(2, 1), 1, 2}) == "snapshot to 3, next chunk");
+  CHECK(it.reads(snapshot_chunk{blob{"a"}}) == "chunk to 3, next chunk");
   CHECK(it.reads(snapshot_end{}) == "end to 3");
+  CHECK(it.hears(three, snapshot_taken{}).empty());
+  CHECK(it.hears(three, snapshot_taken{}).empty());
   CHECK(it.hears(three, durable{zxid::of(2, 1)}) == "release, locate");
 }
 
@@ -283,8 +283,8 @@ TEST_CASE("zab: a learner that says twice that it took a piece is dropped") {
   it.does();
   it.hears(three, join{2, 1, zxid::of(2, 1), true, true, true});
   it.hears(three, epoch_promised{2, true, 1, zxid::of(2, 1), {}, {zxid::of(2, 1)}});
-  CHECK(it.reads(snapshot_begin{zxid::of(2, 1), 1, 2}) == "snapshot to 3");
-  CHECK(it.hears(three, snapshot_taken{}) == "next chunk");
+  CHECK(it.reads(snapshot_begin{zxid::of(2, 1), 1, 2}) == "snapshot to 3, next chunk");
+  CHECK(it.hears(three, snapshot_taken{}).empty());
   CHECK(it.hears(three, snapshot_taken{}) == "leave to 3, release");
 }
 
@@ -334,13 +334,13 @@ TEST_CASE("zab: a leader waits while the only other voter takes a snapshot, howe
   // Its tree is wrong; its history counts, but not before it is accepted again.
   it.hears(two, join{2, 2, zxid::of(2, 1), true, true, true});
   it.hears(two, epoch_promised{2, true, 2, zxid::of(2, 1), {}, {zxid::of(2, 1)}});
-  CHECK(it.reads(snapshot_begin{zxid::of(2, 1), 1, 2}) == "snapshot to 2");
+  CHECK(it.reads(snapshot_begin{zxid::of(2, 1), 1, 2}) == "snapshot to 2, next chunk");
   auto now = monotonic_time{1s};
   for (int piece = 0; piece < 5; ++piece) {
     now = now + 3s;
     it.core.at(now);
-    CHECK(it.hears(two, snapshot_taken{}) == "next chunk");
-    it.reads(snapshot_chunk{blob{"a"}});
+    CHECK(it.hears(two, snapshot_taken{}).empty());
+    CHECK(it.reads(snapshot_chunk{blob{"a"}}) == "chunk to 2, next chunk");
     it.core.tick();
     it.does();
     CHECK(it.core.leads());

@@ -33,7 +33,6 @@ struct streaming_founder : script {
   }
   static join empty_join(bool backs_founder = false) {
     join request;
-    request.takes_stream = true;
     request.backs_founder = backs_founder;
     return request;
   }
@@ -63,7 +62,6 @@ TEST_CASE("zab: a leader sends chunks ahead, up to a count and a size") {
       table<std::size_t, std::size_t>({{1, max_unacked_chunks}, {chunk_window::max_bytes / 4, 4}}));
   streaming_founder it;
   it.begin_snapshot();
-  CHECK(it.wanted<effect::next_snapshot_chunk>()->may_compress);
   CHECK(it.hears(two, snapshot_taken{}).empty());
   const snapshot_chunk chunk{blob{std::string(bytes, 'x')}};
   for (std::size_t sent = 1; sent < expected; ++sent)

@@ -133,12 +133,12 @@ TEST_CASE("storage.wal outlives a process without file descriptors, as it does a
   SECTION("when a transaction needs a level that the directory is not marked with") {
     disk.fail_opens(EMFILE);
     auto raising = one(2, 1);
-    raising.required_level = feature_level::v0_4;
+    raising.required_level = min_level;
     CHECK(home.after(std::move(raising)) == lines{"no space in sim/log"});
     disk.fail_opens(0);
     home.timers.fire_all();
     CHECK(home.run() == lines{"space"});
-    CHECK(read_identity(disk)->value().required_level == feature_level::v0_4);
+    CHECK(read_identity(disk)->value().required_level == min_level);
   }
   SECTION("when it needs a segment") {
     disk.fail_opens(EMFILE);

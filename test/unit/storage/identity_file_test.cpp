@@ -1,6 +1,8 @@
 // What an operator reads about a corrupt file `identity`.
 #include <catch2/catch.hpp>
 
+#include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 
@@ -9,6 +11,8 @@
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/server_files.hpp"
 #include "actors/storage/files/small_file.hpp"
+#include "runtime/server/offline/restore.hpp"
+#include "runtime/server/reactor/posix_disk.hpp"
 
 namespace troupe::storage {
 
@@ -38,6 +42,18 @@ TEST_CASE("identity file: the frozen sample of level 4 is read and written", "[s
   CHECK(found->value().required_level == feature_level::v0_4);
   REQUIRE_FALSE(write_identity(disk, found->value()));
   CHECK(disk.content(identity_file) == sample);
+}
+
+TEST_CASE("identity file: a restored old backup has the lowest level", "[storage][level]") {
+  offline::restore_options options;
+  options.directory = (std::filesystem::temp_directory_path() / "troupe-level-XXXXXX").string();
+  REQUIRE(::mkdtemp(options.directory.data()) != nullptr);
+  options.file = "test/frozen/backup/with-source.backup";
+  options.now = wall_time{1'800'000'000'000};
+  REQUIRE(offline::restore(options).ok());
+  reactor::posix_disk disk{options.directory};
+  CHECK(read_identity(disk)->value().required_level == min_level);
+  std::filesystem::remove_all(options.directory);
 }
 
 }  // namespace troupe::storage

@@ -150,7 +150,7 @@ TEST_CASE("the actors' thread never writes, and reports how long a hung disk has
   testing::sim_disk disk{1};
   house home{disk, wal_type(), no_snapshots()};
   auto message = bound(get_to_know_the_disk(home) + 1);
-  message.required_level = GENERATE(feature_level::none, feature_level::v0_4);
+  message.required_level = GENERATE(feature_level::none, min_level);
   const auto written = message.txns.front().zxid;
   const auto writes = disk.writes();
   home.workers.hangs = true;

@@ -22,7 +22,7 @@ public:
     return true;
   }
   [[nodiscard]] bool add(const snapshot_end& end) noexcept {
-    return end.chunks.value_or(received_) == received_ && !std::exchange(has_end_, true);
+    return end.chunks == received_ && !std::exchange(has_end_, true);
   }
 
   /// Storage has answered the last request.

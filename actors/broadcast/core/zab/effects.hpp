@@ -71,10 +71,9 @@ struct read_snapshot {
   std::uint64_t token = 0;
   zxid at_least;
 };
-/// Answered likewise, by a chunk or the end.
+/// Answered likewise, by a chunk, which may be compressed, or by the end.
 struct next_snapshot_chunk {
   std::uint64_t token = 0;
-  bool may_compress = false;
 };
 struct release_snapshot {
   std::uint64_t token = 0;
@@ -140,7 +139,7 @@ struct settled {
 struct serving {
   bool serves = false;
   bool leads = false;
-  std::optional<monotonic_time> proof_until = {};  ///< As `member::proof_until`.
+  monotonic_time proof_until = {};  ///< As `member::proof_until`.
 };
 /// To the gateways, while this server serves: its proof of a quorum now lasts longer.
 struct proven {

@@ -28,17 +28,19 @@ outcome follower::link_down(server_id peer) {
 outcome follower::received(server_id from, message& message) {
   if (from != leader_ || message.conversation != conversation_) return outcome::goes_on;
   heard_ = shared_.now;
+  // This program marks its directory with at least `min_level`, whatever the leader's level is.
+  const auto required = std::max(message.required_level, min_level);
   // Only a server that has its leader's history may conclude that its own requires less.
   // A leader of a higher level than this program's sends nothing but its refusal.
-  if (message.required_level <= shared_.fixed.offer.program &&
-      (message.required_level > shared_.required_level || (serving() && is_in_order(message))))
-    shared_.required_level = message.required_level;
+  if (required <= shared_.fixed.offer.program &&
+      (required > shared_.required_level || (serving() && is_in_order(message))))
+    shared_.required_level = required;
   return std::visit([this](auto& one) { return take(one); }, message.body);
 }
 
 bool follower::is_in_order(const message& message) const {
   const auto* const asked = std::get_if<ping>(&message.body);
-  return asked == nullptr || !asked->proof || asked->last <= shared_.log.last();
+  return asked == nullptr || asked->last <= shared_.log.last();
 }
 
 outcome follower::tick() {
@@ -86,7 +88,7 @@ void follower::join() {
   const auto& known = shared_.epochs;
   say(zab::join{known.accepted, known.current, shared_.log.durable(),
                 known.member && shared_.doubts != doubt::history, shared_.doubts != doubt::none,
-                known.shared, shared_.fixed.offer, true, known.backs_founder(), has_restarted_});
+                known.shared, shared_.fixed.offer, known.backs_founder(), has_restarted_});
 }
 
 outcome follower::take(const new_epoch& message) {
@@ -382,12 +384,11 @@ outcome follower::take(const ping& message) {
 }
 
 void follower::take_share(const proof_share& share) {
-  if (!proof_until_) proof_until_.emplace();
   if (share.pong_sent_at > shared_.now) return;
   answered_pong_at_ = std::max(answered_pong_at_, share.pong_sent_at);
   if (share.remaining <= nanoseconds{0}) return;
   const auto end = share.pong_sent_at + std::min(share.remaining, shared_.fixed.proof_length());
-  if (end <= *proof_until_) return;
+  if (end <= proof_until_) return;
   proof_until_ = end;
   if (serving()) shared_.out.emplace_back(effect::proven{end});
 }

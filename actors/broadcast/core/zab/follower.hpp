@@ -27,8 +27,7 @@ public:
   [[nodiscard]] server_id leader() const noexcept { return leader_; }
   [[nodiscard]] std::uint32_t epoch() const noexcept { return epoch_; }
   [[nodiscard]] bool serving() const noexcept { return phase_ == phase::broadcast; }
-  /// Nothing under a leader that shares no proof.
-  [[nodiscard]] std::optional<monotonic_time> proof_until() const noexcept { return proof_until_; }
+  [[nodiscard]] monotonic_time proof_until() const noexcept { return proof_until_; }
   /// Says how far it has come.
   void describe(overview& to) const;
 
@@ -113,7 +112,7 @@ private:
   /// For pongs and heartbeats, which may overtake forwarded writes, but never each other: a pong
   /// tells the leader that it has all earlier heartbeats.
   void say_urgently(body&& what) const {
-    shared_.send(leader_, conversation_, std::move(what), serving() && proof_until_.has_value());
+    shared_.send(leader_, conversation_, std::move(what), serving());
   }
 
   common shared_;
@@ -139,7 +138,7 @@ private:
   bool load_advanced_ = false;  ///< Since the last `pong`.
   zxid said_durable_;
   monotonic_time began_, heard_;
-  std::optional<monotonic_time> proof_until_;
+  monotonic_time proof_until_;
   monotonic_time answered_pong_at_;  ///< The newest time that the leader has returned.
 };
 

@@ -483,10 +483,10 @@ bool member::serves() const noexcept {
   return leads() || (one && one->serving());
 }
 
-std::optional<monotonic_time> member::proof_until() const noexcept {
+monotonic_time member::proof_until() const noexcept {
   if (const auto* const role = std::get_if<leader>(&role_)) return role->proof_until();
   if (const auto* const role = std::get_if<follower>(&role_)) return role->proof_until();
-  return std::nullopt;
+  return {};
 }
 
 std::optional<server_id> member::leader_id() const noexcept {

@@ -112,8 +112,7 @@ public:
   [[nodiscard]] const roster& members() const noexcept { return roster_; }
   [[nodiscard]] bool serves() const noexcept;
   /// While this server serves: until when it may take clients' requests (see `quorum_proof`).
-  /// Nothing under a leader of a release before 0.8.0.
-  [[nodiscard]] std::optional<monotonic_time> proof_until() const noexcept;
+  [[nodiscard]] monotonic_time proof_until() const noexcept;
   [[nodiscard]] nanoseconds proof_length() const noexcept { return fixed_.proof_length(); }
   [[nodiscard]] std::optional<server_id> leader_id() const noexcept;
   /// Writes wait for others, and are to leave at this time at the latest.

@@ -31,7 +31,6 @@ struct join {
   bool wants_snapshot = false;
   bool shared = false;  ///< see `epochs`
   level_offer offer = {};
-  bool takes_stream = false;   ///< It takes compressed chunks, and `max_unacked_chunks` of them.
   bool backs_founder = false;  ///< See `epochs`.
   bool has_restarted = false;  ///< Its process has not served yet, and knows no earlier heartbeat.
   /// Nobody but the sender may have its history. It is not replaced by another one.
@@ -56,7 +55,7 @@ struct leader_accepted {
   /// So long the sender must not help this leader to be established (lease.hpp). One that is
   /// established already need not wait.
   nanoseconds bound{0};
-  std::optional<monotonic_time> sent_at = {};  ///< As in `pong`.
+  monotonic_time sent_at = {};  ///< As in `pong`.
 };
 
 /// Everything up to `last` is durable here.
@@ -98,8 +97,8 @@ struct pong {
   nanoseconds bound{0};
   bool loading = false;        ///< The sender has loaded more of a snapshot since its last answer.
   bool declines_lead = false;  ///< The sender has recently been unable to lead. The actor sets it.
-  /// By the sender's clock. The leader only returns it. Releases before 0.8.0 send none.
-  std::optional<monotonic_time> sent_at = {};
+  /// By the sender's clock. The leader only returns it.
+  monotonic_time sent_at = {};
 };
 
 // ---------------------------------------------------------------- leader to learner
@@ -117,7 +116,7 @@ struct cut {
 };
 
 /// SNAP: the history of the receiver becomes everything up to `at`, in this form; chunks and the
-/// end follow. Without `join::takes_stream`, each waits for a `snapshot_taken`. Then come the
+/// end follow. At most `max_unacked_chunks` lack their `snapshot_taken`. Then come the
 /// transactions after it.
 struct snapshot_begin {
   zxid at;
@@ -129,9 +128,8 @@ struct snapshot_chunk {
   bool compressed = false;  ///< Only on the leader: decoding a message decompresses the chunk.
 };
 struct snapshot_end {
-  /// How many were sent, if the learner takes a stream. An undecodable chunk is skipped, so the
-  /// learner must count.
-  std::optional<std::uint64_t> chunks = {};
+  /// How many were sent. An undecodable chunk is skipped, so the learner must count.
+  std::uint64_t chunks = 0;
 };
 inline constexpr std::size_t max_unacked_chunks = 64;
 
@@ -167,7 +165,7 @@ struct proof_share {
 /// the question was asked.
 struct ping {
   std::uint64_t number = 0;
-  /// Releases before 0.8.0 send none, and get none. Only a ping that has it can overtake others.
+  /// Nothing before the learner's first time stamp. Only a ping that has it can overtake others.
   std::optional<proof_share> proof = {};
   zxid last = {};  ///< With `proof`: the end of the leader's history.
 };
@@ -236,7 +234,7 @@ struct clock_reading {
 struct message {
   std::uint64_t conversation = 0;
   zab::body body;
-  std::optional<ensemble_tag> ensemble = {};  ///< The sender's. Release 0.1.0 sends none.
+  ensemble_tag ensemble = {};                          ///< The sender's. The actor sets it.
   feature_level required_level = feature_level::none;  ///< The sender's value in `common`.
   std::optional<clock_reading> clock = {};             ///< The actor sets and reads it.
 };

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include <troupe/base/feature_level.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 
@@ -39,7 +38,6 @@ struct learner_overview {
   nanoseconds silence{0};
   nanoseconds synced_for{0};  ///< since it said first whom its clients are
   bool responsive = false;    ///< It answers pings, and has logged what was committed a ping ago.
-  feature_level level = feature_level::none;  ///< Of its program.
   bool may_lead = false;  ///< It has answered a ping, and does not decline to lead.
   nanoseconds ping_age{0};  ///< Since the sending of the newest ping that it has answered.
 };

@@ -92,8 +92,8 @@ struct common {
   const doubt& doubts;
   grant& granted;  ///< by this server to a leader
   const roster& members;
-  /// The lowest level of a program that may get the history; `none`, or at least 3. A learner takes
-  /// the value from its leader before it receives anything that needs it.
+  /// The lowest level of a program that may get the history. A learner takes the value from its
+  /// leader before it receives anything that needs it.
   feature_level& required_level;
   founding_evidence& founding;
 

@@ -81,7 +81,6 @@ struct end {
   std::vector<history_point> epoch_ends;  ///< as in `described`
   /// Not `epochs.member`: this server must not vote (ZOOKEEPER-261, 2325, 3056).
   bool blank = true;
-  bool excludes_older_releases = false;  ///< The value of the newest `append`.
   feature_level required_level = feature_level::none;  ///< The value of the newest `append`.
 };
 }  // namespace recovery
@@ -219,8 +218,6 @@ struct append {
   /// And not before everything that waits on this thread now was done: what the sender has to say
   /// to others leaves first.
   bool alone = false;
-  /// Whether `required_level` is at least 3, for components that were written for release 0.3.0.
-  bool excludes_older_releases = false;
   /// Programs of a lower level must not open this history. Storage records a change first.
   feature_level required_level = feature_level::none;
 };

@@ -12,7 +12,7 @@
 namespace troupe::role::watches {
 
 /// Asks which of these subtrees contain a znode with a one-time watch. The leader's broadcast sends
-/// it to all members that serve clients. Needs feature level 7.
+/// it to all members that serve clients.
 struct query {
   std::uint64_t round = 0;  ///< No two queries of one ensemble have the same number.
   std::vector<std::string> subtrees;

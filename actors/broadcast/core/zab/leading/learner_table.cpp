@@ -27,19 +27,10 @@ learner* learner_table::admit(server_id server, std::uint64_t conversation, cons
 
 std::string learner_table::objection_to(server_id server, const join& request) const {
   if (!shared_.members.admits(server)) return "the server is not a member; add it, or stop it";
-  const auto level = request.offer.program;
-  if (const auto required = shared_.required_level;
-      required > feature_level::v0_3 && level < required) {
-    return "this ensemble has feature level " + to_string(required) + ", and this member has " +
-           to_string(level) + ". Upgrade this member to release " + first_release_of(required) +
-           " or later";
-  }
-  if (shared_.members.is_dynamic() && level < feature_level::v0_2)
-    return "release 0.1.0 cannot join an ensemble that has been reconfigured; upgrade this member";
-  if (level < shared_.required_level) {
-    return "this ensemble has retry records that releases before 0.3.0 cannot read. Upgrade this "
-           "member; or restart an upgraded member with allow_downgrade: true on broadcast.zab, "
-           "and wait for the event downgrade_allowed";
+  if (const auto level = request.offer.program; level < shared_.required_level) {
+    return "this ensemble has feature level " + to_string(shared_.required_level) +
+           ", and this member has " + to_string(level) +
+           ". Upgrade this member to the leader's release";
   }
   return {};
 }
@@ -134,7 +125,6 @@ learner_overview learner_table::describe(const learner& subject, bool responsive
           shared_.now - subject.heard_at,
           shared_.now - subject.first_touch_at.value_or(shared_.now),
           responsive,
-          subject.joined.offer.program,
           subject.pings.may_lead,
           shared_.now - subject.pings.asked_at};
 }

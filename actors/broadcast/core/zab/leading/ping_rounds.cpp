@@ -1,6 +1,7 @@
 #include "actors/broadcast/core/zab/leading/ping_rounds.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <troupe/base/check.hpp>
@@ -53,10 +54,6 @@ void ping_rounds::send_ping(const learner& to) {
   learners_.send(to, ping{last_, share, shared_.log.last()}, share && to.accepted());
 }
 
-void ping_rounds::share_proof(const learner& to) {
-  if (to.pings.pong_sent_at) send_ping(to);
-}
-
 void ping_rounds::extend_proof() {
   if (proof_.extend()) shared_.out.emplace_back(effect::proven{proof_.until()});
 }
@@ -68,7 +65,7 @@ void ping_rounds::joined(learner& from) {
 }
 
 void ping_rounds::accepted(learner& from, const leader_accepted& message) {
-  from.pings.pong_sent_at = std::max(from.pings.pong_sent_at, message.sent_at);
+  from.pings.pong_sent_at = std::max(from.pings.pong_sent_at, std::optional{message.sent_at});
   extend_proof();
 }
 
@@ -103,7 +100,7 @@ bool ping_rounds::answered(learner& from, const pong& answer) {
   auto& pings = from.pings;
   pings.may_lead = !answer.declines_lead;
   pings.answered = std::max(pings.answered, answer.number);
-  pings.pong_sent_at = std::max(pings.pong_sent_at, answer.sent_at);
+  pings.pong_sent_at = std::max(pings.pong_sent_at, std::optional{answer.sent_at});
   // A lease and a proof count from before the ping left, however late the answer comes.
   const auto sent_at = times_.find(answer.number);
   if (!sent_at) return true;

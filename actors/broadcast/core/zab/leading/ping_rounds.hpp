@@ -53,8 +53,8 @@ public:
   void accepted(learner& from, const leader_accepted& message);
   /// Call before the leader serves.
   void established();
-  /// Repeats the newest ping for a learner that is about to serve, so that it begins with a proof.
-  void share_proof(const learner& to);
+  /// Sends the newest ping to one learner, with a share of the proof.
+  void send_ping(const learner& to);
   /// Returns false if the learner was dropped.
   [[nodiscard]] bool answered(learner& from, const pong& answer);
   void confirm_if_answered(std::uint64_t round);
@@ -67,7 +67,6 @@ private:
     monotonic_time at;
   };
 
-  void send_ping(const learner& to);
   void extend_proof();
 
   const common& shared_;

@@ -35,12 +35,8 @@ void quorum_proof::joined(const learner& from) {
 }
 
 std::optional<proof_share> quorum_proof::share_with(const learner& to) {
+  if (!to.pings.pong_sent_at) return std::nullopt;
   const bool may_serve = term_.established() && to.accepted();
-  if (!to.pings.pong_sent_at) {
-    // An older release serves for as long as it hears from its leader.
-    if (may_serve && to.first_touch_at) host(to.id).heard_at = to.heard_at;
-    return std::nullopt;
-  }
   proof_share share{*to.pings.pong_sent_at};
   // A learner that lags this far would get its share too late. Without shares, its messages no
   // longer delay the expiry of sessions.

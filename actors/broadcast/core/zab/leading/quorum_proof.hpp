@@ -29,8 +29,7 @@ public:
 
   void established() noexcept { established_at_ = shared_.now; }
   void joined(const learner& from);
-  /// Returns the share for a ping that is sent now; nothing for a release before 0.8.0, and before
-  /// the learner's first time stamp.
+  /// Returns the share for a ping that is sent now; nothing before the learner's first time stamp.
   [[nodiscard]] std::optional<proof_share> share_with(const learner& to);
   [[nodiscard]] std::vector<host_overview> hosts() const;
 

@@ -173,7 +173,7 @@ void synchronizer::send_snapshot(learner& to, zxid at_least) {
   learners_.release_snapshot(to);
   to.stage = learner_stage::installing;
   to.sent = to.durable = {};
-  to.transfer.chunks = chunk_window{to.joined.takes_stream ? max_unacked_chunks : 1};
+  to.transfer.chunks = {};
   to.transfer.min_snapshot = at_least;
   to.transfer.snapshot_token = ++shared_.last_token;
   shared_.out.emplace_back(effect::read_snapshot{to.transfer.snapshot_token, at_least});
@@ -204,9 +204,7 @@ void synchronizer::snapshot_read(std::uint64_t token, snapshot_part part) {
     // log after the snapshot until that has been sent.
     to->stage = learner_stage::catching_up;
     to->transfer.snapshot_sent = true;
-    snapshot_end end;
-    if (to->joined.takes_stream) end.chunks = to->transfer.chunks.chunks_sent();
-    learners_.send(*to, end);
+    learners_.send(*to, snapshot_end{to->transfer.chunks.chunks_sent()});
   }
 }
 
@@ -214,8 +212,7 @@ void synchronizer::read_chunk(learner& to) {
   if (!to.transfer.chunks.begin_read()) return;
   TROUPE_CHECK(to.stage == learner_stage::installing && to.transfer.snapshot_token != 0,
                "a leader reads chunks only of a snapshot that it holds");
-  shared_.out.emplace_back(
-      effect::next_snapshot_chunk{to.transfer.snapshot_token, to.joined.takes_stream});
+  shared_.out.emplace_back(effect::next_snapshot_chunk{to.transfer.snapshot_token});
 }
 
 void synchronizer::chunk_stored(learner& from) {
@@ -300,7 +297,7 @@ void synchronizer::let_serve(learner& to) {
   // is possible only now that all of it is committed.
   if (to.joined.wants_snapshot && to.promise.report.last != zxid{} && !to.transfer.snapshot_sent)
     return learners_.drop(to, "the learner must join again for a snapshot");
-  pings_.share_proof(to);
+  pings_.send_ping(to);  // The learner must begin with a proof.
   learners_.send(to, commit{shared_.log.committed(), {}});
 }
 
