@@ -86,7 +86,7 @@ public:
       for (const auto& exclusive : declared.exclusive_wires)
         check_users(component, exclusive);
       for (const auto& warning : declared.warnings)
-        found_.add(severity::warning, component, warning.problem, warning.logged_by_component);
+        found_.add(severity::warning, component, warning.problem);
     }
   }
 

@@ -33,7 +33,7 @@ bool findings::is_set(const planned_component& component, const std::string& opt
 }
 
 void findings::add(sdk::severity level, const planned_component& component,
-                   sdk::option_problem problem, bool has_own_event) {
+                   sdk::option_problem problem) {
   const auto& entry = entry_of(component);
   const auto* value = written_value(entry, problem.option);
   const auto where = value != nullptr ? value->where : entry.name.where;
@@ -41,8 +41,8 @@ void findings::add(sdk::severity level, const planned_component& component,
     errors_.error(where, std::move(problem.message), std::move(problem.hint));
     return;
   }
-  warnings_.push_back({location_of(where), component.name, std::move(problem.message),
-                       std::move(problem.hint), has_own_event});
+  warnings_.push_back(
+      {location_of(where), component.name, std::move(problem.message), std::move(problem.hint)});
 }
 
 void findings::warn_at(const config::place& where, std::string section, std::string message,
@@ -68,7 +68,6 @@ std::vector<std::string> warning_lines(const plan& deployment) {
 
 void log_warnings(const plan& deployment) {
   for (const auto& warning : deployment.warnings) {
-    if (warning.has_own_event) continue;
     sdk::log::warning("deployment_warning", {{"at", warning.location},
                                              {"component", warning.component},
                                              {"reason", warning.message},

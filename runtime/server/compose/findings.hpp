@@ -17,9 +17,7 @@ public:
       : file_(file), errors_(errors), warnings_(warnings) {}
 
   /// Reports `problem` at its option, or at the component if the file does not set the option.
-  /// @param has_own_event see `plan_warning`.
-  void add(sdk::severity level, const planned_component& component, sdk::option_problem problem,
-           bool has_own_event = false);
+  void add(sdk::severity level, const planned_component& component, sdk::option_problem problem);
   /// Adds a warning about a key of the `section` `node` or `runtime`.
   void warn_at(const config::place& where, std::string section, std::string message,
                std::string hint);

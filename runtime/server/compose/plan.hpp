@@ -42,8 +42,6 @@ struct plan_warning {
   std::string component;
   std::string message;
   std::string hint;  ///< What to do.
-  /// Another log event reports it at the start, so `deployment_warning` does not.
-  bool has_own_event = false;
 };
 
 /// A deployment that passed every check that needs no I/O but for loading plugins. The catalog that

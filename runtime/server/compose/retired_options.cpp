@@ -2,12 +2,17 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/feature_level.hpp>
+
 namespace troupe::compose {
 namespace {
+
+constexpr std::string_view every_value = "*";
 
 /// A value that is neither `accepted` nor `tolerated` is an error.
 struct retired_option {
@@ -32,6 +37,16 @@ constexpr std::array retired_options{
                    .reason = "one list now applies to all ports",
                    .advice = "move the option to the section `node`, whose default is "
                              "[troupe-backup]"},
+    retired_option{.owner = "broadcast",
+                   .name = "allow_downgrade",
+                   .accepted = "false",
+                   .tolerated = "",
+                   .reason = "the feature level never falls"},
+    retired_option{.owner = "recipe",
+                   .name = "remembered_bytes",
+                   .accepted = every_value,
+                   .tolerated = "",
+                   .reason = "the tree stores the results of all calls"},
 };
 
 /// Returns null if the option is not retired. A type may declare a retired name for itself.
@@ -45,8 +60,24 @@ const retired_option* find_retired_option(const sdk::component_type& type, std::
 }
 
 bool is_written_as(const config::located_value& value, std::string_view text) {
+  if (text == every_value) return true;
   if (value.is_sequence()) return value.items.empty() && text == "[]";
   return value.is_scalar() && !text.empty() && value.text == text;
+}
+
+/// The option's range excludes these levels too, but its error would not say what to do.
+bool holds_retired_level(const sdk::component_type& type, const config::located_entry& written) {
+  if (type.gives.name != "broadcast" || written.key.text != "max_level") return false;
+  const auto& text = written.value.text;
+  int level = 0;
+  std::from_chars(text.data(), text.data() + text.size(), level);
+  return level > 0 && level < static_cast<int>(min_level) && text == std::to_string(level);
+}
+
+sdk::option_problem retired_level_problem(const std::string& level) {
+  return {"max_level", "max_level is " + level + ", but the lowest feature level is 8",
+          "set it to 8 or delete it; the data then rises to level 8, which no release before 0.8.0 "
+          "opens. To keep that way back, run 0.8.0 instead. See docs/operate/upgrade.md"};
 }
 
 }  // namespace
@@ -55,6 +86,10 @@ std::vector<retired_value> remove_retired_options(config::component_entry& entry
                                                   const sdk::component_type& type) {
   std::vector<retired_value> found;
   std::erase_if(entry.options.entries, [&](const config::located_entry& written) {
+    if (holds_retired_level(type, written)) {
+      found.push_back({sdk::severity::error, retired_level_problem(written.value.text)});
+      return true;
+    }
     const auto& name = written.key.text;
     const auto* const retired = find_retired_option(type, name);
     if (retired == nullptr) return false;

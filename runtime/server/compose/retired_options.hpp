@@ -15,7 +15,8 @@ struct retired_value {
   sdk::option_problem problem;
 };
 
-/// Removes the retired options from `entry`, and returns those that the user must hear of.
+/// Removes the retired options from `entry`, and also a `max_level` below the lowest level. Returns
+/// those that the user must hear of.
 std::vector<retired_value> remove_retired_options(config::component_entry& entry,
                                                   const sdk::component_type& type);
 
