@@ -11,6 +11,7 @@
 #include "inspection.hpp"
 #include "methods.hpp"
 #include "purge.hpp"
+#include "settings.hpp"
 #include "upkeep.hpp"
 
 namespace queues {
@@ -60,7 +61,7 @@ std::vector<sdk::option_spec> option_specs() {
           sdk::idle_policy_option("an empty queue that `put` has created", min_idle)};
 }
 
-void define(sdk::recipe& recipe, const layout_choice& writes_leases) {
+void define(sdk::recipe& recipe) {
   const auto& given = recipe.options();
   const auto number = [&](const char* name) {
     return static_cast<std::uint64_t>(given.integer(name));
@@ -85,8 +86,7 @@ void define(sdk::recipe& recipe, const layout_choice& writes_leases) {
                .returned = events("returned"),
                .released = events("released"),
                .dead = events("dead"),
-               .expired = events("expired"),
-               .writes_leases = writes_leases});
+               .expired = events("expired")});
   recipe.hold_bulk_data();
   recipe.support_quotas({{troupe::private_znodes::relative_data("queues")}});
   serve_methods(recipe, options);
@@ -98,16 +98,12 @@ void define(sdk::recipe& recipe, const layout_choice& writes_leases) {
 
 }  // namespace
 
-sdk::component_type queue_type(const layout_choice& writes_leases) {
-  return sdk::recipe_type(
-      {.name = "recipe.queue",
-       .summary = "Work queues with priorities, delays, groups and dead letters.",
-       .options = option_specs(),
-       .define = [writes_leases](sdk::recipe& recipe) { define(recipe, writes_leases); }});
-}
-
 void register_types(sdk::catalog& types) {
-  types.add(queue_type([](sdk::txn& txn) { return txn.has_level(troupe::feature_level::v0_4); }));
+  types.add(
+      sdk::recipe_type({.name = "recipe.queue",
+                        .summary = "Work queues with priorities, delays, groups and dead letters.",
+                        .options = option_specs(),
+                        .define = define}));
 }
 
 }  // namespace queues

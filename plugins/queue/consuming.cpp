@@ -163,7 +163,7 @@ public:
 
   [[nodiscard]] std::size_t missing() const noexcept { return max_ - messages_.size(); }
   [[nodiscard]] bool empty() const noexcept { return messages_.empty(); }
-  [[nodiscard]] std::span<message> messages() noexcept { return messages_; }
+  [[nodiscard]] std::span<const message> messages() const noexcept { return messages_; }
   [[nodiscard]] const std::string& last_id() const { return messages_.back().id; }
   [[nodiscard]] bool has_room(const message& next) const noexcept {
     return empty() || (missing() > 0 && bytes_ + next.data.size() <= max_data_bytes);
@@ -309,11 +309,7 @@ void take(sdk::txn& txn, const settings& options, Queues::TakeParams::Reader par
   answer taken{queue.checked_batch(params.getMax())};
   deliveries in_flight{txn, options, queue};
   const bool has_acks = params.getAcks().size() > 0;
-  if (has_acks) {
-    // An older leader would refuse the retry of a call that has taken effect.
-    txn.require_level(troupe::feature_level::v0_4, "the field `acks` of `take`");
-    set_stale(results, ack_all(in_flight, checked_receipts(queue, params.getAcks())));
-  }
+  if (has_acks) set_stale(results, ack_all(in_flight, checked_receipts(queue, params.getAcks())));
   const auto skip_limit = has_acks ? max_skipped_after_acks : max_skipped;
   auto position = scan_position::from_note(txn.previous_note());
   const auto scan = queue.has_budget()

@@ -29,7 +29,8 @@ sdk::znode queues_of(sdk::txn& txn, const std::string& session) {
 
 // ---------------------------------------------------------------- take
 
-std::vector<std::string> deliveries::begin(std::span<message> taken, const delivery_info& delivery,
+std::vector<std::string> deliveries::begin(std::span<const message> taken,
+                                           const delivery_info& delivery,
                                            troupe::session_id session) {
   if (taken.empty()) return {};
   // An empty queue needs no scan. Its acknowledgements could still be refused with this call.
@@ -40,22 +41,6 @@ std::vector<std::string> deliveries::begin(std::span<message> taken, const deliv
   if (session) watch_caller();
   // The retry record refers to long data in the znode that was written last.
   save_leases();
-  if (options_.writes_leases(txn_)) return store_lease(taken, delivery, session);
-  std::vector<std::string> receipts;
-  for (auto& held : taken) {
-    held.token = txn_.id().value;
-    held.session = session;
-    held.delivery = {delivery.consumer, delivery.taken_at_ms, delivery.deadline_ms,
-                     held.delivery.shows_data};
-    store_record(held);
-    receipts.push_back(record_receipt(held.id, held.token));
-  }
-  return receipts;
-}
-
-std::vector<std::string> deliveries::store_lease(std::span<const message> taken,
-                                                 const delivery_info& delivery,
-                                                 troupe::session_id session) {
   const auto name = lease_name(txn_.id().value, txn_.now().ms);
   const auto node = existing_child(queue_.ensure_leases(), name);
   const auto timer =
@@ -68,11 +53,6 @@ std::vector<std::string> deliveries::store_lease(std::span<const message> taken,
   for (std::size_t position = 0; position < taken.size(); ++position)
     receipts.push_back(lease_receipt(name, position));
   return receipts;
-}
-
-void deliveries::store_record(message& taken) {
-  queue_.store_with_timer(state::in_flight, taken, {taken.delivery.deadline_ms});
-  if (taken.session) add_holder(taken.session, taken.id);
 }
 
 void deliveries::remove_record(const message& held) {
@@ -158,7 +138,8 @@ bool deliveries::extend(std::string_view receipt, troupe::wall_time deadline) {
   remove_record(*held);
   held->session = next_holder(held->session);
   held->delivery.deadline_ms = deadline.ms;
-  store_record(*held);
+  queue_.store_with_timer(state::in_flight, *held, deadline);
+  if (held->session) add_holder(held->session, held->id);
   return true;
 }
 

@@ -18,9 +18,9 @@
 
 namespace queues {
 
-/// Valid for one transaction, which must end with `save`. From feature level 4 on, a take stores
-/// one lease. Below that level it stores one record with a timer for each message, and such a
-/// delivery keeps its layout until it ends.
+/// Valid for one transaction, which must end with `save`. A take stores one lease. A take below
+/// feature level 4 has stored one record with a timer for each message, and such a delivery keeps
+/// its layout until it ends.
 ///
 /// A function that gets a receipt refuses the call if that is malformed.
 class deliveries {
@@ -29,9 +29,9 @@ public:
   deliveries(sdk::txn& txn, const settings& options, queue_store& queue)
       : txn_(txn), options_(options), queue_(queue) {}
 
-  /// Messages without znodes go in flight, and their ids may change. Returns their receipts.
+  /// Messages without znodes go in flight. Returns their receipts.
   [[nodiscard]] std::vector<std::string>
-  begin(std::span<message> taken, const delivery_info& delivery, troupe::session_id session);
+  begin(std::span<const message> taken, const delivery_info& delivery, troupe::session_id session);
 
   /// These return false, or nothing, for a stale receipt.
   [[nodiscard]] bool is_current(std::string_view receipt);
@@ -63,10 +63,6 @@ private:
   /// Null if the receipt is stale.
   [[nodiscard]] used_lease* find_lease(const parsed_receipt& receipt);
   [[nodiscard]] std::optional<message> find_record(const parsed_receipt& receipt);
-  [[nodiscard]] std::vector<std::string> store_lease(std::span<const message> taken,
-                                                     const delivery_info& delivery,
-                                                     troupe::session_id session);
-  void store_record(message& taken);
   void remove_record(const message& held);
   /// Returns the lease's messages whose term is `over` to the queue. Returns false if the
   /// transaction has had no room for all of them.

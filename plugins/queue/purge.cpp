@@ -82,7 +82,7 @@ void define_purge(sdk::recipe& recipe, const shared_settings& options) {
 void start_purge(sdk::txn& txn, queue_store& queue, bool dead) {
   const auto cutoff = txn.id().value;
   for (const auto of : purge_order) {
-    if (dead != (of == state::dead) || !txn.has_level(troupe::feature_level::v0_8)) continue;
+    if (dead != (of == state::dead)) continue;
     const auto stored = queue.count(of);
     const auto claimed = of == state::ready ? txn.child_count(queue.claims()) : 0;
     queue.purges().begin(of, cutoff, stored - std::min(claimed, stored));

@@ -10,7 +10,7 @@ namespace queues {
 void define_purge(sdk::recipe& recipe, const shared_settings& options);
 
 /// Purges the waiting messages, or the dead letters. Deletes some znodes at once, and the rest in
-/// the background. Below feature level 8 there is no cut-off, so consumers can still get that rest.
+/// the background.
 void start_purge(sdk::txn& txn, queue_store& queue, bool dead);
 
 /// For a call that needs the znodes of purged messages to be gone. If some remain, this deletes a

@@ -56,7 +56,7 @@ struct Delivery {
   data @1 :Data;
   # Empty if `data_hidden` is set.
   dataHidden @2 :Bool;
-  # The message had an ACL of its own, or a leader of release 0.2.0 delivered it.
+  # The message had an ACL of its own, or its delivery has no record of that.
   deliveries @3 :UInt32;
   group @4 :Text;
   putAtMs @5 :Int64 $Recipe.timestamp;
@@ -109,7 +109,7 @@ interface Queues {
   # it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
   # `release_with_session`, the end of the caller's session ends that time early.
   # The call first acknowledges the receipts in `acks`, and returns the stale ones. A call with
-  # `acks` does not wait, and needs feature level 4.
+  # `acks` does not wait.
 
   ack @2 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, receipt :Text,
           receipts :List(Text)) -> (stale :List(Text)) $Recipe.sessionless;
@@ -121,7 +121,7 @@ interface Queues {
            permanent :Bool $Recipe.addedIn(8))
        -> (dead :Bool) $Recipe.sessionless;
   # Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
-  # `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
+  # `permanent`, the message becomes a dead letter instead.
 
   extend @4 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
              receipt :Text $Recipe.jsonRequired, visibilityMs :Int64) -> () $Recipe.sessionless;
@@ -142,8 +142,7 @@ interface Queues {
         -> (messages :UInt32) $Recipe.sessionless;
   # Deletes the ready, delayed and blocked messages, or the dead letters, and returns their number.
   # Later messages and those in flight are kept. The memory of a long queue is freed in the
-  # background. Until then, ZooKeeper clients can get purged messages, and below feature level 8
-  # all consumers can.
+  # background. Until then, ZooKeeper clients can get purged messages.
 
   redrive @8 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, max :UInt32 = 500)
           -> (moved :UInt32, remaining :UInt32) $Recipe.sessionless;
@@ -180,7 +179,7 @@ interface Queues {
   awaitPurge @15 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired) -> (done :Bool)
              $Recipe.sessionless;
   # Waits until the memory of the queue's purged messages is free. `done` is false if the wait is
-  # over before that. Below feature level 8, it does not wait.
+  # over before that.
 }
 
 struct StoredMessage {

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 
 #include <troupe/base/time.hpp>
@@ -26,15 +25,11 @@ inline constexpr std::size_t max_data_bytes = std::size_t{1000} << 10U;
 inline constexpr std::size_t max_text_bytes = 256;
 inline constexpr std::uint16_t default_priority = 100;
 
-/// Decides whether a take stores a lease, or one record for each message.
-using layout_choice = std::function<bool(sdk::txn&)>;
-
 struct settings {
   bool curator = false;  ///< The format of ready messages is Curator's instead of kazoo's.
   std::uint64_t max_queues = 0, max_messages = 0, max_message_bytes = 0, max_deliveries = 0;
   troupe::milliseconds visibility{}, dedup_window{};
   sdk::counter put, duplicate, delivered, acked, returned, released, dead, expired;
-  layout_choice writes_leases;
   std::shared_ptr<holder_index> holders = std::make_shared<holder_index>();
   std::shared_ptr<activity_log> activity = std::make_shared<activity_log>();
 };

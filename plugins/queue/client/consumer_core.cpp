@@ -44,7 +44,6 @@ void consumer_core::session_lost() {
     held.confirmed_at.reset();
   extensions_due_ = {};
   was_queue_empty_ = false;
-  server_ = server_age::untested;
 }
 
 void consumer_core::abandon_messages() {
@@ -128,7 +127,6 @@ void consumer_core::answered(call_id id, answer results, monotonic_time now) {
   } else if (const auto* const acked = std::get_if<ack_result>(&results)) {
     confirm(done, acked->stale, now);
   } else if (const auto* const extended = std::get_if<extend_many_result>(&results)) {
-    if (server_ == server_age::testing) server_ = server_age::current;
     confirm(done, extended->stale, now);
   } else if (const auto* const nacked = std::get_if<nack_result>(&results)) {
     const auto& held = deliveries_.at(done.subjects.front());
@@ -144,13 +142,12 @@ void consumer_core::answered(call_id id, answer results, monotonic_time now) {
 /// The call has taken effect for all its subjects, except those with a receipt in `stale`.
 void consumer_core::confirm(const pending_call& done, const std::vector<std::string>& stale,
                             monotonic_time now) {
-  const bool is_extension = done.what == method::extend || done.what == method::extend_many;
   for (const auto id : done.subjects) {
     const auto found = deliveries_.find(id);
     if (found == deliveries_.end()) continue;  // Its report has overtaken this extension.
     auto& held = found->second;
     const bool is_stale = std::ranges::find(stale, held.input.receipt) != stale.end();
-    if (is_extension) {
+    if (done.what == method::extend_many) {
       held.is_extending = false;
       held.confirmed_at = now;
       if (is_stale) lose(id);
@@ -192,24 +189,10 @@ bool consumer_core::refused(call_id id, const call_error& error, monotonic_time 
   if (found == calls_.end()) return true;
   const auto& pending = found->second;
   const auto what = pending.what;
-  if (error.is(client::fault::fenced) && (what == method::nack || what == method::extend)) {
+  if (error.is(client::fault::fenced) && what == method::nack) {
     const auto done = calls_.extract(found);
     const auto held = deliveries_.find(done.mapped().subjects.front());
     if (held != deliveries_.end()) confirm(done.mapped(), {held->second.input.receipt}, now);
-    return true;
-  }
-  const bool has_older_form = what == method::release || what == method::extend_many ||
-                              (what == method::take && !pending.subjects.empty());
-  if (error.is(client::fault::unimplemented) && has_older_form) {
-    server_ = server_age::older;
-    older_until_ = now + upgrade_check_interval;
-    if (what == method::release) {
-      for (const auto subject : pending.subjects) {
-        deliveries_.at(subject).phase = state::stopped;
-        deliveries_.at(subject).reason = "the consumer was stopped before it began this message";
-      }
-    }
-    repeat(id);
     return true;
   }
   if (what != method::take) return false;
@@ -230,12 +213,11 @@ void consumer_core::repeat(call_id id) {
   if (!entry) return;
   const auto& [what, subjects] = entry.mapped();
   if (what == method::take) take_ = take_state::none;
-  if (what != method::extend && what != method::extend_many) {
+  if (what != method::extend_many) {
     for (const auto subject : subjects)
       queue_report(subject);
     return;
   }
-  if (server_ == server_age::testing) server_ = server_age::untested;
   extensions_due_ = {};
   for (const auto subject : subjects)
     if (const auto held = deliveries_.find(subject); held != deliveries_.end())
@@ -247,7 +229,6 @@ void consumer_core::repeat(call_id id) {
 consumer_core::effects consumer_core::advance(monotonic_time now) {
   note_progress(now);
   if (has_session_) {
-    if (server_ == server_age::older && now >= older_until_) server_ = server_age::untested;
     start_jobs(now);
     if (const auto stalled = stall_time(); stalled && now >= *stalled) {
       is_slow_ = true;
@@ -258,7 +239,7 @@ consumer_core::effects consumer_core::advance(monotonic_time now) {
     if (acks_due_ && now >= *acks_due_) send_acks();
     send_take(now);
     // The remaining acks wait only for a take that is about to follow.
-    const bool may_wait = server_ == server_age::current && !is_draining_;
+    const bool may_wait = !is_draining_;
     if (may_wait && !prefetched_.empty() && !deliveries_.at(prefetched_.front()).input.alone) {
       if (!acks_due_ && !unsent_acks_.empty())
         acks_due_ = now + std::min(max_ack_delay, extension_period_);
@@ -281,9 +262,8 @@ void consumer_core::note_progress(monotonic_time now) {
   progress_at_ = now;
 }
 
-/// An older server would count each returned message as a failed delivery.
 std::optional<monotonic_time> consumer_core::stall_time() const {
-  if (prefetched_.empty() || running_ == 0 || server_ != server_age::current) return std::nullopt;
+  if (prefetched_.empty() || running_ == 0) return std::nullopt;
   return progress_at_ + max_stall;
 }
 
@@ -317,8 +297,7 @@ void consumer_core::send_take(monotonic_time now) {
       std::ranges::none_of(calls_, is_ack))
     take_ = take_state::none;
   if (is_draining_ || take_ != take_state::none || !prefetched_.empty() || runs_alone_) return;
-  const auto acks =
-      server_ == server_age::current ? std::min(unsent_acks_.size(), max_call_size) : 0;
+  const auto acks = std::min(unsent_acks_.size(), max_call_size);
   const auto capacity = std::uint64_t{rules_.concurrency} + (is_slow_ ? 0 : rules_.prefetch);
   const auto kept = deliveries_.size() - acks;
   if (kept >= capacity) return;
@@ -329,7 +308,7 @@ void consumer_core::send_take(monotonic_time now) {
   const bool waits = was_queue_empty_ && acks == 0;
   take_ = waits ? take_state::waiting : take_state::immediate;
   take_sent_at_ = now;
-  const auto acked = acks == 0 ? std::vector<job_id>{} : pop_batch(unsent_acks_);
+  const auto acked = pop_batch(unsent_acks_);
   if (unsent_acks_.empty()) acks_due_.reset();
   send(method::take, acked,
        take{.max = batch_.clamp(room),
@@ -362,27 +341,16 @@ void consumer_core::send_returns() {
 /// One timer serves all messages. A round skips those that are younger than half a period, so each
 /// is extended within three eighths of its visibility timeout.
 void consumer_core::send_extensions(monotonic_time now) {
-  const bool tests_server = server_ == server_age::untested && !is_draining_;
-  if (now >= extensions_due_)
-    extensions_due_ = now + extension_period_;
-  else if (!tests_server)
-    return;
+  if (now < extensions_due_) return;
+  extensions_due_ = now + extension_period_;
   std::deque<job_id> due;
   for (auto& [id, held] : deliveries_) {
     if (held.is_extending || (held.phase != state::prefetched && held.phase != state::running))
       continue;
-    const bool is_young = held.confirmed_at && now - *held.confirmed_at < extension_period_ / 2;
-    if (is_young && !tests_server) continue;
+    if (held.confirmed_at && now - *held.confirmed_at < extension_period_ / 2) continue;
     held.is_extending = true;
     due.push_back(id);
   }
-  if (server_ == server_age::older) {
-    for (const auto id : due)
-      send(method::extend, {id},
-           extend{.receipt = deliveries_.at(id).input.receipt, .visibility = rules_.visibility});
-    return;
-  }
-  if (tests_server && !due.empty()) server_ = server_age::testing;
   while (!due.empty()) {
     const auto batch = pop_batch(due);
     send(method::extend_many, batch,

@@ -36,16 +36,14 @@ class consumer_core {
 public:
   using job_id = std::uint64_t;
   using call_id = std::uint64_t;
-  using request = std::variant<take, ack, nack, release, extend, extend_many>;
-  using answer = std::variant<take_result, ack_result, nack_result, release_result, extend_result,
-                              extend_many_result>;
+  using request = std::variant<take, ack, nack, release, extend_many>;
+  using answer =
+      std::variant<take_result, ack_result, nack_result, release_result, extend_many_result>;
 
   /// The longest time for which an ack waits for a take while prefetched messages run.
   static constexpr milliseconds max_ack_delay{50};
   /// Prefetched messages go back if no job has started or ended for this long.
   static constexpr milliseconds max_stall{30'000};
-  /// After this time, the consumer checks whether an older server has been upgraded.
-  static constexpr milliseconds upgrade_check_interval{60'000};
 
   struct call {
     call_id id = 0;
@@ -117,7 +115,7 @@ private:
     std::string reason = {};  ///< Of the nack.
   };
 
-  enum class method : std::uint8_t { take, ack, nack, release, extend, extend_many };
+  enum class method : std::uint8_t { take, ack, nack, release, extend_many };
   struct pending_call {
     method what = method::take;
     std::vector<job_id> subjects;  ///< For a take, the messages that it acknowledges.
@@ -128,8 +126,6 @@ private:
     waiting,     ///< It waits at an empty queue, or for the pause after a refusal.
     after_acks,  ///< A take was refused, and the next one follows the answer to its acks.
   };
-  /// Release 0.2.0 would ignore the acks in a take, so an `extend_many` tests the server first.
-  enum class server_age : std::uint8_t { untested, testing, current, older };
 
   void end_job(job_id id, state outcome);
   void queue_report(job_id id);
@@ -170,9 +166,7 @@ private:
   take_state take_ = take_state::none;
   monotonic_time take_sent_at_;
   client::batch_limit batch_;
-  bool was_queue_empty_ = false;  ///< The last take has returned no message.
-  server_age server_ = server_age::untested;
-  monotonic_time older_until_;
+  bool was_queue_empty_ = false;            ///< The last take has returned no message.
   std::optional<monotonic_time> acks_due_;  ///< When `unsent_acks_` go without a take.
   monotonic_time extensions_due_;
 

@@ -23,7 +23,7 @@ monotonic_time steady_now() { return {std::chrono::steady_clock::now().time_sinc
 consumer_rules rules_of(const pool_options& options) {
   consumer_rules rules{.queue = options.queue,
                        .mount = options.mount,
-                       .concurrency = std::max(options.size, options.concurrency),
+                       .concurrency = options.concurrency,
                        .prefetch = options.prefetch,
                        .visibility = options.visibility};
   if (options.retry_delay != exponential_backoff) rules.retry_delay = options.retry_delay;
@@ -171,13 +171,10 @@ private:
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker) {
   const auto subject = "troupe: the pool of queue \"" + options.queue + "\" ";
-  if (options.size == 0 || options.concurrency == 0 || options.visibility <= milliseconds{0} ||
+  if (options.concurrency == 0 || options.visibility <= milliseconds{0} ||
       options.answer_timeout.value_or(milliseconds{1}) <= milliseconds{0})
-    throw std::invalid_argument{
-        subject + "needs a positive concurrency, size, visibility and answer_timeout"};
-  if (options.size != 1 && options.concurrency != 1 && options.size != options.concurrency)
-    throw std::invalid_argument{subject + "has both `concurrency` and its older name `size`; set "
-                                          "only `concurrency`"};
+    throw std::invalid_argument{subject +
+                                "needs a positive concurrency, visibility and answer_timeout"};
   return system.spawn<queue_pool>(std::move(servers), std::move(options), std::move(spawn_worker));
 }
 

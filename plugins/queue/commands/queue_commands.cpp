@@ -205,12 +205,7 @@ int peek_messages(recipe_client& client, const arguments& given) {
 
 int purge_queue(recipe_client& client, const arguments& given) {
   const auto results = client.call("purge", {{"queue", given.queue}, {"dead", given.dead}});
-  try {
-    client.call("await_purge", {{"queue", given.queue}, {"wait_ms", -1}});
-  } catch (const cli::recipe_refusal& refusal) {
-    // Servers before release 0.8.0 lack the method.
-    if (refusal.error != troupe::error_code::unimplemented) throw;
-  }
+  client.call("await_purge", {{"queue", given.queue}, {"wait_ms", -1}});
   return client.print_fields(results);
 }
 

@@ -23,10 +23,6 @@ std::string lease_receipt(std::string_view lease, std::size_t position) {
   return text;
 }
 
-std::string record_receipt(std::string_view id, std::uint64_t token) {
-  return std::string{id} + ':' + std::to_string(token);
-}
-
 std::optional<parsed_receipt> parse_receipt(std::string_view text) {
   if (std::ranges::all_of(text, [](char c) { return c == '-' || (c >= '0' && c <= '9'); })) {
     const auto dash = text.rfind('-');

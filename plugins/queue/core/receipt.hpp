@@ -1,4 +1,4 @@
-/// The two forms of a receipt: `LEASE-POSITION`, and `ID:TOKEN` below feature level 4.
+/// The two forms of a receipt: `LEASE-POSITION`, and `ID:TOKEN` from a take below feature level 4.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +19,6 @@ struct parsed_receipt {
 /// The names sort by `zxid`. The time tells the takes of different histories apart.
 [[nodiscard]] std::string lease_name(std::uint64_t zxid, std::int64_t time_ms);
 [[nodiscard]] std::string lease_receipt(std::string_view lease, std::size_t position);
-[[nodiscard]] std::string record_receipt(std::string_view id, std::uint64_t token);
 /// Returns nothing for a text of neither form. The name never contains a slash.
 [[nodiscard]] std::optional<parsed_receipt> parse_receipt(std::string_view text);
 

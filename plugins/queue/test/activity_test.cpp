@@ -53,7 +53,7 @@ TEST_CASE("a new consumer replaces the one that has been idle longest") {
 
 TEST_CASE("activity counts a consumer's deliveries, acknowledgements and timeouts",
           "[simulation]") {
-  world test{each_layout()};
+  world test;
   const auto session = test.session(1);
   test.put("a");
   test.put("b");
@@ -77,7 +77,7 @@ TEST_CASE("activity counts a consumer's deliveries, acknowledgements and timeout
 
 TEST_CASE("messages in flight come in pages, with their consumer, also from a new leader",
           "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.fill(11);
   test.finish(test.begin_take({}, 600'000, 11));
   test.ensemble().crash(test.ensemble().leader().value());

@@ -32,7 +32,6 @@ std::string describe(const nack& call) {
   return "nack " + call.receipt + " " + std::to_string(call.delay.count());
 }
 std::string describe(const release& call) { return "release" + joined(call.receipts); }
-std::string describe(const extend& call) { return "extend " + call.receipt; }
 std::string describe(const extend_many& call) { return "extend_many" + joined(call.receipts); }
 
 /// A message's id, data and receipt are all one letter. `step` returns the effects as text, and a
@@ -83,17 +82,11 @@ struct driven_core {
     core.handled(jobs.at(name));
     return step();
   }
-  /// Answers the first take, and the test of the server. Returns the other effects.
+  /// Answers the first take, and returns the effects.
   lines begin(const std::string& letters) {
     const auto first = step();
     REQUIRE(first.size() == 1);
-    auto seen = deliver(first.front(), letters);
-    const auto test = std::ranges::find_if(
-        seen, [](const std::string& line) { return line.starts_with("extend_many"); });
-    REQUIRE(test != seen.end());
-    core.answered(calls.at(*test), extend_many_result{}, now);
-    seen.erase(test);
-    return seen;
+    return deliver(first.front(), letters);
   }
 
   consumer_core core;
@@ -231,28 +224,11 @@ TEST_CASE("consumer: it takes no message beyond its last job") {
   CHECK(one.finish("b") == lines{"start c", "ack a b"});
 }
 
-TEST_CASE("consumer: an older server gets the calls that it knows, until it is upgraded") {
-  driven_core one{{.prefetch = 1, .visibility = 1h}};
-  one.step();
-  CHECK(one.deliver("take 2", "ab") == lines{"start a", "extend_many a b"});
-  CHECK(one.refuse("extend_many a b", client::fault::unimplemented).empty());
-  CHECK(one.finish("a") == lines{"start b", "ack a"});
-  CHECK(one.answer("ack a", ack_result{}) == lines{"take 1"});
-  CHECK(one.deliver("take 1", "c").empty());
-  CHECK(one.step(consumer_core::upgrade_check_interval) == lines{"extend_many b c"});
-  CHECK(one.refuse("extend_many b c", client::fault::unimplemented) ==
-        lines{"extend b", "extend c"});
-  CHECK(one.refuse("extend b", client::fault::fenced) == lines{"abort b", "stale b"});
-  one.core.drain();
-  CHECK(one.step() == lines{"release c"});
-  CHECK(one.refuse("release c", client::fault::unimplemented) == lines{"nack c 0"});
-}
-
 TEST_CASE("consumer: the acks of a refused take go alone") {
   driven_core one{{}};
   one.begin("a");
   one.finish("a");
-  CHECK(one.refuse("take 1 acks a", client::fault::unimplemented) == lines{"ack a"});
+  CHECK(one.refuse("take 1 acks a", client::fault::throttled) == lines{"ack a"});
   CHECK(one.answer("ack a", ack_result{}) == lines{"take 1"});
 }
 
@@ -310,8 +286,8 @@ TEST_CASE("consumer: the loss of a session") {
   SECTION("moves its messages to the next session") {
     CHECK(one.finish("b").empty());
     one.core.session_opened();
-    CHECK(one.step() == lines{"extend_many c", "ack a b"});
-    CHECK(one.answer("extend_many c", extend_many_result{}) == lines{"start c"});
+    CHECK(one.step() == lines{"extend_many c"});
+    CHECK(one.answer("extend_many c", extend_many_result{}) == lines{"start c", "take 2 acks a b"});
   }
   SECTION("keeps a drain waiting, because finished work is unreported") {
     one.core.drain();

@@ -130,7 +130,7 @@ TEST_CASE("kazoo's plain Queue is refused, and keeps its messages", "[simulation
 }
 
 TEST_CASE("a recursive deletion removes nothing while a message is in flight", "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.put("taken");
   const std::string ready = test.put("ready")->getIds()[0];
   const std::string claimed = test.put("claimed")->getIds()[0];

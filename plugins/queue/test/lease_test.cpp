@@ -19,10 +19,6 @@ constexpr std::string_view leases_path = "/queues/.sdk/data/queues/q/leases";
 
 /// The queue "q" on a tree in memory. Each function is one transaction.
 struct lease_rig {
-  lease_rig() {
-    options.writes_leases = [](txn&) { return true; };
-  }
-
   void run(const std::function<void(queues::queue_store&, queues::deliveries&)>& work) {
     tree.run([&](auto& view) {
       txn in{view, "/queues"};
@@ -79,7 +75,7 @@ TEST_CASE("both forms of a receipt are parsed, and nothing else") {
   const auto in_lease = queues::lease_receipt(name, 42);
   CHECK(queues::parse_receipt(in_lease).value().name == name);
   CHECK(queues::parse_receipt(in_lease).value().position == 42U);
-  const auto alone = queues::record_receipt(in_lease + ":x", 9);
+  const auto alone = in_lease + ":x:9";
   CHECK(queues::parse_receipt(alone).value().name == in_lease + ":x");
   CHECK(queues::parse_receipt(alone).value().token == "9");
   CHECK_FALSE(queues::parse_receipt(alone).value().position);
@@ -174,6 +170,39 @@ TEST_CASE("the losses of release 0.5.0 stay readable") {
   CHECK(stored.message_at(0, true).losses == 1);
   const troupe::blob record{std::string_view{from_hex(frozen_lost_message)}};
   CHECK(queues::decode_message(record).value().losses == 2);
+}
+
+TEST_CASE("a delivery that has a record instead of a lease ends in every way") {
+  lease_rig rig;
+  rig.overwrite("/queues/.sdk/data/queues/q/in_flight/m", from_hex(frozen_record));
+  rig.run([](auto&, auto& in_flight) { CHECK_FALSE(in_flight.is_current("m:8")); });
+  if (GENERATE(false, true)) rig.extend("m:9");
+  CHECK(rig.count(state::in_flight) == 1);
+  std::size_t returned = 1;
+  SECTION("an ack") {
+    rig.ack({"m:9"});
+    returned = 0;
+  }
+  SECTION("a nack") {
+    rig.run([](auto& queue, auto& in_flight) {
+      const auto held = in_flight.remove("m:9").value();
+      CHECK(held.data == "payload");
+      queue.give_back(held, "busy");
+    });
+  }
+  SECTION("its timer") {
+    rig.run([](auto&, auto& in_flight) { in_flight.expire_record("m"); });
+  }
+  SECTION("the end of its session") {
+    std::string after;
+    for (bool is_done = false; !is_done;) {
+      rig.run([&](auto&, auto& in_flight) {
+        is_done = in_flight.release_page(troupe::session_id{7}, after);
+      });
+    }
+  }
+  CHECK(rig.count(state::in_flight) == 0);
+  CHECK(rig.count(state::ready) == returned);
 }
 
 }  // namespace queue_tests

@@ -15,11 +15,8 @@ namespace {
 /// Each client has one call in flight, and begins the next when that is answered.
 class workload {
 public:
-  /// The seed also chooses the layout: leases, records, or first records and then leases.
   explicit workload(std::uint64_t seed)
-      : test_(seed % 3 == 0 ? layout::leases : layout::records,
-              ", max_deliveries: 0, visibility: 300ms", seed),
-        random_(seed), upgrades_(seed % 3 == 1) {
+      : test_(", max_deliveries: 0, visibility: 300ms", seed), random_(seed) {
     for (const auto* group : {"a", "b", ""})
       produce(group);
     for (int consumers = 0; consumers < 3; ++consumers)
@@ -72,7 +69,6 @@ private:
     if (!producing_ || put_.size() >= 60) return;
     put_.push_back(static_cast<int>(put_.size()));
     ++puts_open_;
-    if (upgrades_ && put_.size() == 20) test_.use(layout::leases);
     const put_options how{.priority = static_cast<std::uint16_t>(random_.below(3)),
                           .delay_ms = random_.chance(1, 8) ? 100 : 0,
                           .group = group};
@@ -86,21 +82,12 @@ private:
   /// The numbers of messages, by their receipts.
   using held_messages = std::map<std::string, int>;
 
-  /// Returns the zxid of the take, with which a lease's receipt begins and a record's ends.
-  static std::uint64_t token_of(const std::string& receipt) {
-    return std::stoull(receipt.substr(receipt.rfind(':') + 1));
-  }
+  /// Returns the zxid of the take, with which a receipt begins.
+  static std::uint64_t token_of(const std::string& receipt) { return std::stoull(receipt); }
 
   void note_acks(const held_messages& handled, const texts& stale) {
     for (const auto& [receipt, number] : handled)
       if (std::ranges::count(stale, receipt) == 0) acked_.push_back(number);
-  }
-
-  void ack_and_consume(const held_messages& handled, const texts& acks) {
-    then(test_.begin_with_receipts(&methods::ackRequest, acks), [this, handled](const auto& reply) {
-      note_acks(handled, texts_of(reply->getStale()));
-      consume();
-    });
   }
 
   void consume(const held_messages& handled = {}) {
@@ -110,10 +97,7 @@ private:
     const auto visibility_ms = random_.chance(1, 5) ? 30 : 300;
     const auto max = static_cast<std::uint32_t>(1 + random_.below(4));
     then(test_.begin_take({.wait_ms = 500}, visibility_ms, max, acks),
-         [this, handled, acks](const auto& reply) {
-           // A fault right after the start holds the feature level until the member returns.
-           if (reply.error == error_code::unimplemented && !acks.empty())
-             return ack_and_consume(handled, acks);
+         [this, handled](const auto& reply) {
            note_acks(handled, texts_of(reply->getStale()));
            held_messages held;
            for (const auto message : reply->getMessages()) {
@@ -151,7 +135,6 @@ private:
 
   world test_;
   troupe::prng random_;
-  const bool upgrades_;
   std::vector<std::function<bool()>> steps_;  ///< Each returns true when it has run.
   bool producing_ = true;
   int puts_open_ = 0;

@@ -1,4 +1,4 @@
-/// Random calls of consumers against a model of the queue, while the layout changes.
+/// Random calls of consumers against a model of the queue.
 #include <catch2/catch.hpp>
 
 #include <algorithm>
@@ -16,16 +16,15 @@ namespace {
 class queue_model {
 public:
   explicit queue_model(std::uint64_t seed)
-      : test_(layout::leases, ", max_deliveries: 0, visibility: 1h", seed), random_(seed) {
+      : test_(", max_deliveries: 0, visibility: 1h", seed), random_(seed) {
     put();
   }
 
   void step() {
     static constexpr std::array steps{
-        &queue_model::put,     &queue_model::take,        &queue_model::take,
-        &queue_model::take,    &queue_model::ack,         &queue_model::nack,
-        &queue_model::release, &queue_model::extend,      &queue_model::time_out,
-        &queue_model::put,     &queue_model::end_session, &queue_model::change_layout};
+        &queue_model::put,      &queue_model::take, &queue_model::take,       &queue_model::take,
+        &queue_model::ack,      &queue_model::nack, &queue_model::release,    &queue_model::extend,
+        &queue_model::time_out, &queue_model::put,  &queue_model::end_session};
     (this->*steps.at(random_.below(steps.size())))();
     check_in_flight();
   }
@@ -117,8 +116,6 @@ private:
     test_.run_for(1s);
   }
 
-  void change_layout() { test_.use(random_.chance(1, 3) ? layout::records : layout::leases); }
-
   void check_in_flight() {
     texts expected, listed;
     for (const auto& [data, known] : messages_)
@@ -188,7 +185,7 @@ private:
 
 }  // namespace
 
-TEST_CASE("takes and receipts follow the model, in both layouts at once", "[simulation]") {
+TEST_CASE("takes and receipts follow the model", "[simulation]") {
   for (std::uint64_t seed = 1; seed <= troupe::testing::seed_count(20); ++seed) {
     queue_model model{seed};
     for (int step = 0; step < 120; ++step) {

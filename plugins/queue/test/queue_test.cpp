@@ -19,7 +19,7 @@ TEST_CASE("messages come by priority, then in order, and not before their delay"
 
 TEST_CASE("a receipt is stale after its visibility timeout, unless that is extended",
           "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.put("a");
   const auto first = test.take({}, 1000);
   const auto second = test.take({.wait_ms = 5000}, 1000);
@@ -35,7 +35,7 @@ TEST_CASE("a receipt is stale after its visibility timeout, unless that is exten
 
 TEST_CASE("a failing message becomes a dead letter, unblocks its group, and can return",
           "[simulation]") {
-  world test{each_layout(), ", max_deliveries: 2"};
+  world test{", max_deliveries: 2"};
   test.put("poison", {.group = "g"});
   test.put("next", {.priority = 0, .group = "g"});
   CHECK_FALSE(test.nack(test.take())->getDead());
@@ -50,7 +50,7 @@ TEST_CASE("a failing message becomes a dead letter, unblocks its group, and can 
 
 TEST_CASE("a take acknowledges first, reports stale receipts, and then does not wait",
           "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.put("first", {.group = "g"});
   test.put("second", {.group = "g"});
   const auto first = test.take();
@@ -70,7 +70,7 @@ TEST_CASE("a take acknowledges first, reports stale receipts, and then does not 
 
 TEST_CASE("a message that crashes its consumers takes no neighbour to the dead letters",
           "[simulation]") {
-  world test{each_layout(), ", max_deliveries: 4"};
+  world test{", max_deliveries: 4"};
   for (const auto* data : {"a", "poison", "b"})
     test.put(data);
   const bool by_timeout = GENERATE(false, true);
@@ -97,7 +97,7 @@ TEST_CASE("a message that crashes its consumers takes no neighbour to the dead l
 }
 
 TEST_CASE("a last retry after ordinary failures shares its batch", "[simulation]") {
-  world test{each_layout(), ", max_deliveries: 2"};
+  world test{", max_deliveries: 2"};
   test.put("unlucky");
   REQUIRE_FALSE(test.nack(test.take())->getDead());
   test.put("before", {.priority = 0});
@@ -109,7 +109,7 @@ TEST_CASE("a last retry after ordinary failures shares its batch", "[simulation]
 }
 
 TEST_CASE("a last retry after a lost delivery shares no batch", "[simulation]") {
-  world test{each_layout(), ", max_deliveries: 3"};
+  world test{", max_deliveries: 3"};
   test.put("unlucky");
   const int lost_delivery = GENERATE(1, 2);
   for (int delivery = 1; delivery <= 2; ++delivery) {
@@ -136,7 +136,7 @@ TEST_CASE("a queue without retries still delivers batches", "[simulation]") {
 }
 
 TEST_CASE("a release costs no delivery, and keeps the order of a group", "[simulation]") {
-  world test{each_layout(), ", max_deliveries: 1"};
+  world test{", max_deliveries: 1"};
   test.put("first", {.group = "g"});
   test.put("second", {.group = "g"});
   for (int i = 0; i < 2; ++i)
@@ -146,7 +146,7 @@ TEST_CASE("a release costs no delivery, and keeps the order of a group", "[simul
 }
 
 TEST_CASE("batches of receipts may cover more data than one transaction holds", "[simulation]") {
-  world test{each_layout()};
+  world test;
   for (int i = 0; i < 20; ++i)
     test.put(std::string(250'000, 'x'));
   texts receipts{"gone:1"};
@@ -163,7 +163,7 @@ TEST_CASE("batches of receipts may cover more data than one transaction holds", 
 }
 
 TEST_CASE("the messages of one take time out one by one after extensions", "[simulation]") {
-  world test{each_layout()};
+  world test;
   for (const auto* data : {"unchanged", "longer", "shorter", "acked"})
     test.put(data);
   const auto receipts = test.take_many(4, {}, 10'000);
@@ -215,7 +215,7 @@ TEST_CASE("one message ends the oldest of the waiting calls", "[simulation]") {
 }
 
 TEST_CASE("the end of a session returns its messages and no others", "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.put("mine");
   test.put("other");
   const auto receipt = test.take({test.session(1)});
@@ -227,7 +227,7 @@ TEST_CASE("the end of a session returns its messages and no others", "[simulatio
 }
 
 TEST_CASE("a new leader expires and releases the messages of its predecessor", "[simulation]") {
-  world test{each_layout()};
+  world test;
   const auto leader = test.ensemble().leader().value(), follower = leader % 3 + 1;
   const auto session = test.session(follower);
   test.fill(100);
@@ -261,7 +261,7 @@ TEST_CASE("a group goes on after a ZooKeeper client has deleted its message", "[
 }
 
 TEST_CASE("an extension moves a message to the caller's session", "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.put("a");
   const auto receipt = test.take({.session = test.session(1)});
   REQUIRE(test.call(&methods::extendRequest, {.session = test.session(2)},
@@ -297,7 +297,7 @@ TEST_CASE("a redrive keeps the order of a group with mixed priorities", "[simula
 }
 
 TEST_CASE("a purge keeps later messages and those in flight", "[simulation]") {
-  world test{each_layout()};
+  world test;
   test.put("taken");
   const auto receipt = test.take();
   test.put("first", {.group = "g"});
@@ -373,7 +373,7 @@ TEST_CASE("a message that kazoo has claimed is skipped until the claim ends", "[
 
 TEST_CASE("each item of a Curator znode is a message, and a malformed znode a dead letter",
           "[simulation]") {
-  world test{each_layout(), ", format: curator"};
+  world test{", format: curator"};
   test.put("native");
   const std::vector<std::string_view> items{"a", "b"};
   test.zookeeper_client().create("/queues/q/queue-0000000001", "garbage");
@@ -384,7 +384,7 @@ TEST_CASE("each item of a Curator znode is a message, and a malformed znode a de
 
 TEST_CASE("visibility, delays and TTLs count elapsed time", "[simulation][clock]") {
   const auto step = GENERATE(as<troupe::milliseconds>{}, -45s, 8760h);
-  world test{each_layout()};
+  world test;
   test.step_calendar(-step);
   test.put("taken");
   REQUIRE_FALSE(test.take({}, 100'000).empty());

@@ -1,7 +1,6 @@
 /// The queue "q" on three simulated servers.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,12 +26,6 @@ struct put_options {
   std::string group = {}, dedup_id = {};
 };
 
-/// What a take stores: a lease, or a record for each message, as below feature level 4.
-enum class layout : std::uint8_t { leases, records };
-
-/// Runs the calling test once for each layout.
-inline layout each_layout() { return GENERATE(layout::leases, layout::records); }
-
 inline texts texts_of(capnp::List<capnp::Text>::Reader list) {
   texts all;
   for (const auto text : list)
@@ -48,11 +41,6 @@ inline void fill_list(capnp::List<capnp::Text>::Builder list, const texts& all) 
 struct world : troupe::testing::recipe_fixture {
   explicit world(const std::string& options = {}, std::uint64_t seed = 1)
       : recipe_fixture(seed, queues::register_types, "/queues", "type: recipe.queue" + options) {}
-  explicit world(layout first, const std::string& options = {}, std::uint64_t seed = 1)
-      : world(std::make_shared<layout>(first), options, seed) {}
-
-  /// Only for a world that was made with a layout.
-  void use(layout next) { *layout_ = next; }
 
   auto begin_put(const std::string& data, const put_options& how = {}) {
     return begin(&methods::putRequest, {}, [&](auto params) {
@@ -163,19 +151,6 @@ struct world : troupe::testing::recipe_fixture {
   troupe::testing::sim_client& zookeeper_client() {
     return ensemble().client(ensemble().leader().value());
   }
-
-private:
-  world(const std::shared_ptr<layout>& current, const std::string& options, std::uint64_t seed)
-      : recipe_fixture(
-            seed,
-            [current](troupe::sdk::catalog& types) {
-              types.add(queues::queue_type(
-                  [current](troupe::sdk::txn&) { return *current == layout::leases; }));
-            },
-            "/queues", "type: recipe.queue" + options),
-        layout_(current) {}
-
-  std::shared_ptr<layout> layout_;
 };
 
 }  // namespace queue_tests

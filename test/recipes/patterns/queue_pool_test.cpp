@@ -31,13 +31,13 @@ struct queue_pool_world : pattern_world {
 }  // namespace
 
 TEST_CASE("queue pool: the failure of its deployment is its exit reason", "[embed]") {
-  queue_pool_world world{1, {.size = 1}};
+  queue_pool_world world{1, {}};
   world.started->pop();
   world.check_exit_after_failure(world.pool);
 }
 
 TEST_CASE("queue pool: it takes a message only for a free worker", "[embed]") {
-  queue_pool_world world{5, {.size = 2}};
+  queue_pool_world world{5, {.concurrency = 2}};
   const auto slow = world.started->pop();
   std::set<std::string> seen{slow.job.data};
   for (std::uint32_t ready = 4; ready-- > 0;) {
@@ -69,14 +69,6 @@ TEST_CASE("queue pool: prefetched messages wait for a worker, and return uncharg
   CHECK(exit_reason_of(world.pool) == caf::exit_reason::user_shutdown);
   CHECK(world.stats().in_flight == 0);
   CHECK(world.started->is_empty());
-}
-
-TEST_CASE("queue pool: the two names of its concurrency must agree", "[embed]") {
-  pattern_world world{"queue", "/troupe/queues"};
-  CHECK_THROWS_WITH(queues::spawn_pool(world.app.system, world.servers,
-                                       {.queue = "orders", .size = 2, .concurrency = 3},
-                                       [] { return caf::actor{}; }),
-                    Catch::Contains("set only `concurrency`"));
 }
 
 TEST_CASE("queue pool: an error or the end of a worker returns the message", "[embed]") {

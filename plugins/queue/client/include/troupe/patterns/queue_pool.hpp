@@ -21,7 +21,6 @@ inline constexpr milliseconds exponential_backoff{-1};
 
 struct pool_options {
   std::string queue = {};
-  std::uint32_t size = 1;  ///< The older name of `concurrency`.
   /// The visibility timeout. The pool extends it for as long as it holds the message.
   milliseconds visibility{30'000};
   /// The delay before a failed message is delivered again.
@@ -46,8 +45,8 @@ struct handled {};
 /// lost. An exit message to the pool lets the workers finish, and returns the prefetched messages.
 ///
 /// @param spawn_worker is called whenever a message needs a worker and none is idle.
-/// @throws std::invalid_argument if `concurrency`, `size`, `visibility` or `answer_timeout` is not
-/// positive, or if `concurrency` and `size` contradict each other.
+/// @throws std::invalid_argument if `concurrency`, `visibility` or `answer_timeout` is not
+/// positive.
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker);
 
