@@ -143,9 +143,8 @@ sdk::declarations declare_tree(const sdk::option_values& values, server_id /*sel
                             role::backup::trait});
   if (values.boolean("skip_acl")) {
     declared.warnings.push_back(
-        {{"skip_acl", "skip_acl is true, so ACLs restrict no client",
-          "give the clients the identities that the ACLs name, then remove skip_acl"},
-         true});
+        {.problem = {"skip_acl", "skip_acl is true, so ACLs restrict no client",
+                     "give the clients the identities that the ACLs name, then remove skip_acl"}});
   }
   return declared;
 }

@@ -92,7 +92,7 @@ std::optional<txn> time_keeper::follow_step(milliseconds size, const char* reaso
                     {{"step_ms", std::int64_t{size.count()}},
                      {"reason", reason},
                      {"effect", decided ? "schedules and dates follow; durations do not change"
-                                        : "below feature level 4, durations move with the step"},
+                                        : "the step is not in the log, so durations move with it"},
                      {"do", "if the new time is wrong, correct the clocks"}});
   return decided;
 }

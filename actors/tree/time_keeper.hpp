@@ -54,7 +54,7 @@ private:
     monotonic_time at;
     milliseconds size{0};
   };
-  std::optional<unrecorded_step> unrecorded_step_;  ///< That this server made below level 4.
+  std::optional<unrecorded_step> unrecorded_step_;  ///< That the log could not record.
   bool is_skewed_ = false;
 };
 

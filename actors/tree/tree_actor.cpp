@@ -19,13 +19,6 @@ namespace log = sdk::log;
 
 namespace {
 
-/// A broadcast that was written for release 0.3.0 sets only `support`.
-level_status offer_in(const role::tree::prepare& batch) {
-  if (batch.offer.level != feature_level::none || batch.support == member_support::unknown)
-    return batch.offer;
-  return {batch.support == member_support::all ? feature_level::v0_3 : feature_level::v0_2};
-}
-
 /// How many nodes one round of reaping may remove. Zero: all.
 std::size_t reap_limit(const sdk::option_values& values) {
   if (!values.has("reap_max_per_minute")) return 0;
@@ -189,7 +182,7 @@ void tree_actor::lead(role::tree::lead& message) {
     propose_unasked(*std::move(decided));
   // A single server waits for its first write, so that a start alone closes no way back.
   if (message.ensemble) record_level(time_.now());
-  if (message.offer.level != feature_level::none) flush_policy();  // Gateways show the level.
+  flush_policy();  // Gateways show the level.
   survey_.begin_leading(message.ensemble);
   reaped_through_ = {};
   schedule_reap(reap_interval_);
@@ -241,11 +234,7 @@ void tree_actor::propose_unasked(txn decided) {
 }
 
 void tree_actor::send_prepared(role::tree::prepared message) {
-  const auto required = tree_.preparing().take_required_level();
-  message.required_level = required;
-  if (required != feature_level::none)
-    message.older_releases =
-        required < feature_level::v0_3 ? older_releases::admitted : older_releases::excluded;
+  message.required_level = tree_.preparing().required_level();
   sequencer_.send(std::move(message));
 }
 
@@ -258,7 +247,7 @@ void tree_actor::prepare(role::tree::prepare& message) {
   answer.lingers = !message.requests.empty();
   answer.proposals.reserve(message.requests.size());
   tree_.preparing().deadline().begin_batch();
-  tree_.preparing().level().observe(offer_in(message));
+  tree_.preparing().level().observe(message.offer);
   tree_.committed().retries().advance(answer.epoch, now - tree_.preparing().steps().offset());
   auto ruling = message.rulings.begin();
   for (auto& one : message.requests) {
@@ -446,8 +435,7 @@ lane_outputs tree_actor::new_outputs() const {
 
 feature_level tree_actor::shown_level() const {
   if (tree_.preparing().leading()) return tree_.preparing().level().status().level;
-  if (tree_.committed().applied() == zxid{}) return feature_level::none;
-  return std::max(tree_.committed().level().current(), feature_level::v0_2);
+  return tree_.committed().level().current();
 }
 
 void tree_actor::flush() {

@@ -109,7 +109,7 @@ private:
   void flush();
   void flush_policy();
   [[nodiscard]] lane_outputs new_outputs() const;
-  /// The level to show to operators; `none` while a follower's history is empty.
+  /// The level to show to operators; `none` while a follower's history has recorded no level.
   [[nodiscard]] feature_level shown_level() const;
   void tell_everything();
 

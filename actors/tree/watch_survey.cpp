@@ -51,9 +51,7 @@ void watch_survey::await_sessions() {
   tree_.preparing().room().hold_objects_until(elapsed() + std::min(wait, max_session_wait));
 }
 
-bool watch_survey::can_ask_members() const {
-  return is_ensemble_ && relay_ && tree_.preparing().level().has(feature_level::v0_7);
-}
+bool watch_survey::can_ask_members() const { return is_ensemble_ && relay_; }
 
 void watch_survey::poll() {
   if (round_ || !tree_.preparing().leading()) return;

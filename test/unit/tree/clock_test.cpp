@@ -20,11 +20,6 @@ tree_options with_ttl_znodes() {
   return options;
 }
 
-void raise_to_level_4(fixture& server) {
-  server.tree_.preparing().level().observe({feature_level::v0_4});
-  server.one(create("/raised"));
-}
-
 txn prepare_step(fixture& server, milliseconds size) {
   server.now_ += size;
   return server.tree_.preparing().record_time(server.now_, size).value();
@@ -95,7 +90,6 @@ TEST_CASE("clock: a TTL counts elapsed time, also after a snapshot", "[clock]") 
   const auto size = GENERATE(as<milliseconds>{}, 60s, -60s, one_year, -one_year);
   fixture server{with_ttl_znodes()};
   fixture restarted{with_ttl_znodes()};
-  raise_to_level_4(server);
   server.one(with_ttl("/before", 1000));
   server.deliver(prepare_step(server, size));
   server.one(with_ttl("/after", 2000));
@@ -114,7 +108,6 @@ TEST_CASE("clock: every member knows the time of the newest step", "[clock]") {
   const auto size = GENERATE(as<milliseconds>{}, one_year, -60s);
   fixture server;
   fixture restarted;
-  raise_to_level_4(server);
   auto is_downtime = false;
   SECTION("a running leader follows the clocks") {}
   SECTION("a new leader follows the clocks after a minute") {
@@ -135,8 +128,6 @@ TEST_CASE("clock: every member knows the time of the newest step", "[clock]") {
 
 TEST_CASE("clock: a step in flight counts, and a lost one does not", "[clock]") {
   fixture server;
-  CHECK_FALSE(server.tree_.preparing().record_time(server.now_, 60s));
-  raise_to_level_4(server);
   const auto before = server.now_;
   prepare_step(server, one_year);
   CHECK(elapsed_in_decision(server) == before + 1ms);

@@ -1,6 +1,11 @@
 // How the leading tree decides, records and enforces the feature level.
 #include <catch2/catch.hpp>
 
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
 #include "actors/tree/codec/level_code.hpp"
 #include "test/unit/tree/decisions.hpp"
 #include "test/unit/tree/reloading.hpp"
@@ -17,26 +22,50 @@ feature_level level_after_offer(fixture& server, const level_status& offer) {
   return server.tree_.committed().level().current();
 }
 
-constexpr level_status all_upgraded{feature_level::v0_4};
-constexpr level_status third_is_absent{.level = feature_level::v0_4, .absent = server_id{3}};
-constexpr level_status second_holds{feature_level::v0_3, level_limit::max_level, {2}};
-constexpr level_status second_downgrades{feature_level::v0_2, level_limit::allow_downgrade, {2}};
+/// Makes `server` a new leader whose history has recorded `levels`, as an earlier release's has.
+void lead_with_history(fixture& server, const std::vector<feature_level>& levels) {
+  auto& record = server.tree_.committed().level();
+  record = {};
+  for (const auto level : levels)
+    record.set(level);
+  server.tree_.lead(2, {});
+}
+
+/// The guard of a mount, which notes the level that it sees.
+class level_guard final : public mount_guard {
+public:
+  std::optional<std::string> objection(tree_view& view, const write& /*what*/) const override {
+    seen = view.levels().level;
+    return std::nullopt;
+  }
+  [[nodiscard]] std::string_view name() const noexcept override { return "level guard"; }
+
+  mutable feature_level seen = feature_level::none;
+};
+
+constexpr auto next_level = feature_level::v0_9;
+constexpr level_status all_upgraded{next_level};
+constexpr level_status third_is_absent{.level = next_level, .absent = server_id{3}};
+constexpr level_status second_holds{min_level, level_limit::max_level, {2}};
+/// A member of release 0.8.0 can still be held lower.
+constexpr level_status second_holds_lower{feature_level::v0_7, level_limit::max_level, {2}};
 
 }  // namespace
 
 TEST_CASE("feature level: it rises only when every member offers more", "[level]") {
   fixture server;
   auto& leader = server.tree_.preparing();
-  CHECK(level_after_offer(server, third_is_absent) == feature_level::v0_3);
-  CHECK(level_after_offer(server, second_holds) == feature_level::v0_3);
-  CHECK(leader.take_required_level() == feature_level::none);
+  CHECK(level_after_offer(server, third_is_absent) == min_level);
+  CHECK(level_after_offer(server, second_holds) == min_level);
+  CHECK(level_after_offer(server, {min_level, level_limit::older_release, {2}}) == min_level);
+  CHECK(leader.required_level() == min_level);
 
   leader.level().observe(all_upgraded);
   const auto raising = server.prepare(create("/a"));
-  CHECK(leader.take_required_level() == feature_level::v0_4);
+  CHECK(leader.required_level() == next_level);
   CHECK(std::get<txn>(server.prepare(create("/b"))).level == feature_level::none);
   server.deliver(raising);
-  CHECK(server.tree_.committed().level().current() == feature_level::v0_4);
+  CHECK(server.tree_.committed().level().current() == next_level);
 }
 
 TEST_CASE("feature level: a rise that was never committed is forgotten", "[level]") {
@@ -44,57 +73,105 @@ TEST_CASE("feature level: a rise that was never committed is forgotten", "[level
   server.tree_.preparing().level().observe(all_upgraded);
   server.prepare(create("/lost"));
   server.tree_.lead(2, {});
-  CHECK(level_after_offer(server, second_holds) == feature_level::v0_3);
-  CHECK(server.tree_.preparing().take_required_level() == feature_level::none);
+  CHECK(level_after_offer(server, second_holds) == min_level);
+  CHECK(server.tree_.preparing().required_level() == min_level);
 }
 
-TEST_CASE("feature level: level 4 is required for good, also after a snapshot", "[level]") {
+TEST_CASE("feature level: it never falls, also after a snapshot", "[level]") {
+  const auto offer = GENERATE(level_status{}, third_is_absent, second_holds, second_holds_lower);
   fixture server, restarted;
-  REQUIRE(level_after_offer(server, all_upgraded) == feature_level::v0_4);
-  CHECK(level_after_offer(server, third_is_absent) == feature_level::v0_4);
-  CHECK(level_after_offer(server, second_holds) == feature_level::v0_4);
-  CHECK(level_after_offer(server, second_downgrades) == feature_level::v0_2);
+  REQUIRE(level_after_offer(server, all_upgraded) == next_level);
+  CHECK(level_after_offer(server, offer) == next_level);
   reload(server, restarted);
-  CHECK(level_after_offer(restarted, third_is_absent) == feature_level::v0_2);
-  CHECK(restarted.tree_.preparing().take_required_level() == feature_level::v0_4);
-  CHECK(level_after_offer(restarted, second_holds) == feature_level::v0_4);
+  CHECK(level_after_offer(restarted, offer) == next_level);
+  CHECK(restarted.tree_.preparing().required_level() == next_level);
 }
 
-TEST_CASE("feature level: a level stays until every member offers the next, which is permanent",
+TEST_CASE("feature level: a new history begins at the lowest level", "[level]") {
+  const auto offer = GENERATE(level_status{}, third_is_absent, second_holds_lower);
+  tree fresh{tree_options{}};
+  fresh.lead(1, "a secret of the deployment");
+  auto& leader = fresh.preparing();
+  leader.level().observe(offer);
+  CHECK_FALSE(leader.record_level({}));
+  const auto first =
+      leader.prepare({{{1}, 1, lane, 1}, alice, {}, 0, create_session_op{milliseconds{4000}}}, {});
+  CHECK(std::get<txn>(first).level == min_level);
+  CHECK(leader.required_level() == min_level);
+}
+
+TEST_CASE("feature level: the first transaction on earlier data records the lowest level",
           "[level]") {
-  const auto limit = GENERATE(level_limit::older_release, level_limit::max_level);
-  const auto old = static_cast<feature_level>(GENERATE(range(4, static_cast<int>(program_level))));
-  const auto next = static_cast<feature_level>(static_cast<int>(old) + 1);
-  const level_status held{old, limit, {2}};
+  using enum feature_level;
+  const std::vector<std::vector<feature_level>> histories{{}, {v0_3}, {v0_5}, {v0_8, v0_2}};
+  const auto history = GENERATE(range(std::size_t{0}, std::size_t{4}));
+  const auto offer = GENERATE(level_status{}, third_is_absent, second_holds_lower);
+  fixture server;
+  lead_with_history(server, histories.at(history));
+  auto& leader = server.tree_.preparing();
+  leader.level().observe(offer);
+
+  auto seen = none;
+  make(server, [&seen](decision_tree& view) {
+    seen = view.levels().level;
+    return text("");
+  });
+  CHECK(seen == min_level);
+  REQUIRE(server.tree_.committed().level().current() < min_level);
+
+  SECTION("a client's write") {
+    const auto guard = std::make_shared<level_guard>();
+    leader.guards().set("/guarded", guard);
+    const auto first = server.prepare(create("/guarded"), alice, who({{"user", "ann"}}));
+    CHECK(guard->seen == min_level);
+    CHECK(std::get<txn>(first).level == min_level);
+    CHECK(std::get<txn>(first).user == "user:ann");
+    CHECK(leader.required_level() == min_level);
+    server.deliver(first);
+  }
+  SECTION("no client writes") { CHECK(level_after_offer(server, offer) == min_level); }
+  CHECK(server.tree_.committed().level().current() == min_level);
+  CHECK(server.tree_.committed().level().required() == min_level);
+}
+
+TEST_CASE("feature level: a snapshot of earlier data keeps its levels", "[level]") {
   fixture server, restarted;
-  REQUIRE(level_after_offer(server, held) == old);
-  CHECK(level_after_offer(server, {.level = next, .absent = server_id{2}}) == old);
-  CHECK(server.tree_.preparing().take_required_level() == old);
-  CHECK(level_after_offer(server, {next}) == next);
+  lead_with_history(server, {feature_level::v0_5, feature_level::v0_3});
   reload(server, restarted);
-  CHECK(level_after_offer(restarted, held) == next);
-  CHECK(restarted.tree_.preparing().take_required_level() == next);
+  CHECK(restarted.tree_.committed().level().current() == feature_level::v0_3);
+  CHECK(restarted.tree_.committed().level().required() == feature_level::v0_5);
+}
+
+TEST_CASE("feature level: data without a level has no clock step before its next transaction",
+          "[level]") {
+  fixture server;
+  lead_with_history(server, {});
+  auto& leader = server.tree_.preparing();
+  CHECK_FALSE(leader.records_time());
+  server.write(create("/a"));
+  CHECK(leader.records_time());
 }
 
 TEST_CASE("feature level: a decision's refusal names the member", "[level]") {
   const auto [offer, advice] = GENERATE(table<level_status, std::string>(
-      {{level_status{feature_level::v0_3, level_limit::older_release, {2}},
+      {{level_status{min_level, level_limit::older_release, {2}},
         "member 2 runs an older release; upgrade it"},
        {second_holds, "member 2 has max_level"},
-       {second_downgrades, "member 2 has allow_downgrade"},
-       {level_status{feature_level::v0_4, level_limit::older_release, {2}, server_id{3}},
+       {second_holds_lower, "member 2 has max_level"},
+       {level_status{next_level, level_limit::older_release, {2}, server_id{3}},
         "member 3 is absent"},
        {third_is_absent, "member 3 is absent"}}));
   const auto take_lease = [](decision_tree& view) {
-    view.require_level(feature_level::v0_4, "a lease");
+    view.require_level(next_level, "a lease");
     return text("granted");
   };
   fixture server;
   server.tree_.preparing().level().observe(offer);
   const auto refused = make(server, take_lease);
   CHECK(refused.error == error_code::unimplemented);
-  CHECK_THAT(refused.reply, Catch::StartsWith("a lease needs feature level 4 (release 0.4.0") &&
-                                Catch::Contains(advice));
+  CHECK_THAT(refused.reply,
+             Catch::StartsWith("a lease needs feature level 9; finish the upgrade first: ") &&
+                 Catch::Contains(advice));
   server.tree_.preparing().level().observe(all_upgraded);
   CHECK(make(server, take_lease).reply == "granted");
 }

@@ -142,22 +142,6 @@ TEST_CASE("policy: only an administrator may enable it, and only without a locko
   CHECK(run(switching_to(access_mode::off)) == ok);
 }
 
-TEST_CASE("policy: older members delay it, and are excluded while it is on", "[policy]") {
-  governed_tree server{access_mode::off};
-  auto& leader = server.tree_.preparing();
-  leader.level().observe({feature_level::v0_2});
-  CHECK(server.attempt(switching_to(access_mode::on)).error == unimplemented);
-  CHECK(server.attempt(issuing(1)).error == unimplemented);
-  leader.level().observe({feature_level::v0_3});
-  CHECK(leader.take_required_level() == feature_level::none);
-  server.administer(switching_to(access_mode::on));
-  leader.level().observe({feature_level::v0_2});
-  CHECK(leader.take_required_level() == feature_level::v0_3);
-  server.administer({.what = action::remove_user, .user = "ann"});
-  server.administer(switching_to(access_mode::off));
-  CHECK(leader.take_required_level() == feature_level::v0_2);
-}
-
 TEST_CASE("policy: znodes that a client of an older release has planted are no policy",
           "[policy]") {
   fixture planted;
@@ -312,9 +296,6 @@ TEST_CASE("initial_access_control closes a tree once, and only on request", "[po
   options.initial_access_control = true;
   fixture server{options};
   auto& leader = server.tree_.preparing();
-  leader.level().observe({feature_level::v0_2});
-  CHECK_FALSE(leader.start_access_control(server.now_));
-  leader.level().observe({feature_level::v0_4});
   const auto closing = leader.start_access_control(server.now_);
   REQUIRE(closing);
   CHECK(std::holds_alternative<verdict>(server.prepare(create("/early"))));

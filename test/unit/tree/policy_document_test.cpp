@@ -19,7 +19,6 @@ using statement_list = std::vector<std::string>;
 
 struct file_tree : governed_tree {
   file_tree() {
-    tree_.preparing().level().observe({feature_level::v0_4});
     tree_.committed().set_mount("/troupe/locks", {});
     tree_.committed().set_mount("/troupe/tasks", {.object_parents = {"jobs", "workers"}});
   }

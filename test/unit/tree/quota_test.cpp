@@ -326,7 +326,6 @@ TEST_CASE("tree: usage depends only on the znodes and the mounts", "[tree][quota
 
 TEST_CASE("tree: a quota warns of a recipe that has not declared its parts", "[tree][quota]") {
   quota_tree f;
-  f.tree_.preparing().level().observe({feature_level::v0_4});
   const auto warns = [&] {
     return f.one(access_op{.what = access_op::action::list_quotas}).path.find("may miss data") !=
            std::string::npos;

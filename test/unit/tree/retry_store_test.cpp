@@ -24,9 +24,8 @@ script_op keyed_create(std::uint64_t key, std::uint64_t fingerprint = 1) {
 }
 
 void store_result(retry_store& store, retry_key key, std::size_t bytes = 100, zxid at = {1},
-                  feature_level level = program_level,
                   milliseconds lifetime = milliseconds{120'000}) {
-  store.apply({{key, 7, lifetime, text(std::string(bytes, 'r'))}, at}, level);
+  store.apply({{key, 7, lifetime, text(std::string(bytes, 'r'))}, at}, program_level);
 }
 
 /// The size of a put's results.
@@ -41,9 +40,8 @@ retry_key caller_key(std::uint64_t caller, std::uint64_t number) {
   return hashed_key(retry_scope::caller, caller, number);
 }
 
-bool admits_new_work(const retry_store& store, const retry_key& key,
-                     feature_level level = program_level) {
-  return store.admits(key, retry_store::urgency::new_work, level);
+bool admits_new_work(const retry_store& store, const retry_key& key) {
+  return store.admits(key, retry_store::urgency::new_work);
 }
 
 /// A caller asks from a new address.
@@ -53,12 +51,10 @@ bool detects_retry(const retry_store& store, retry_key key) {
 }
 
 /// Adds the caller's puts from the number `first` on, until it is throttled. Returns their count.
-std::uint64_t put_until_throttled(retry_store& store, std::uint64_t caller, std::uint64_t first,
-                                  feature_level level = program_level) {
+std::uint64_t put_until_throttled(retry_store& store, std::uint64_t caller, std::uint64_t first) {
   auto number = first;
-  for (; number < first + 100'000 && admits_new_work(store, caller_key(caller, number), level);
-       ++number)
-    store_result(store, caller_key(caller, number), put_reply_bytes, {number}, level);
+  for (; number < first + 100'000 && admits_new_work(store, caller_key(caller, number)); ++number)
+    store_result(store, caller_key(caller, number), put_reply_bytes, {number});
   return number - first;
 }
 
@@ -144,46 +140,6 @@ TEST_CASE("retry store: a snapshot keeps records, and the time without a leader 
   CHECK(restarted.one(keyed_create(9), {}).path != path);
 }
 
-TEST_CASE("retry store: older members are remembered while they are away", "[tree]") {
-  fixture server, restarted;
-  auto& leader = server.tree_.preparing();
-  CHECK(leader.level().has(feature_level::v0_3));
-  leader.level().observe({feature_level::v0_2});
-  CHECK(server.error(keyed_create(9)) == error_code::unimplemented);
-  server.write(create("/a"));
-  reload(server, restarted);
-  CHECK(!restarted.tree_.preparing().level().has(feature_level::v0_3));
-  restarted.tree_.preparing().level().observe({feature_level::v0_3});
-  CHECK(restarted.tree_.preparing().level().has(feature_level::v0_3));
-}
-
-TEST_CASE("retry store: a key is refused while an older member is away", "[tree]") {
-  fixture server;
-  auto& leader = server.tree_.preparing();
-  leader.level().observe({feature_level::v0_2});
-  server.write(create("/a"));
-  leader.level().observe({.level = feature_level::v0_4, .absent = server_id{3}});
-  CHECK(server.error(keyed_create(9)) == error_code::unimplemented);
-}
-
-TEST_CASE("retry store: older releases stay excluded until the records have expired", "[tree]") {
-  fixture server;
-  auto& leader = server.tree_.preparing();
-  server.write(create("/a"));
-  CHECK(leader.take_required_level() == feature_level::none);
-  const auto keyed = server.prepare(keyed_create(9), {});
-  CHECK(leader.take_required_level() == feature_level::v0_3);
-  CHECK(leader.take_required_level() == feature_level::none);
-  leader.level().observe({feature_level::v0_2});
-  if (GENERATE(false, true)) CHECK(leader.take_required_level() == feature_level::none);
-  server.deliver(keyed);
-  for (const auto report : {feature_level::none, feature_level::none, feature_level::v0_2}) {
-    server.now_.ms += 50'000;
-    server.write(set("/", "tick"));
-    CHECK(leader.take_required_level() == report);
-  }
-}
-
 TEST_CASE("retry store: a session evicts only its own results, and never silently", "[tree]") {
   retry_store store;
   store.set_max_bytes(1 << 20);
@@ -203,19 +159,17 @@ TEST_CASE("retry store: a session evicts only its own results, and never silentl
 }
 
 TEST_CASE("retry store: without room the largest caller is throttled, except to finish", "[tree]") {
-  const auto level = GENERATE(feature_level::v0_6, feature_level::v0_7);
   retry_store store;
   store.set_max_bytes(1 << 20);
   const auto modest = caller_key(1, 1), first = caller_key(2, 2);
   store_result(store, modest);
-  const auto puts = put_until_throttled(store, 2, 2, level);
+  const auto puts = put_until_throttled(store, 2, 2);
   CHECK(store.bytes() / 4096 == 256);
-  CHECK(store.admits(first, retry_store::urgency::finishing, level));
-  CHECK(admits_new_work(store, modest, level));
+  CHECK(store.admits(first, retry_store::urgency::finishing));
+  CHECK(admits_new_work(store, modest));
   CHECK(store.find(modest) != nullptr);
-  // Below level 7, a member of release 0.6.0 may lead next.
-  CHECK((store.find(first) != nullptr) == (level == feature_level::v0_6));
-  CHECK(puts / 1000 == (level == feature_level::v0_6 ? 3 : 25));
+  CHECK(store.find(first) == nullptr);
+  CHECK(puts / 1000 == 25);
   // A throttled caller still has the results of its last requests.
   CHECK(store.find(caller_key(2, puts - puts / 32)) != nullptr);
 }
@@ -277,24 +231,27 @@ TEST_CASE("retry store: a caller's range from a snapshot of release 0.6.0 lasts"
   CHECK(copy.bytes() == 0);
 }
 
-TEST_CASE("retry store: the replicated level decides whether a full store evicts", "[tree]") {
-  const auto level = GENERATE(feature_level::v0_6, feature_level::v0_7);
+TEST_CASE("retry store: a full store evicts, but not in a log from below level 7", "[tree]") {
   troupe::tree::tree_options options;
   options.max_retry_bytes = 64 << 10;
-  fixture server{options}, restarted{options};
-  server.tree_.preparing().level().observe({level});
-  const auto write = [](fixture& leader, std::uint64_t key, const char* address) {
-    return leader.error(keyed_create(key), {}, who({{"ip", address}}));
-  };
-  std::uint64_t key = 1;
-  while (key < 500 && write(server, key, "192.0.2.1") == error_code::ok)
-    ++key;
-  const bool evicts = level == feature_level::v0_7;
-  CHECK((key == 500) == evicts);
+  fixture server{options}, restarted{options}, replaying{options};
+  replaying.tree_.stop_leading();
+  replaying.tree_.committed().level() = {};
+  replaying.tree_.committed().level().set(feature_level::v0_6);
+  const auto caller = who({{"ip", "192.0.2.1"}});
+  const auto first = make_retry_key(retry_scope::caller, {}, caller, 1);
+  const auto& store = server.tree_.committed().retries();
+  for (std::uint64_t key = 1; key < 500 && !store.was_evicted(first); ++key) {
+    const auto outcome = server.prepare(keyed_create(key), {}, caller);
+    REQUIRE(replaying.tree_.replay(std::get<txn>(outcome)).empty());
+    server.deliver(outcome);
+  }
+  CHECK(replaying.tree_.committed().retries().find(first) != nullptr);
+
   reload(server, restarted);
   const auto children = restarted.stat_of("/").num_children;
-  CHECK(write(restarted, 1, "192.0.2.2") ==
-        (evicts ? error_code::operation_timeout : error_code::ok));
+  CHECK(restarted.error(keyed_create(1), {}, who({{"ip", "192.0.2.2"}})) ==
+        error_code::operation_timeout);
   CHECK(restarted.stat_of("/").num_children == children);
 }
 
@@ -327,7 +284,7 @@ TEST_CASE("retry store: random requests agree with a model", "[tree]") {
     const milliseconds lifetime{random.chance(1, 5) ? 150'000 : 120'000};
     const bool has_room = leader.bytes() + 2 * max_reply_bytes < limit;
     for (auto& member : members)
-      store_result(member, key, reply_bytes, {number}, program_level, lifetime);
+      store_result(member, key, reply_bytes, {number}, lifetime);
     model.requests.push_back({key, {now.ms + lifetime.count()}});
     const auto evicted = model.note_evictions(leader, key.account);
     REQUIRE((evicted == 0 || !has_room));

@@ -128,7 +128,7 @@ TEST_CASE("revert: steps stay among the persistent znodes of their subtree", "[u
         error_code::bad_arguments);
 }
 
-TEST_CASE("revert: the leader checks the ACL of the root, and the members' releases", "[undo]") {
+TEST_CASE("revert: the leader checks the ACL of the root", "[undo]") {
   using enum root_requirement;
   fixture server;
   const auto is_denied = [&](root_requirement required, const identities& caller) {
@@ -141,10 +141,6 @@ TEST_CASE("revert: the leader checks the ACL of the root, and the members' relea
   server.write(set_acl_op{"/", {{permission_all, boss}}});
   CHECK(is_denied(all, {}));
   CHECK_FALSE(is_denied(exclusive_grant, who({boss})));
-
-  server.tree_.preparing().level().observe({feature_level::v0_2});
-  CHECK(
-      is_refused(server.one(tracking("/app")), error_code::unimplemented, refusal::older_members));
 }
 
 TEST_CASE("revert: the leader tracks a bounded number of subtrees", "[undo]") {

@@ -161,7 +161,7 @@ TEST_CASE("tree: the servers themselves give a session another timeout, but do n
   CHECK(f.tree_.committed().sessions().find(alice) == nullptr);
 }
 
-TEST_CASE("a session keeps its first user, from feature level 4 on and through a snapshot") {
+TEST_CASE("a session keeps its first user, also through a snapshot") {
   const auto commit = [](fixture& server, write_op op, session_id session, const char* user) {
     const auto caller = std::make_shared<const std::vector<identity>>(1, identity{"user", user});
     const auto outcome = server.prepare(std::move(op), session, caller);
@@ -171,10 +171,6 @@ TEST_CASE("a session keeps its first user, from feature level 4 on and through a
     return decided ? txns::decode(txns::encode(*decided).body).value().user : "no transaction";
   };
   fixture server;
-  CHECK(commit(server, create("/old"), alice, "ann").empty());
-  CHECK(commit(server, script_op{}, alice, "ann") == "no transaction");
-
-  server.tree_.preparing().level().observe({feature_level::v0_4});
   CHECK(commit(server, script_op{}, alice, "ann") == "user:ann");
   CHECK(commit(server, script_op{}, alice, "ann") == "no transaction");
   CHECK(commit(server, create("/new"), alice, "eve") == "user:eve");

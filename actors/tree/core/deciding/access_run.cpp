@@ -5,8 +5,6 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
-
-#include <troupe/base/delegation.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/policy/changes.hpp"
@@ -111,10 +109,10 @@ std::string not_admin_reason(const access_policy& policy, const identities& call
 
 }  // namespace
 
-write_result draft_access(const check_context& in, const access_op& op, const level_status& levels,
+write_result draft_access(const check_context& in, const access_op& op, feature_level level,
                           std::vector<txn_change>& into) {
   if (in.session && !in.pending.is_open(in.session)) return {error_code::session_expired, {}, {}};
-  if (op.what == access_op::action::list_quotas) return report_quotas(in, op.path, levels.level);
+  if (op.what == access_op::action::list_quotas) return report_quotas(in, op.path, level);
   const auto& access = in.pending.access();
   if (!access.admits(op.required, *in.pending.look("/").acl, in.who)) {
     if (auto answer = answer_own_query(in.pending, op, in.who)) return *std::move(answer);
@@ -133,24 +131,8 @@ write_result draft_access(const check_context& in, const access_op& op, const le
             "roles; move its data elsewhere, then delete the znode",
             {}};
   }
-  if (has_document && levels.level < feature_level::v0_4) {
-    return {error_code::unimplemented,
-            level_refusal("`troupe auth apply`", feature_level::v0_4, levels),
-            {}};
-  }
   if (has_document) return draft_document(in, op, into);
-  if (levels.level < feature_level::v0_3 && !is_withdrawal(op)) {
-    return {error_code::unimplemented,
-            level_refusal("access control", feature_level::v0_3, levels),
-            {}};
-  }
-  if (levels.level < feature_level::v0_5 && op.token.ends_with(keep_rules_suffix)) {
-    return {error_code::unimplemented,
-            level_refusal("`token revoke --keep-rules`", feature_level::v0_5, levels),
-            {}};
-  }
-  const auto change =
-      plan_change(access.policy(), op, in.who, in.pending.draft_time(), levels.level);
+  const auto change = plan_change(access.policy(), op, in.who, in.pending.draft_time());
   if (!change) return change.error();
   if (!top.exists && is_withdrawal(op)) return {};
   auto error = top.exists ? error_code::ok : draft_first_records(in, into);

@@ -8,8 +8,9 @@
 namespace troupe::tree {
 
 /// Returns the operation's only result. A change that takes effect goes into the draft and `into`.
+/// The list of quotas reports `level`.
 [[nodiscard]] write_result draft_access(const check_context& in, const access_op& op,
-                                        const level_status& levels, std::vector<txn_change>& into);
+                                        feature_level level, std::vector<txn_change>& into);
 
 /// Drafts a policy with the mode `on` and without users. The tree must have no policy.
 void draft_initial_policy(const check_context& in, std::vector<txn_change>& into);

@@ -186,7 +186,7 @@ bool is_in_marking_mount(const check_context& in, std::string_view path) noexcep
 }
 
 /// A recipe that does not mark its new work gets the error of a plain quota from the write itself,
-/// as in release 0.3.0, and may go on. Parts, patterns and groups judge only the whole decision.
+/// and may go on. Parts, patterns and groups judge only the whole decision.
 bool fits_plain_quota(const check_context& in, std::string_view path, std::string_view data,
                       quota_usage more) {
   bool fits = true;
@@ -228,8 +228,7 @@ error_code check_quotas(const check_context& in, std::string_view path, std::str
   constexpr std::int64_t max_claim_bytes = 64;
   const bool is_claim = kind == node_kind::ephemeral && more.bytes <= max_claim_bytes;
   const auto error = check_finishes_work(in, path, is_claim, overshoot);
-  // An older member would show the text as a path.
-  if (error == error_code::quota_exceeded && in.committed.level().current() >= feature_level::v0_5)
+  if (error == error_code::quota_exceeded)
     in.pending.denial() = exceeded.refusal(in.committed, in.who, in.pending.draft_time()).what();
   return error;
 }

@@ -1,6 +1,7 @@
 /// What a decision is given while it runs.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -75,7 +76,8 @@ public:
   room_access* room() noexcept override { return services_ ? &services_->room : nullptr; }
   retry_access* retries() noexcept override { return services_ ? &services_->retries : nullptr; }
   level_status levels() override {
-    return services_ ? services_->level.status() : level_status{committed_.level().current()};
+    if (services_) return services_->level.status();
+    return {std::max(committed_.level().current(), min_level)};
   }
 
   /// Counts accesses; over the budget, throws.

@@ -9,21 +9,21 @@
 
 namespace troupe::tree {
 
-/// Decides the ensemble's level. It falls to the lowest offer at once, and rises to it only when
-/// no member is absent. The next transaction records a change.
+/// Decides the ensemble's level. It is at least `min_level`, whatever the history and the members
+/// say, and it never falls. It rises to the lowest offer only when no member is absent. The next
+/// transaction records a change.
 class pending_level {
 public:
   explicit pending_level(const level_record& committed) : committed_(committed) {}
 
   /// Takes the lowest offer of the connected members. Without a level, the offer says nothing.
   void observe(const level_status& offer) noexcept { offer_ = offer; }
-  /// Lets the transaction record a change. `founds` is true for the first one of a history.
-  void proposed(txn& decided, bool founds);
+  /// Lets the transaction record a change.
+  void proposed(txn& decided);
   void clear() noexcept;
 
   /// The level for the next transaction, and the member that holds it back.
   [[nodiscard]] level_status status() const noexcept;
-  [[nodiscard]] bool has(feature_level level) const noexcept { return status().level >= level; }
   /// The record after the transactions in flight.
   [[nodiscard]] const level_record& recorded() const noexcept {
     return proposed_ ? *proposed_ : committed_;
@@ -31,7 +31,6 @@ public:
   [[nodiscard]] bool has_unrecorded_change() const noexcept;
 
 private:
-  /// Returns `none` if neither the offer nor the history tells the level.
   [[nodiscard]] feature_level decide() const noexcept;
 
   const level_record& committed_;

@@ -40,22 +40,6 @@ void pending_retries::proposed(const txn& decided) {
   if (answer == nullptr || !answer->retry) return;
   index_[request_of(answer->retry->key)] = answer->retry.get();
   in_flight_.emplace_back(decided.zxid, answer->retry);
-  if (!has_older_members()) has_new_record_ = true;
-}
-
-feature_level pending_retries::take_required_level() {
-  if (!has_older_members()) downgrade_at_.reset();
-  if (std::exchange(has_new_record_, false)) return feature_level::v0_3;
-  if (level_.recorded().current() != feature_level::v0_2 || !has_older_members())
-    return feature_level::none;
-  const auto& store = committed_.retries();
-  if (!downgrade_at_) {
-    // A record does not say whether it has a copy, so all existing ones must expire.
-    downgrade_at_ = store.last_expiry();
-    for (const auto& [at, record] : in_flight_)
-      downgrade_at_ = std::max(*downgrade_at_, store.age() + record->lifetime);
-  }
-  return store.age() >= *downgrade_at_ ? feature_level::v0_2 : feature_level::none;
 }
 
 void pending_retries::applied(zxid at) {
@@ -67,8 +51,6 @@ void pending_retries::clear() {
   draft_.reset();
   in_flight_.clear();
   index_.clear();
-  has_new_record_ = false;
-  downgrade_at_.reset();
 }
 
 }  // namespace troupe::tree

@@ -259,8 +259,7 @@ std::variant<txn, verdict> preparer::prepare_revert(const write_request& request
         request.origin, request.session, last_proposed_, {std::move(result)}, txn_kind::multi};
   };
   const auto in = context_of(request);
-  if (auto refusal = check_revert(in, revert, level_.status().level))
-    return answer(*std::move(refusal));
+  if (auto refusal = check_revert(in, revert)) return answer(*std::move(refusal));
   if (revert.steps.empty())
     return answer({reverts_.track(request.session, revert, last_proposed_), {}, {}});
   if (auto refusal = reverts_.check(request.session, revert)) return answer(*std::move(refusal));
@@ -287,7 +286,7 @@ std::variant<txn, verdict> preparer::prepare_access(const write_request& request
                                                     const access_op& op, wall_time now) {
   auto decided = begin(request, txn_kind::multi, now);
   const auto before = decided.changes.size();
-  auto result = draft_access(context_of(request), op, level_.status(), decided.changes);
+  auto result = draft_access(context_of(request), op, level_.status().level, decided.changes);
   if (result.error != error_code::ok || decided.changes.size() == before) {
     overlay_.drop();
     return verdict{
@@ -301,10 +300,7 @@ std::variant<txn, verdict> preparer::prepare_access(const write_request& request
 }
 
 std::optional<txn> preparer::start_access_control(wall_time now) {
-  // An existing history may still have members that do not know access control.
-  const bool is_supported = committed_.applied() == zxid{} || level_.has(feature_level::v0_3);
-  if (!options_.initial_access_control || !is_supported || overlay_.look(access_path).exists)
-    return std::nullopt;
+  if (!options_.initial_access_control || overlay_.look(access_path).exists) return std::nullopt;
   const write_request unasked{};
   auto decided = begin(unasked, txn_kind::multi, now);
   draft_initial_policy(context_of(unasked), decided.changes);
@@ -331,13 +327,6 @@ std::optional<txn> preparer::record_time(wall_time now, milliseconds step) {
   if (step != milliseconds{0}) overlay_.step_clock(step);
   finish(decided);
   return decided;
-}
-
-feature_level preparer::take_required_level() {
-  auto level = retries_.take_required_level();
-  // An older release would serve every client without asking for a grant.
-  if (overlay_.access().mode() == access_mode::on) level = feature_level::v0_3;
-  return std::max(level, level_.recorded().required());
 }
 
 /// ZooKeeper's clients know no error for this, so the log says what they are not told.
@@ -403,7 +392,7 @@ void preparer::finish(txn& decided) {
         told && told->remembered)
       overlay_.remember(decided.session, decided.request_id);
   budget_.proposed(last_, overlay_.growth());
-  level_.proposed(decided, !secret_.empty());
+  level_.proposed(decided);
   retries_.proposed(decided);
   if (!reverts_.empty()) reverts_.observe(decided, overlay_);
   overlay_.merge();

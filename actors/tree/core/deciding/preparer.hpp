@@ -14,6 +14,7 @@
 #include "actors/tree/core/deciding/kept_replies.hpp"
 #include "actors/tree/core/deciding/mount_guards.hpp"
 #include "actors/tree/core/deciding/overlay.hpp"
+#include "actors/tree/core/deciding/pending_level.hpp"
 #include "actors/tree/core/deciding/pending_retries.hpp"
 #include "actors/tree/core/deciding/prepare_deadline.hpp"
 #include "actors/tree/core/deciding/revert_tracker.hpp"
@@ -49,7 +50,7 @@ public:
   preparer(const state& committed, const tree_options& options)
       : committed_(committed), options_(options), overlay_(committed),
         guards_(committed, options, overlay_), budget_(committed, options.max_bytes),
-        level_(committed.level()), retries_(committed, options, level_) {}
+        level_(committed.level()), retries_(committed, options) {}
   preparer(const preparer&) = delete;
   preparer& operator=(const preparer&) = delete;
 
@@ -102,7 +103,8 @@ public:
   std::optional<txn> record_level(wall_time now);
   /// The clock steps, with those in flight.
   [[nodiscard]] const clock_steps& steps() const noexcept { return overlay_.steps(); }
-  /// Whether the history has recorded the level that `record_time` needs.
+  /// False for an empty history, and for one from below level 4 until its next transaction. Its
+  /// writer did not record the time while idle, so a gap since its last transaction is no step.
   [[nodiscard]] bool records_time() const noexcept {
     return level_.recorded().required() >= feature_level::v0_4;
   }
@@ -110,8 +112,10 @@ public:
   std::optional<txn> record_time(wall_time now, milliseconds step);
   /// Whether no transaction is in flight.
   [[nodiscard]] bool is_idle() const noexcept { return last_proposed_ == committed_.applied(); }
-  /// Returns `role::tree::prepared::required_level` for the transactions since the last call.
-  [[nodiscard]] feature_level take_required_level();
+  /// Returns `role::tree::prepared::required_level`.
+  [[nodiscard]] feature_level required_level() const noexcept {
+    return level_.recorded().required();
+  }
 
   /// Transactions up to `at` are in the committed state.
   void applied(zxid at);
@@ -132,8 +136,7 @@ private:
             request.session, request.who, guards_.empty() ? nullptr : &guards_};
   }
   [[nodiscard]] txn begin(const write_request& request, txn_kind kind, wall_time now);
-  /// Returns the caller's name, or nothing below feature level 4.
-  [[nodiscard]] std::string user_of(const write_request& request) const;
+  [[nodiscard]] static std::string user_of(const write_request& request);
   std::variant<txn, verdict> prepare_empty(const write_request& request, wall_time now);
   [[nodiscard]] bool is_repeated(const write_request& request) const;
   outcome prepare_op(const write_request& request, txn& into, write_op& op);

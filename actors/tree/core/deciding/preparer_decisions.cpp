@@ -98,7 +98,7 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
 bool preparer::has_retry_room(const retry_key& key, bool is_new_work) {
   using enum retry_store::urgency;
   const auto need = is_new_work ? new_work : overlay_.growth().deletes ? finishing : ordinary;
-  if (committed_.retries().admits(key, need, committed_.level().current())) return true;
+  if (committed_.retries().admits(key, need)) return true;
   const session_id session{key.scope == retry_scope::session ? key.account : 0};
   guards_.complain({complaint::kind::retries_full, {}, {}, session, {}});
   return false;
@@ -118,11 +118,7 @@ std::optional<verdict> preparer::check_key(const write_request& request, const r
     refusal.results.front().number = 1;  // The result is gone, so no further retry can help.
     return refusal;
   }
-  // An older member would not keep the record, and could repeat the write after its upgrade.
-  if (level_.has(feature_level::v0_3)) return std::nullopt;
-  auto refusal = refuse(request, error_code::unimplemented, 0, kind);
-  refusal.results.front().number = 1;  // Tells this refusal from that of an operation.
-  return refusal;
+  return std::nullopt;
 }
 
 std::variant<txn, verdict> preparer::prepare_script(const write_request& request, script_op& script,

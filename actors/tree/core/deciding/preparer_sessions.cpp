@@ -28,8 +28,8 @@ struct preparer::remains {
   milliseconds lifetime{0};
 };
 
-std::string preparer::user_of(const write_request& request) const {
-  return request.who && level_.has(feature_level::v0_4) ? shown_user(*request.who) : std::string{};
+std::string preparer::user_of(const write_request& request) {
+  return request.who ? shown_user(*request.who) : std::string{};
 }
 
 /// A write without operations succeeds, and is not logged. The exception is an empty script that

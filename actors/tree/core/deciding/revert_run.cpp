@@ -99,14 +99,11 @@ write_result revert_refusal(error_code error, revert_op::refusal reason, std::st
   return {error, std::move(path), {}, static_cast<std::int64_t>(reason)};
 }
 
-std::optional<write_result> check_revert(const check_context& in, const revert_op& revert,
-                                         feature_level level) {
+std::optional<write_result> check_revert(const check_context& in, const revert_op& revert) {
   if (!in.session || !in.pending.is_open(in.session))
     return write_result{error_code::session_expired, {}, {}};
   if (!in.pending.access().admits(revert.required, *in.pending.look("/").acl, in.who))
     return revert_refusal(error_code::no_auth, revert_op::refusal::not_admin);
-  if (level < feature_level::v0_3)
-    return revert_refusal(error_code::unimplemented, revert_op::refusal::older_members);
   if (!is_valid_path(revert.path) || !is_revertible(in.committed, revert.path))
     return write_result{error_code::bad_arguments, {}, {}};
   return std::nullopt;

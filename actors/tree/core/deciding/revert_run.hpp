@@ -1,4 +1,4 @@
-/// Turns a batch of `troupe undo` into ordinary changes, which every release can apply.
+/// Turns a batch of `troupe undo` into ordinary changes.
 #pragma once
 
 #include <optional>
@@ -20,8 +20,8 @@ inline constexpr std::string_view counter_child_name = "troupe-undo";
                                           std::string path = {});
 
 /// Checks the caller and the subtree's path. Returns the refusal, if any.
-[[nodiscard]] std::optional<write_result>
-check_revert(const check_context& in, const revert_op& revert, feature_level level);
+[[nodiscard]] std::optional<write_result> check_revert(const check_context& in,
+                                                       const revert_op& revert);
 
 /// Drafts the steps without regard to ACLs and quotas, and appends their changes. Guards and the
 /// limit of a transaction apply. After an error, the result has the path of the failed step.

@@ -126,7 +126,7 @@ error_code script_run::step(create_op& op) {
   return error == error_code::ok ? done() : error;
 }
 /// The result's number is the znode's last version as an unsigned number, plus one. The HTTP API
-/// compares it with the condition of a retry. Leaders before release 0.4.0 leave it zero.
+/// compares it with the condition of a retry.
 error_code script_run::step(delete_op& op) {
   const auto version = is_valid_path(op.path) ? in_.pending.look(op.path).version : 0;
   const auto error = check_and_draft(in_, op, into_);

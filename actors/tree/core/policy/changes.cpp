@@ -67,9 +67,8 @@ std::string user_with_token(const access_policy& policy, std::string_view id) {
 
 class change_planner {
 public:
-  change_planner(const access_policy& policy, const access_op& op, wall_time now,
-                 feature_level level)
-      : policy_(policy), op_(op), now_(now), level_(level), user_name_(op.user) {}
+  change_planner(const access_policy& policy, const access_op& op, wall_time now)
+      : policy_(policy), op_(op), now_(now), user_name_(op.user) {}
 
   planned_change plan_user() {
     using enum access_op::action;
@@ -211,7 +210,7 @@ private:
       return policy_refusal(error_code::node_exists, "another token has this id; make a new token");
     for (const auto& token : policy_.users().at(user_name_)->tokens)
       if (!is_retired(token) && token.expires != wall_time{} && token.expires <= now_)
-        end_token(token, level_ >= feature_level::v0_5);
+        end_token(token, true);
     if (count_tokens(user_) >= access_limits::tokens_per_user)
       return over_limit(access_limits::tokens_per_user, "tokens for one user");
     const bool expires = op_.lifetime != milliseconds{0};
@@ -257,7 +256,6 @@ private:
   const access_policy& policy_;
   const access_op& op_;
   const wall_time now_;
-  const feature_level level_;
   std::string user_name_;
   access_user user_;  ///< The record that `plan_user` edits.
   access_role role_;  ///< The record that `plan_role` edits.
@@ -280,11 +278,10 @@ bool keeps_admin(access_policy policy, const record_change& change, const identi
 }  // namespace
 
 result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
-                                                const identities& caller, wall_time now,
-                                                feature_level level) {
+                                                const identities& caller, wall_time now) {
   using enum access_op::action;
   if (op.what != set_mode) {
-    change_planner planner{policy, op, now, level};
+    change_planner planner{policy, op, now};
     const bool edits_role = op.what == grant || op.what == revoke || op.what == remove_role;
     auto change = edits_role ? planner.plan_role() : planner.plan_user();
     const bool may_lock_out =

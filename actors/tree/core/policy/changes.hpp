@@ -6,7 +6,6 @@
 #include <string>
 
 #include <troupe/base/access_policy.hpp>
-#include <troupe/base/feature_level.hpp>
 #include <troupe/base/result.hpp>
 
 namespace troupe::tree {
@@ -31,8 +30,7 @@ struct record_change {
 /// Returns the change that `op`, which is no query, makes, or the refusal. Every operation changes
 /// one record, whose new data may equal the old.
 result<record_change, write_result> plan_change(const access_policy& policy, const access_op& op,
-                                                const identities& caller, wall_time now,
-                                                feature_level level = program_level);
+                                                const identities& caller, wall_time now);
 /// Counts the tokens that are not retired.
 std::size_t count_tokens(const access_user& user);
 

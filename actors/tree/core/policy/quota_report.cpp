@@ -32,13 +32,9 @@ bool concerns_caller(const check_context& in, const caller_grants& grants,
 }
 
 /// Returns the reason for which the quota does not refuse what a user would expect, or null.
-const char* quota_warning(const check_context& in, const quota_table::entry& quota,
-                          feature_level level) {
+const char* quota_warning(const check_context& in, const quota_table::entry& quota) {
   if (quota.limits.is_hard() && !in.options.enforce_quota)
     return "it is not enforced; set `enforce_quota: true` on tree.znode of all members, and reload";
-  const auto* const mount = in.committed.mounts().find(quota.stem);
-  if (level < feature_level::v0_4 && (!quota.limits.is_plain() || mount != nullptr))
-    return "it misses some data below feature level 4; finish the upgrade";
   for (const auto* outer = quota.outer; outer != nullptr && quota.limits.is_plain();
        outer = outer->outer) {
     if (outer->limits.is_plain() && outer->limits.is_hard() && outer->covers(quota.subject))
@@ -49,6 +45,7 @@ const char* quota_warning(const check_context& in, const quota_table::entry& quo
   if (in.options.max_bytes != 0 && std::cmp_greater(quota.limits.bytes_hard, in.options.max_bytes))
     return "it allows more than the whole tree holds, so it protects no other user; lower it, or "
            "raise max_bytes of tree.znode";
+  const auto* const mount = in.committed.mounts().find(quota.stem);
   if (mount != nullptr && !mount->limits.marks_new_work && !quota.covers(mount->path + "/"))
     return "it may miss data, because the recipe does not declare where it keeps them "
            "(support_quotas); also limit the whole mount, with a quota or max_mount_bytes";
@@ -127,9 +124,9 @@ write_result report_quotas(const check_context& in, std::string_view path, featu
                       {"warning", nullptr}});
     }
     rows[row->second]["paths"].push_back(subject);
-    if (const auto* warning = quota_warning(in, quota, level))
-      rows[row->second]["warning"] = warning;
+    if (const auto* warning = quota_warning(in, quota)) rows[row->second]["warning"] = warning;
   }
+  // The gateway and the command of release 0.8.0 refuse an answer without the level in front.
   const quota_json answer{{"feature_level", static_cast<int>(level)}, {"quotas", std::move(rows)}};
   return {error_code::ok, answer.dump(-1, ' ', false, quota_json::error_handler_t::replace), {}};
 }

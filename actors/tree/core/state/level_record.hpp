@@ -9,8 +9,8 @@ namespace troupe::tree {
 
 class level_record {
 public:
-  /// Data of this level or a higher one can stay for ever. What needs level 3 expires or can be
-  /// switched off, which `allow_downgrade` relies on.
+  /// Data of this level or a higher one can stay for ever. In the history of an earlier release,
+  /// `current` can fall, and a lower level leaves nothing that is `required`.
   static constexpr feature_level first_permanent = feature_level::v0_4;
 
   void set(feature_level level) noexcept {

@@ -101,12 +101,11 @@ bool retry_store::throttles(retry_scope scope, const usage& owner, std::size_t l
   return owner.bytes - freed >= std::max(*owner_bytes_.rbegin() / 2, tight_account_bytes / 4);
 }
 
-bool retry_store::admits(const retry_key& key, urgency need, feature_level level) const {
+bool retry_store::admits(const retry_key& key, urgency need) const {
   const auto limit = need == urgency::new_work ? max_bytes_ : max_bytes_ + max_bytes_ / 4;
   if (need == urgency::finishing || bytes_ < limit) return true;
   const auto owner = usage_of(key);
-  const bool makes_room = level >= feature_level::v0_7;
-  return !throttles(key.scope, owner, limit, makes_room ? owner.spare_bytes() : 0);
+  return !throttles(key.scope, owner, limit, owner.spare_bytes());
 }
 
 /// Whether an account outside `retry_scope::caller` must evict a result.
@@ -120,7 +119,7 @@ bool retry_store::must_make_room(const retry_key& key, feature_level level) cons
   const auto owner = usage_of(key);
   if (level >= feature_level::v0_7)
     return owner.spare_bytes() > 0 && throttles(key.scope, owner, max_bytes_, 0);
-  // A caller is throttled, and gets so far only by finishing work.
+  // The writer of this log throttled a caller, which got so far only by finishing work.
   return key.scope == retry_scope::caller && bytes_ > max_bytes_ + max_bytes_ / 2 &&
          owner.result_bytes > tight_account_bytes && owner.bytes >= bytes_ / usages_.size();
 }
@@ -143,7 +142,6 @@ retry_store::account_entry* retry_store::find_oldest_result(const retry_key& key
 // ---------------------------------------------------------------- adding
 
 retry_store::account_entry& retry_store::account_of(const retry_key& key, milliseconds expires) {
-  last_expiry_ = std::max(last_expiry_, expires);
   const auto seconds = static_cast<std::uint64_t>((expires - age_) / std::chrono::seconds{1});
   const auto [entry, is_new] = accounts_.try_emplace(
       {key.scope, key.account, static_cast<unsigned>(std::bit_width(seconds))});

@@ -38,7 +38,7 @@ inline std::pair<std::uint64_t, std::uint64_t> request_of(const retry_key& key) 
 }
 
 /// Every member fills it from the transactions, and only the leader decides by it. It is no part of
-/// the digest, so members of older releases can ignore the records.
+/// the digest.
 ///
 /// Invariant: until its lifetime or its session ends, a request is either found or known to be
 /// evicted. Only a request of the same owner, a session or a caller, evicts it.
@@ -57,11 +57,11 @@ public:
   [[nodiscard]] const completed_request* find(const retry_key& key) const;
   [[nodiscard]] bool was_evicted(const retry_key& key) const;
   /// Whether the key's owner may add a record. A full store throttles its largest owners, unless
-  /// `apply` can make room at the feature level `level`.
-  [[nodiscard]] bool admits(const retry_key& key, urgency need, feature_level level) const;
+  /// `apply` can make room.
+  [[nodiscard]] bool admits(const retry_key& key, urgency need) const;
 
-  /// Adds a transaction's request. From level 7 on, an owner that would now be throttled loses its
-  /// oldest results instead. Release 0.6.0 would repeat such a request for a caller's new address.
+  /// Adds a transaction's request. An owner that would now be throttled loses its oldest results
+  /// instead. `level` is the transaction's: a log from below level 7 replays by its own rule.
   void apply(completed_request request, feature_level level);
   /// Adds an entry of a snapshot.
   void add(completed_request request);
@@ -71,11 +71,6 @@ public:
   /// does not count, because no client can retry without a leader.
   void advance(std::uint32_t epoch, wall_time now);
   void clear();
-
-  /// Returns the time for which a leader has served, by which the store measures lifetimes.
-  [[nodiscard]] milliseconds age() const noexcept { return age_; }
-  /// Returns the age at which the lifetime of every entry so far has ended.
-  [[nodiscard]] milliseconds last_expiry() const noexcept { return last_expiry_; }
 
   /// An account's entries expire in their order, so an owner has one for each class of lifetimes.
   struct account_id {
@@ -168,7 +163,7 @@ private:
   std::size_t bytes_ = 0;                                     ///< The sum over all accounts.
   std::size_t evictable_bytes_ = 0;  ///< The part in requests outside `retry_scope::caller`.
   std::size_t evicted_bytes_ = 0;    ///< The part in ranges.
-  milliseconds age_{0}, last_expiry_{0};
+  milliseconds age_{0};  ///< The time for which a leader has served. It measures lifetimes.
   std::uint32_t epoch_ = 0;
   wall_time time_;  ///< The time in `epoch_` that `age_` corresponds to.
 };

@@ -8,8 +8,8 @@
 
 namespace troupe::tree {
 
-/// The mark is a negative timeout that encodes the cause. Logs and snapshots therefore need no new
-/// record type, and a server of release 0.1.0 expires such a session at once.
+/// The mark is a negative timeout that encodes the cause. Logs and snapshots therefore need no
+/// record type for it.
 constexpr milliseconds ending_timeout(close_cause cause) noexcept {
   return milliseconds{-1 - static_cast<int>(cause)};
 }

@@ -48,7 +48,7 @@ struct client_exchange {
   session_range sessions = {};
   std::vector<client_info> clients = {};
   bool wants_usage = false;  ///< The question is for `usage`, and not for `clients`.
-  std::string usage = {};    ///< The JSON of `GET /v1/top`. Empty from a member before 0.7.0.
+  std::string usage = {};    ///< The JSON of `GET /v1/top`.
 
   bool operator==(const client_exchange&) const = default;
 };

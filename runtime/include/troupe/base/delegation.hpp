@@ -16,8 +16,7 @@ namespace troupe {
 /// because a later user can have the same name.
 inline constexpr std::string_view delegate_scheme = "delegate";
 
-/// Follows the id in a `revoke_token` that hands the token's rules to its user. A leader of release
-/// 0.4.0 finds no such token, and so revokes nothing.
+/// Follows the id in a `revoke_token` that hands the token's rules to its user.
 inline constexpr std::string_view keep_rules_suffix = "+keep-rules";
 /// The `expires` of a token that was revoked in that way.
 inline constexpr wall_time handed_over{1};

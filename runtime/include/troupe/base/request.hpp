@@ -22,7 +22,7 @@ struct write_request {
   /// that the client has left the connection.
   zxid since{};
   /// Unless this is zero, the write fails with `session_expired` if that session is not open. It
-  /// does not make the write one of that session. A leader before release 0.7.0 ignores it.
+  /// does not make the write one of that session.
   session_id required_session{};
 };
 
