@@ -30,12 +30,12 @@ struct RecipeCall {
   anonymous @9 :Bool;            # there is no list of identities, which is not an empty one
   requestId @10 :UInt64;         # of the client; 0: none
   scope @11 :UInt8;              # 1 + troupe::retry_scope; 0: not stated
-  # Replaces `mount` for a key that outlives the call's temporary session. `mount` then names no
-  # recipe, so that a leader without the retry store refuses the call instead of ignoring the key.
+  # Replaces `mount` for a key that outlives the call's temporary session. Release 0.8.0 then sends
+  # a `mount` that names no recipe.
   keyedMount @12 :Text;
-  keepsResults @13 :Bool;        # The sender understands `RecipeAnswer.slot`.
+  keepsResults @13 :Bool;        # Always set. Release 0.8.0 uses `RecipeAnswer.slot` only then.
   # Set if the call accompanies the resume of `session`. The receiver then refuses the call unless
-  # the session is alive. Sent from feature level 7 on.
+  # the session is alive.
   sessionPassword @14 :Data;
   # The ensemble's elapsed time in microseconds when the sender received the call. 0: not stated.
   arrival @15 :UInt64;

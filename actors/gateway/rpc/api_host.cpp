@@ -253,8 +253,7 @@ void api_host::verified(request_key key) {
   auto* const request = find(key);
   if (!request || request->state != stage::needs_session || !request->request.from) return;
   const auto session = request->request.session->session;
-  // An older leader does not check the session of every action.
-  if (!desk_.serving() || desk_.ensemble_level() < feature_level::v0_7) return;
+  if (!desk_.serving()) return;
   // The resume must first stop the writes that another connection of the session has left behind.
   if (!admin_.has_stayed(session) || desk_.is_held(session)) return;
   request->state = stage::accompanying;

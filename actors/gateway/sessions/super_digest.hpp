@@ -22,7 +22,7 @@ inline void check_super_digest(const sdk::option_values& values,
 }
 
 /// Adds a warning if `super_digest` is set but is not `super:` and a SHA-1 hash in base64. It is no
-/// error, because release 0.2.0 starts with such a value. The value may be a password, so the
+/// error, because a working deployment may have such a value. The value may be a password, so the
 /// warning does not quote it.
 inline void warn_about_super_digest(const sdk::option_values& values, sdk::declarations& declared) {
   if (!values.has("super_digest") || parse_super_user("digest:" + values.text("super_digest")))

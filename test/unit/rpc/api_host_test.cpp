@@ -107,7 +107,6 @@ struct resuming_follower : api_follower {
     start(1, role::api::open_session{}, std::nullopt);
     grant_session();
     take_replies();
-    use_level(feature_level::v0_7);
     start(2, std::move(action), role::api::session_token{{7}, {}, "password"});
     resume = sessions.take_turn().resumes.at(0);
   }
@@ -121,11 +120,6 @@ struct resuming_follower : api_follower {
     request.session = std::move(token);
     request.action = std::move(action);
     host.on(request);
-  }
-  void use_level(feature_level level) {
-    role::tree::output output;
-    output.level = level;
-    sessions.on(output);
   }
   void notify() { sessions.on(role::session::resumed{resume.sequence, false, {}, {}, {}, true}); }
   void answer_resume(bool is_granted) {
@@ -268,7 +262,6 @@ TEST_CASE("HTTP resumes: only actions that wait for the leader can accompany the
 
 TEST_CASE("HTTP resumes: a write follows its resume unless all conditions hold") {
   resuming_follower follower{any_write()};
-  SECTION("a member may run release 0.6.0") { follower.use_level(feature_level::v0_6); }
   SECTION("the session has moved") { follower.admin.note_move({7}); }
   SECTION("the leader was lost") { follower.admin.assume_moves(); }
   SECTION("a native connection has the session") {

@@ -81,7 +81,7 @@ TEST_CASE("fan-out: connections share a chunk and its cost") {
   CHECK(slow.held() == large.size());
 }
 
-TEST_CASE("fan-out: equal results cross a link once, if the member keeps them") {
+TEST_CASE("fan-out: equal results cross a link once") {
   repeated_results leader, follower;
   const auto transferred = [&](std::string_view letters) {
     std::string in_full;
@@ -97,8 +97,6 @@ TEST_CASE("fan-out: equal results cross a link once, if the member keeps them") 
     }
     return in_full;
   };
-  CHECK(transferred("aa") == "aa");
-  leader.enable();
   CHECK(transferred("aababcdeba") == "abcdea");
   remote_answer invalid{{}, 0, 5};
   follower.expand(invalid);

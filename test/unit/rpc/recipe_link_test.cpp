@@ -38,6 +38,17 @@ TEST_CASE("recipe messages: what they say survives the link, and garbage is none
     CHECK_FALSE(codec::decode(blob{std::string_view{bytes}}));
 }
 
+TEST_CASE("recipe messages: a keyed call of release 0.8.0 has its mount in `keyedMount`") {
+  capnp::MallocMessageBuilder message;
+  auto call = message.initRoot<wire::RecipeMessage>().initCall();
+  call.setMount("/m for an Idempotency-Key without a session; install release 0.3.0 or later");
+  call.setKeyedMount("/m");
+  const auto words = capnp::messageToFlatArray(message);
+  const auto bytes = words.asChars();
+  const auto read = codec::decode(blob{std::string_view{bytes.begin(), bytes.size()}});
+  CHECK(std::get<remote_call>(read.value()).mount == "/m");
+}
+
 TEST_CASE("recipe messages: a short one cannot claim to hold millions of identities") {
   capnp::MallocMessageBuilder message;
   auto call = message.initRoot<wire::RecipeMessage>().initCall();

@@ -31,10 +31,6 @@ using route_segments = std::vector<std::string_view>;
 const std::string& access_answer(const role::api::reply& reply) {
   const auto& result = std::get<std::vector<write_result>>(reply.value).at(0);
   if (result.error == error_code::ok) return result.path;
-  if (result.path == access_op::unsupported) {
-    throw api_error{501, "unimplemented",
-                    "access control needs release 0.3.0 on all members; finish the upgrade"};
-  }
   auto error = error_of(result, {});
   if (!result.path.empty()) error.detail = result.path;
   throw api_error{std::move(error)};
@@ -219,12 +215,7 @@ api_plan plan_access(const api_request& request, std::string_view entropy) {
   if (!route.starts_with("/v1/tokens/")) allow_parameters(request, {});
   if (route == "/v1/quotas") {
     allow_methods(request, "GET, HEAD");
-    auto plan = plan_access_op({.what = access_action::list_quotas}, [](const std::string& answer) {
-      // A leader of release 0.3.0 answers with the status of access control.
-      if (!answer.starts_with(R"({"feature_level")"))
-        throw api_error{501, "unimplemented", "this route needs release 0.4.0; upgrade the leader"};
-      return api_response{200, answer + "\n"};
-    });
+    auto plan = plan_access_op({.what = access_action::list_quotas});
     plan.administrative = false;
     return plan;
   }

@@ -116,13 +116,6 @@ api_error error_of(error_code code, std::string path) {
 api_error error_of(const write_result& result, std::string path) {
   auto error = error_of(result.error, std::move(path));
   if (const auto reason = denial_of(result); !reason.empty()) error.detail = reason;
-  // An older leader names the path of the script that stands in for the keyed one.
-  if ((result.error == error_code::unimplemented && result.number != 0) ||
-      result.path.starts_with("this Idempotency-Key")) {
-    return {501, "unimplemented",
-            "this Idempotency-Key needs release 0.3.0 on all members, each started without "
-            "allow_downgrade; until then, use a session, and increasing numbers as keys"};
-  }
   if (result.error == error_code::operation_timeout && result.number != 0) {
     error.detail = "this Idempotency-Key has no stored response, but its request may have taken "
                    "effect; check the result, and use a new key for the next request";
@@ -156,10 +149,9 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   }
   auto error = error_of(reply.error, reply.about.path.empty() ? path : reply.about.path);
   if (!reply.reason.empty()) error.detail = reply.reason;
-  // A full disk has the same error code, but no path or limit. A 0.2.0 leader sends only a text.
+  // A full disk has the same error code, but no path or limit.
   if (reply.error == error_code::not_read_only &&
-      (reply.about.limit != 0 || !reply.about.path.empty() ||
-       reply.reason.starts_with("the tree has reached"))) {
+      (reply.about.limit != 0 || !reply.about.path.empty())) {
     error.status = 507;
     error.code = "tree_full";
   }
@@ -185,9 +177,7 @@ std::string problem_json(const api_error& error) {
 }
 
 api_error creation_error(const write_result& result, std::string path) {
-  // A leader of an older release answers `fenced`.
-  if (result.error != error_code::bad_version && result.error != error_code::fenced)
-    return error_of(result, std::move(path));
+  if (result.error != error_code::bad_version) return error_of(result, std::move(path));
   return {409, "bad_version",
           "the znode has a different czxid, so it may have been deleted and created again; read it "
           "again",

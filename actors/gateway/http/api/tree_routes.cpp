@@ -155,18 +155,16 @@ const std::vector<write_result>& checked_results(const role::api::reply& reply,
   if (results.empty()) throw error_of(error_code::system_error, path);
   for (const auto& result : results) {
     if (result.error == error_code::ok) continue;
-    // These writes have no guard but the one for the czxid.
-    const bool is_fenced = result.error == error_code::fenced;
-    auto error = is_fenced ? creation_error(result, path) : error_of(result, path);
-    if (result.error == precondition || is_fenced) error.status = 412;
+    auto error = error_of(result, path);
+    if (result.error == precondition) error.status = 412;
     error.zxid = reply.zxid;
     throw api_error{std::move(error)};
   }
   return results;
 }
 
-/// The request id of a numeric Idempotency-Key omits If-Match, because release 0.2.0 must derive
-/// the same id. A result whose version does not follow `expected` is that of another request.
+/// The request id of a numeric Idempotency-Key omits If-Match, and stored ids must keep matching.
+/// A result whose version does not follow `expected` is that of another request.
 void check_key_reuse(std::int32_t expected, std::int32_t version, const std::string& path) {
   if (expected == any_version) return;
   // Versions wrap around, and skip `any_version`.
@@ -251,8 +249,8 @@ api_plan plan_delete(const api_request& request, const std::string& path) {
   return {write_action(request, conditional(request, op), false),
           [path, expected = op.version](const role::api::reply& reply) {
             const auto& result = checked_results(reply, path, error_code::bad_version).back();
-            // The number is the deleted version plus one, or zero from an older leader. Only the
-            // first request with this numeric key can have deleted another version.
+            // The number is the deleted version plus one, or zero if the result lacks it. Only
+            // the first request with this numeric key can have deleted another version.
             if (expected != any_version && result.number != 0 &&
                 result.number - 1 != static_cast<std::uint32_t>(expected))
               throw error_of(error_code::key_reused, path);

@@ -66,11 +66,6 @@ void put_access_answer(api::Outcome::Builder into, const write_result& from) {
     return put_text([&](unsigned n) { return into.initJson(n); }, from.path);
   auto why = as_problem(from);
   if (why.text.empty()) why.text = from.path;
-  // A leader of an older release has seen only a check of an invalid path.
-  if (from.path == access_op::unsupported) {
-    why = as_problem(error_code::unimplemented);
-    why.text = "access control needs release 0.3.0 or later on all members; finish the upgrade";
-  }
   put(into.initError(), why, {});
 }
 

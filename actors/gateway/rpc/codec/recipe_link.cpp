@@ -20,13 +20,9 @@ namespace {
 void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   auto call = into.initCall();
   call.setNumber(from.number);
-  if (from.scope == retry_scope::caller && from.session) {
+  put_text([&](unsigned n) { return call.initMount(n); }, from.mount);
+  if (from.scope == retry_scope::caller && from.session)
     put_text([&](unsigned n) { return call.initKeyedMount(n); }, from.mount);
-    call.setMount(from.mount +
-                  " for an Idempotency-Key without a session; install release 0.3.0 or later");
-  } else {
-    put_text([&](unsigned n) { return call.initMount(n); }, from.mount);
-  }
   if (from.scope) call.setScope(static_cast<std::uint8_t>(static_cast<int>(*from.scope) + 1));
   call.setCapability(from.target.number);
   call.setGeneration(from.target.generation);
@@ -36,7 +32,7 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   call.setSession(from.session.value);
   call.setAnonymous(!from.who);
   call.setRequestId(from.request_id);
-  call.setKeepsResults(from.keeps_results);
+  call.setKeepsResults(true);
   call.setArrival(from.arrival);
   call.setCancelled(from.is_cancelled);
   call.setPrivileged(from.is_privileged);
@@ -96,6 +92,7 @@ remote_call call_of(wire::RecipeCall::Reader from) {
   std::optional<retry_scope> scope;
   if (from.getScope() != 0 && from.getScope() - 1 <= static_cast<int>(retry_scope::member))
     scope = static_cast<retry_scope>(from.getScope() - 1);
+  // With `keyedMount`, a member of release 0.8.0 sends a `mount` that names no recipe.
   return {from.getNumber(),
           text_of(from.hasKeyedMount() ? from.getKeyedMount() : from.getMount()),
           {from.getCapability(), from.getGeneration()},
@@ -106,7 +103,6 @@ remote_call call_of(wire::RecipeCall::Reader from) {
           who_of(from),
           from.getRequestId(),
           scope,
-          from.getKeepsResults(),
           std::string{view_of(from.getSessionPassword())},
           from.getArrival(),
           from.getCancelled(),

@@ -5,10 +5,6 @@
 namespace troupe::rpc::codec {
 namespace {
 
-constexpr const char* undo_needs_upgrade =
-    "undo needs release 0.3.0 or later on all members, each started without allow_downgrade; "
-    "finish the upgrade first";
-
 /// Null if the general text of the error code applies.
 const char* revert_error_text(const write_result& refused) {
   const auto is = [&](revert_op::refusal reason) {
@@ -21,9 +17,7 @@ const char* revert_error_text(const write_result& refused) {
                  "from the option admins of gateway.http"
                : "a recipe protects this znode; the leader's log has the reason";
   case error_code::unimplemented:
-    return is(revert_op::refusal::older_members)
-               ? undo_needs_upgrade
-               : "this is a TTL znode; set extended_types of tree.znode on all members";
+    return "this is a TTL znode; set extended_types of tree.znode on all members";
   case error_code::fenced:
     if (is(revert_op::refusal::not_tracked))
       return "the leader has changed, or has refused an earlier part of this undo";
@@ -51,12 +45,6 @@ const char* revert_error_text(const write_result& refused) {
 }  // namespace
 
 void put_revert_error(api::Error::Builder into, const write_result& refused, std::string_view top) {
-  // A leader of an older release has seen only a check of an invalid path.
-  if (!refused.path.empty() && !refused.path.starts_with('/')) {
-    auto unsupported = as_problem(error_code::unimplemented);
-    unsupported.text = undo_needs_upgrade;
-    return put(into, unsupported, top);
-  }
   auto error = as_problem(refused);
   if (const auto* const text = revert_error_text(refused)) error.text = text;
   put(into, error, refused.path.empty() ? top : refused.path);

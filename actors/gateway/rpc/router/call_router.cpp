@@ -172,7 +172,7 @@ void call_router::forward(call_record& call, peer_route leader, monotonic_time n
   peers_.send(leader,
               remote_call{call.attempt_id(), call.mount, call.target, request.interface_id,
                           request.method, attempt_params(call, now), request.session, request.who,
-                          request.request_id, request.scope, true,
+                          request.request_id, request.scope,
                           call.resume ? call.resume->password : std::string{}, request.arrival,
                           call.progress.is_cancelled(), request.is_privileged});
   if (call.progress.is_cancelled()) send_cancel(call);

@@ -54,8 +54,6 @@ void peer_routes::answer(server_id member, remote_answer&& answer) {
 }
 
 void peer_routes::prepare(server_id from, recipe_message& received) {
-  if (const auto* call = std::get_if<remote_call>(&received); call && call->keeps_results)
-    repeated_[from].enable();
   if (auto* answer = std::get_if<remote_answer>(&received)) repeated_[from].expand(*answer);
 }
 

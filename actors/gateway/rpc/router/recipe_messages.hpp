@@ -32,7 +32,6 @@ struct remote_call {
   identities who;
   std::uint64_t request_id = 0;
   std::optional<retry_scope> scope = {};
-  bool keeps_results = true;  ///< The sender understands `remote_answer::slot`.
   /// Unless it is empty, the call accompanies a resume, and the leader must check the session.
   std::string session_password = {};
   std::uint64_t arrival = 0;  ///< These three are as in `role::recipe::call`.

@@ -16,13 +16,10 @@ namespace troupe::rpc {
 /// every message once and in order, so the sender knows what the receiver's slots hold.
 class repeated_results {
 public:
-  /// The other end has announced that it keeps slots. Release 0.2.0 does not.
-  void enable() noexcept { enabled_ = true; }
-
   /// Removes results that the other end already has. The answer must then be sent.
   void compress(remote_answer& answer) {
     auto& results = answer.what.results;
-    if (!enabled_ || results.size() < sdk::large_payload_bytes) return;
+    if (results.size() < sdk::large_payload_bytes) return;
     auto index = static_cast<std::size_t>(std::ranges::find(sent_, results) - sent_.begin());
     if (index < slots) {
       results = {};
@@ -51,7 +48,6 @@ public:
 private:
   static constexpr std::size_t slots = 4;  ///< Fixed by recipe_link.capnp.
 
-  bool enabled_ = false;
   std::array<blob, slots> sent_, received_;
   std::size_t stored_ = 0;  ///< The number of results that were put into `sent_`.
 };

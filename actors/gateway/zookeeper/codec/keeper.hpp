@@ -16,8 +16,7 @@ inline constexpr std::string_view keeper_flags_path = "/keeper/feature_flags";
 /// The answer: FILTERED_LIST, MULTI_READ, CHECK_NOT_EXISTS, CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE.
 read_result keeper_flags();
 
-/// Like `decode_operation`, with the extensions. A write that uses one becomes a script, whose
-/// steps exist at every feature level.
+/// Like `decode_operation`, with the extensions. A write that uses one becomes a script.
 std::optional<operation> decode_keeper_operation(opcode op, jute_reader& in);
 
 /// Turns the results of that script into one result for each operation, up to the first failed one.
