@@ -197,13 +197,11 @@ def server_files():
         write("server_files", f"{name}_cut", bytes([number]) + text[:-9])
 
 
-def peer_hello(sender, to, secret=True, versions=(1, 2)):
-    """schemas/peer.capnp, PeerHello, as one segment."""
-    root = struct.pack("<IHH", 0, 3, 1)
-    data = struct.pack("<HHIIHHQ", *versions, sender, to, 1, int(secret), 1000 + sender)
-    nonce = struct.pack("<II", 1, 32 << 3 | 2) + b"n" * 32
-    body = root + data + nonce
-    return struct.pack("<II", 0, len(body) // 8) + body
+def peer_hello(sender, to, secret=True, versions=(2, 2), level=9):
+    return capnp_message("peer", "PeerHello", f"""(
+        leastVersion = {versions[0]}, newestVersion = {versions[1]}, from = {sender}, to = {to},
+        channel = broadcast, hasSecret = {str(secret).lower()}, instance = {1000 + sender},
+        nonce = "{'n' * 32}", level = {level})""")
 
 
 def peer_refusal(reason):
@@ -297,6 +295,7 @@ def peer_link():
     write("peer_link", "stranger", b"\x00\x03" + magic + peer_frame(1, peer_hello(9, 1)))
     write("peer_link", "versions",
           b"\x00\x04" + magic + peer_frame(1, peer_hello(2, 1, versions=(3, 9))))
+    write("peer_link", "older", b"\x00\x0c" + magic + peer_frame(1, peer_hello(2, 1, level=7)))
     write("peer_link", "answers", b"\x01\x05" + magic + peer_frame(1, peer_hello(1, 2))
           + peer_frame(3, b"w" * 32))
     write("peer_link", "refuses", b"\x01\x06" + magic + peer_frame(4, peer_refusal(0)))
@@ -355,7 +354,7 @@ ZAB = {
     "snapshot_taken": "snapshotTaken = void",
     "snapshot_begin": "snapshotBegin = (at = 2, treeDigest = 8, historyHash = 9)",
     "snapshot_chunk": 'snapshotChunk = "a piece"',
-    "snapshot_end": "snapshotEnd = void",
+    "snapshot_end": "countedEnd = 1",
     "session_claims": "sessionClaims = [(token = 1, session = 4386, timeoutMs = 4000)]",
     "session_answers": "sessionAnswers = [(token = 1, alive = true, timeoutMs = 4000), ()]",
     "sessions_moved": "sessionsMoved = [1, 2]",
