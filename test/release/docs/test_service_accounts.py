@@ -1,9 +1,8 @@
 #!/usr/bin/python3
 """usage: test_service_accounts.py [CASE]... PACKAGES ROOT
 
-The accounts, files and sandboxes of the package's units under systemd, also across an upgrade from
-release 0.5.0. The arguments are those of test_disaster_systemd.py. TROUPE_PREVIOUS_PACKAGE may name
-that release's package; by default, the new program is packed with its frozen units and scripts.
+The accounts, files and sandboxes of the package's units under systemd. The arguments are those of
+test_disaster_systemd.py.
 """
 
 import itertools
@@ -11,34 +10,21 @@ import json
 import os
 import pathlib
 import shlex
-import shutil
 import sys
 import unittest
 
-from hosts import INIT_PIDS, SystemdHosts, shell
+from hosts import SystemdHosts
 from support import network
 from support.case import main
-from support.release import FROZEN_0_5
 from test_disaster import section
 
 UNITS = "/etc/systemd/system"
 HOME = "/var/lib/postgresql"
+FORMER_HOME = "/var/lib/private/troupe-worker"
 AS_POSTGRES = "[Service]\nUser=postgres\n"
 LOCAL_BACKUP = ("[Service]\nLoadCredential=\n"
                 "Environment=TROUPE_SECURITY_DIR= TROUPE_SERVER=127.0.0.1:2190\n")
 SUDO = "/usr/bin/sudo -n id -un"  # The `sudo` in the hosts' PATH is a stand-in.
-
-
-def previous_package(folder: pathlib.Path) -> pathlib.Path:
-    if named := os.environ.get("TROUPE_PREVIOUS_PACKAGE"):
-        return pathlib.Path(named)
-    shell('cd "$1"; dpkg-deb --raw-extract "$2" tree; units=$(find tree -path "*/systemd/system")\n'
-          'rm "$units/troupe-worker@.service" tree/DEBIAN/md5sums; cp "$3"/*.service "$units"\n'
-          'install "$3"/pre* "$3"/post* tree/DEBIAN\n'
-          'sed -i "s/^Version:.*/Version: 0.5.0-1/" tree/DEBIAN/control\n'
-          "dpkg-deb -Znone --build tree previous.deb >/dev/null",
-          folder, PACKAGE, FROZEN_0_5 / "package")
-    return folder / "previous.deb"
 
 
 class ServiceAccounts(unittest.TestCase):
@@ -50,7 +36,6 @@ class ServiceAccounts(unittest.TestCase):
         cls.addClassCleanup(owner.doCleanups)
         names = [f"host-{n}" for n, _ in enumerate(unittest.TestLoader().getTestCaseNames(cls))]
         cls.hosts, cls.unused_hosts = SystemdHosts(owner, names, PACKAGE, SYSTEM), iter(names)
-        cls.previous = previous_package(cls.hosts.folder)
 
     def setUp(self) -> None:
         self.host, self.keys = next(self.unused_hosts), itertools.count()
@@ -70,10 +55,6 @@ class ServiceAccounts(unittest.TestCase):
 
     def install(self) -> None:
         self.hosts.install_package(self.host)
-
-    def install_previous(self) -> None:
-        shutil.copy(self.previous, f"/proc/{(INIT_PIDS / self.host).read_text()}/root/srv/old.deb")
-        self.ssh("dpkg --install /srv/old.deb")
 
     def edit(self, unit: str, text: str) -> None:
         folder = f"{UNITS}/{unit}.service.d"
@@ -141,50 +122,30 @@ class ServiceAccounts(unittest.TestCase):
         self.restart("troupe-backup")
         self.ssh("cmp /var/lib/troupe-backup/*.backup '/srv/open/my copies/'*.backup")
 
-    def test_files_and_backups_survive_the_upgrade_and_the_way_back(self) -> None:
-        self.install_previous()
+    def test_files_and_backups_survive_a_second_installation(self) -> None:
+        self.install()
         self.edit("troupe-backup", LOCAL_BACKUP)
         self.restart("troupe-worker troupe-backup")
         backup = self.ssh("ls /var/lib/troupe-backup/*.backup")
-        real_path, = self.task("umask 077; mkdir ~/a; echo old >~/a/file; realpath a/file")
-        self.assert_sandbox()
-        self.ssh("sed -i 's/type: broadcast.local/&, max_level: 5/' /etc/troupe/troupe.yaml")
+        self.task("umask 077; mkdir ~/a; echo old >~/a/file")
         self.install()
         self.task("echo running >>~/a/file")
         self.restart("troupe-worker troupe-backup")
-        self.assertEqual(self.task(f"echo new >>{real_path}; cat ~/a/file"),
+        self.assertEqual(self.task(f"echo new >>{FORMER_HOME}/a/file; cat ~/a/file"),
                          ["old", "running", "new"])
-        self.assert_sandbox()
         self.ssh("systemctl stop troupe-worker")
         self.assertEqual(self.ssh(f"stat -c %U /var/lib/troupe-worker/a/file {backup}").split(),
                          ["troupe-worker", "troupe-backup"])
-        self.install_previous()
-        self.restart()
-        self.assertEqual(self.task("cat ~/a/file"), ["old", "running", "new"])
 
-    def test_a_drop_in_with_another_user_keeps_its_shared_memory_from_the_upgrade_on(self) -> None:
-        self.install_previous()
+    def test_a_drop_in_with_another_user_moves_to_the_unit_of_that_account(self) -> None:
+        self.install()
         self.edit("troupe-worker", AS_POSTGRES)
         self.ssh("systemctl enable --now troupe-worker")
-        self.task("echo old >~/file")
-        self.install()
-        for _ in range(2):  # The first one stops a worker that the previous unit has started.
-            self.restart()
-            self.assertEqual(self.task("id -un; touch ~/file; cat ~/file"), ["postgres", "old"])
-            self.assert_shared_memory()
+        self.assertEqual(self.task("id -un; echo old >~/file"), ["postgres"])
         self.assert_sandbox()
         self.ssh(*self.blocks("sh")[1].splitlines())
         self.assert_as_under_cron()
         self.assertEqual(self.task("cat /var/lib/troupe-worker/file"), ["old"])
-
-    def test_a_drop_in_that_has_turned_off_the_sandbox_still_does(self) -> None:
-        self.install_previous()
-        self.edit("troupe-worker", AS_POSTGRES + "DynamicUser=no")
-        self.restart()
-        self.assert_sandbox(is_closed=False)
-        self.install()
-        self.restart()
-        self.assert_sandbox(is_closed=False)
 
     def test_no_unit_deletes_the_shared_memory_of_another_account(self) -> None:
         self.install()

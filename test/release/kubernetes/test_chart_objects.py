@@ -163,24 +163,6 @@ class Objects(unittest.TestCase):
         # The rolling update cannot finish, because no pod runs.
         self.assertIn("rollout status", self.deploy("plain", tls__secret="tls", fails=True))
 
-    def test_pods_without_the_pre_stop_hook_need_a_spare_voter(self):
-        """As the pods of chart 0.3.0."""
-        (voters,) = (item for item in yaml.safe_load_all(self.render("old"))
-                     if item and item["kind"] == "StatefulSet" and item["spec"]["replicas"])
-        pod = voters["spec"]["template"]["spec"]
-        del pod["containers"][0]["lifecycle"]
-        pod["volumes"].append({"name": "data", "emptyDir": {}})
-        for ordinal in range(3):
-            self.cluster.call("POST", "pods", {"metadata": {"name": f"old-{ordinal}"}, "spec": pod})
-        for down in (0, 1, 2, None):
-            for ordinal in range(3):
-                self.cluster.call("PATCH", f"pods/old-{ordinal}/status", {"status": {
-                    "conditions": [{"type": "Ready", "status": str(ordinal != down)}]}})
-            is_refused = down in (0, 1)  # The rollout would first replace old-2.
-            output = self.cluster.helm("install", "old", "--dry-run=server", secret="keys",
-                                       fails=is_refused)
-            self.assertEqual("only 2 of 3 voters are ready" in output, is_refused)
-
     def test_an_ensemble_without_its_volumes_does_not_begin_again(self):
         self.cluster.kubectl("create", "configmap", "lost-founded")
         self.assertIn("restore=latest", self.deploy("lost", fails=True))

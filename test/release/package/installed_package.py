@@ -1,7 +1,7 @@
 """In the copy of the system that test_package.py makes: installs, runs and removes the packages.
 
 usage: installed_package.py LIBTROUPE-DEV.deb PYTHON3-TROUPE.deb TROUPE.deb
-The examples are in ./embedded.
+The example program is in ./application.
 """
 
 import gzip
@@ -162,12 +162,12 @@ def install_beside_zookeeper(server):
 
 def build_with_it():
     work = pathlib.Path("/tmp/troupe-package-build")
-    shutil.copytree(pathlib.Path(__file__).parent / "embedded", work)
-    run("cmake", "-G", "Ninja", "-S", work, "-B", work / "build")
-    run("cmake", "--build", work / "build", "--target", "smallest")
+    shutil.copytree(pathlib.Path(__file__).parent / "application", work)
+    run("cmake", "-G", "Ninja", "-S", work, "-B", work / "build", "-DPARTS=server;lock")
+    run("cmake", "--build", work / "build", "--target", "embed_lock")
     os.chdir(work)
-    out = run(work / "build" / "smallest", work / "crew.yaml")
-    check("hello, version 0" in out, f"an application builds with the packages, and says {out!r}")
+    out = run(work / "build" / "embed_lock", "/usr/share/troupe/configs/single.yaml")
+    check("holds /troupe/locks/stock" in out, "an application builds with the packages, and runs")
 
 
 def upgrade(server):
@@ -176,16 +176,24 @@ def upgrade(server):
     check(CONFIG.read_text().endswith("# mine\n"), "installing again keeps an edited configuration")
 
 
-def upgrade_from_conffile(server):
-    """Up to release 0.4.0, the configuration was a conffile."""
+def install_version(version):
+    """Installs an empty package of that version."""
     old = pathlib.Path("/tmp/troupe-old-package")
-    for name, text in {"etc/troupe/troupe.yaml": "# old\n", "DEBIAN/conffiles": f"{CONFIG}\n",
-                       "DEBIAN/control": "Package: troupe\nVersion: 0.4.0-1\nArchitecture: all\n"
-                       "Maintainer: none\nDescription: old\n"}.items():
-        (old / name).parent.mkdir(parents=True, exist_ok=True)
-        (old / name).write_text(text)
+    (old / "DEBIAN").mkdir(parents=True, exist_ok=True)
+    (old / "DEBIAN/control").write_text(f"Package: troupe\nVersion: {version}\nArchitecture: all\n"
+                                        "Maintainer: none\nDescription: old\n")
     run("dpkg-deb", "--build", old)
     run("dpkg", "--install", f"{old}.deb")
+
+
+def upgrade_from_older_packages(server):
+    install_version("0.5.0-1")
+    check("install Troupe 0.8.0 first" in run("dpkg", "--install", server, expect=1),
+          "an upgrade from below 0.6.0 is refused with the next step")
+    check(run("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}", "troupe")
+          == "installed 0.5.0-1" and not UNIT.exists(), "and leaves the old package installed")
+    install_version("0.6.0-1")
+    CONFIG.parent.mkdir(exist_ok=True)
     CONFIG.write_text("# a member\n")
     run("sh", "-c", 'dpkg --install "$0" </dev/null', server)
     check(CONFIG.read_text() == "# a member\n", "an upgrade keeps a member's file without a prompt")
@@ -243,7 +251,7 @@ def main():
     # What the developer's system may have of an earlier installation is not in the way.
     run("dpkg", "--purge", "libtroupe-dev", "python3-troupe", "troupe")
     shutil.rmtree(DATA, ignore_errors=True)
-    upgrade_from_conffile(server)
+    upgrade_from_older_packages(server)
     install_beside_zookeeper(server)
     install(development, python, server)
     check(try_server() == b"1", "with nothing before")

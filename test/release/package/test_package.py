@@ -191,7 +191,7 @@ def main():
             skip("iproute2 is not installed")
         for path in (*packages, HERE / "installed_package.py", HERE / "systemctl.sh"):
             shutil.copy(path, folder / "mnt")
-        shutil.copytree(HERE.parent / "embedded" / "released", folder / "mnt" / "embedded")
+        shutil.copytree(HERE.parent / "parts" / "application", folder / "mnt" / "application")
         done = subprocess.run(enter(prefix, folder, "/usr/bin/python3", "-W", "ignore", "-B",
                                     "/mnt/installed_package.py",
                                     *(f"/mnt/{path.name}" for path in packages)), check=False)

@@ -43,8 +43,6 @@
 
 {{/* The remaining checks read the cluster, so `helm template` skips them. */}}
 {{- $hasClaims := false }}
-{{- $ready := list }}
-{{- $lacksHook := false }}
 {{- range $ordinal := until 5 }}
   {{- with lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $name $ordinal) }}
     {{- $hasClaims = true }}
@@ -57,24 +55,11 @@
     {{- end }}
   {{- end }}
   {{- with lookup "v1" "Pod" $namespace (printf "%s-%d" $name $ordinal) }}
-    {{- $pod := . }}
-    {{- range dig "status" "conditions" list . }}
-      {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}
-        {{- $ready = append $ready $ordinal }}
-        {{- $lacksHook = or $lacksHook (not (first $pod.spec.containers).lifecycle) }}
-      {{- end }}
-    {{- end }}
     {{- $modes := list (dig "metadata" "annotations" "troupe/tls" "off" .) (include "troupe.tlsMode" $) }}
     {{- if and (has "off" $modes) (has "required" $modes) (not $.Values.restore) }}
       {{- fail (printf "TLS is %s in the pod %s, which could not reach members where it is %s. First upgrade with tls.secret and tls.mode=optional, and wait for: kubectl rollout status statefulset/%s" (first $modes) .metadata.name (last $modes) $name) }}
     {{- end }}
   {{- end }}
-{{- end }}
-
-{{/* The pods of chart 0.3.0 do not wait for a quorum. A rollout begins with the last pod. */}}
-{{- $count := int .Values.voters }}
-{{- if and $lacksHook (not .Values.restore) (eq (len $ready) (div $count 2 | add1 | int)) (has (sub $count 1 | int) $ready) }}
-  {{- fail (printf "only %d of %d voters are ready, so this upgrade would stop the quorum. Repair or replace the other voters first; see %s#replace-a-voter" (len $ready) $count $manual) }}
 {{- end }}
 
 {{- if and (not $hasClaims) (not .Values.restore) (lookup "v1" "ConfigMap" $namespace (print $name "-founded")) }}
