@@ -180,15 +180,8 @@ components:
     min_epoch: 1
     # Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the data and
     # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 3 to 9)
+    # as soon as all members are upgraded. (number, from 8 to 9)
     # max_level: 8
-    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
-    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
-    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
-    # Although members must otherwise agree, it is enough to set this option on one member. That
-    # downgrade is impossible once the feature level has been 4 or higher. (true or false; members
-    # must agree)
-    allow_downgrade: false
 
   # Ordered TCP links to the other members, with optional authentication.
   # Gives peer; needs nothing.
@@ -333,15 +326,8 @@ components:
 #    max_unlogged_bytes: 256MiB
 #    # Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the data and
 #    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 3 to 9)
+#    # as soon as all members are upgraded. (number, from 8 to 9)
 #    # max_level: 8
-#    # Prepares a downgrade to release 0.2.0: the leader stores retry results as that release does,
-#    # and each server's /status shows when the downgrade is allowed. Meanwhile, a write to the
-#    # tree with an Idempotency-Key needs a session, and the keys must be increasing numbers.
-#    # Although members must otherwise agree, it is enough to set this option on one member. That
-#    # downgrade is impossible once the feature level has been 4 or higher. (true or false; members
-#    # must agree)
-#    allow_downgrade: false
 
 #  # Follows a running ZooKeeper ensemble as an observer, verifies each transaction, and forwards
 #  # writes and sessions to its leader.
@@ -758,10 +744,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1
@@ -803,10 +785,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1
@@ -862,10 +840,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1
@@ -953,10 +927,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1
@@ -1062,10 +1032,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1
@@ -1103,10 +1069,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1
@@ -1152,10 +1114,6 @@ components:
     # Memory use of the mount's znodes beyond which new work is refused. 0 for no limit. (size,
     # from 0B to 16TiB; reloadable; members must agree)
     max_mount_bytes: 0B
-    # Size of the recent call results that are kept for members of release 0.2.0; about twice as
-    # much can be stored. Has no effect once all members are upgraded and run without
-    # allow_downgrade. (size, from 1KiB to 1GiB)
-    remembered_bytes: 8MiB
     # Holds the mount's data version during an upgrade of the plugin, so that the previous plugin
     # can return. It does not lower a version that has been reached. (number, from 1 to 1000000)
     # max_data_version: 1

@@ -1,10 +1,10 @@
 # The native one of the programs that share a lock. Builds here as part of the tests, and anywhere
 # else against an installed Troupe: cmake -B build && cmake --build build
 cmake_minimum_required(VERSION 4.4)
-project(mixed_lock VERSION 0.1.0 LANGUAGES CXX)
+project(mixed_lock VERSION 0.9.0 LANGUAGES CXX)
 
 if(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
-  find_package(Troupe 0.1 REQUIRED)
+  find_package(Troupe 0.9 REQUIRED)
   set(CMAKE_CXX_EXTENSIONS OFF)
 endif()
 

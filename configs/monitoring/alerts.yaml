@@ -2,8 +2,7 @@
 # "troupe" in the job's name. After a change, run `promtool test rules alerts_test.yaml`.
 #
 # An alert with the label `finding` covers that finding of docs/operate/health.md. Most such rules
-# read its gauge. The others read a metric whose labels name the component, mount or member, or
-# that a member of release 0.3.0 also has.
+# read its gauge. The others read a metric with more detail, such as the component or member.
 
 groups:
   - name: troupe

@@ -102,7 +102,7 @@ def arguments():
                "`task-crowd` measures a task beside 1,000 idle workers and unmatched jobs; "
                "`busy-jobs` counts a task's instructions beside 200 jobs with a backlog; "
                "`long-turns`: the serving thread's longest turn with millions of runs; "
-               "`one-slot` measures what workers gain when a report returns the next task; "
+               "`one-slot` measures the rate of workers with one slot; "
                "`celery` compares Python's submitters and workers with Celery on Redis; "
                "`bullmq` compares 100,000 runs in bulk with BullMQ on Redis; "
                "`process-workers` compares Python's workers with threads and with processes; "
@@ -128,7 +128,7 @@ def arguments():
                         help="compare the throughput with another troupe program, instead of "
                              "ZooKeeper and the bare server")
     parser.add_argument("--against", metavar="RELEASE",
-                        help="use an earlier release, such as 0.3.0, as the baseline; the first "
+                        help="use the previous release, 0.8.0, as the baseline; the first "
                              "run builds it from the git history, into build/releases")
     parser.add_argument("--limit", action="store_true",
                         help="also measure the bare server on KJ's event loop")
@@ -145,8 +145,6 @@ def arguments():
         parser.error("only ./dev builds a release; run: ./dev bench --against RELEASE")
     if arguments.baseline and not arguments.workloads:
         arguments.workloads = [*PAIRED, *LOG_RESTART]
-    if arguments.workloads == ["shares"]:  # The name of `manual` in release 0.2.0.
-        arguments.workloads = ["manual"]
     return arguments
 
 

@@ -375,7 +375,7 @@ class Deployments(unittest.TestCase):
         self.assertRegex(checked.stderr, "error: .*lacks Keeper's extensions")
 
     def test_a_follower_serves_them_while_the_feature_level_is_held(self):
-        ensemble = Ensemble(settings=["clients.keeper_extensions=true", "broadcast.max_level=3"])
+        ensemble = Ensemble(settings=["clients.keeper_extensions=true", "broadcast.max_level=8"])
         self.addCleanup(ensemble.remove)
         ensemble.start_all()
         client = wire.Wire.open(ensemble.address(ensemble.leader() % 3 + 1))

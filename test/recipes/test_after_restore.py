@@ -19,7 +19,7 @@ from support.case import main
 from support.commands import DEADLINE_S, CommandCase
 from support.ports import free_port
 from support.python_package import troupe
-from support.release import PREVIOUS_PROGRAM, upgrades_since
+from support.release import PREVIOUS_PROGRAM, PREVIOUS_RELEASE, upgrades_from
 from support.servers import troupe_program, wait_until
 
 HTTP_PORT = free_port()
@@ -390,7 +390,7 @@ class AfterRestore(CommandCase):
         self.assertEqual(self.api.call("topics", "commit", offset=3, **consumer).outcome[1],
                          "fenced")
 
-    @upgrades_since("0.3.0")
+    @upgrades_from(PREVIOUS_RELEASE)
     def test_a_released_reader_neither_skips_nor_repeats(self):
         def publish(*texts):
             self.call("topics", "publish", topic="old", messages=[{"data": text} for text in texts])

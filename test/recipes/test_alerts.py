@@ -5,13 +5,10 @@ import json
 import subprocess
 
 from support import isolation, programs, servers
-from support.access import Access
 from support.browser import shared_browser
 from support.case import main
 from support.pki import Authority
-from support.ports import free_port
 from support.receiver_case import ReceiverCase, failing_job
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.secure import environment, run_troupe
 from support.servers import wait_until
 from support.webhooks import Receiver
@@ -40,35 +37,6 @@ class Findings(ReceiverCase):
         wait_until(lambda: "[recipe]" not in self.troupe("doctor", code=None).stdout, "their end",
                    poll_s=0.5)
         self.assertNotIn("billing-etl", self.troupe("trigger", "list").stdout)
-
-
-@upgrades_from("0.4.0")
-class Upgrade(ReceiverCase):
-
-    def test_it_resumes_no_rule_and_lets_the_others_be_kept(self):
-        native, http = free_port(), free_port()
-        server = self.enterContext(servers.Troupe(self.deployment(), {
-            "native.listen": f"127.0.0.1:{native}", "http.listen": f"127.0.0.1:{http}"},
-            program=PREVIOUS_PROGRAM))
-        access = Access({1: (native, http)})
-        self.troupe = access.troupe
-        wait_until(access.api().serves, "the API")
-        access.enable()
-        tokens = {"kept": access.add_user("billing", "admin /troupe"), "revoked": self.token(),
-                  "expired": self.token("--expires", "5s")}
-        for name, token in tokens.items():
-            access.api(token).call("tasks", "define_job", job={
-                "name": name, "tasks": [{"name": "a"}], "on_failure": {"queue": "q"}}).ok()
-        self.troupe("token", "revoke", tokens["revoked"])
-        self.troupe("token", "revoke", tokens["kept"], "--keep-rules", code=3)
-        wait_until(lambda: access.api(tokens["expired"]).get("/tree/").status == 401, "the expiry",
-                   poll_s=0.2)
-        server.stop()
-        server.program = servers.troupe_program()
-        server.start()
-        self.assertIn("on_failure:tasks:kept",
-                      self.troupe("token", "revoke", tokens["kept"], "--keep-rules").stderr)
-        self.assertRegex(self.wait_for_finding("is paused"), "expired is paused.*revoked is paused")
 
 
 @programs.needs("tinyproxy")

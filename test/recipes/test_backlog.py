@@ -296,29 +296,6 @@ class Restore(BacklogCase):
         self.assertIn("workers reconnect by themselves", restore.stdout + restore.stderr)
 
 
-class BelowLevel7(BacklogCase):
-    api = Api(free_port())
-    options = {"http.listen": f"127.0.0.1:{api.port}", "broadcast.max_level": "6"}
-
-    def test_the_additions_are_refused(self) -> None:
-        job = Submitter(self.api, "old")
-        for refused in (job.start("a", tenant="acme"), job.start("a", delay_ms=1),
-                        job.start("a", start_at_ms=1),
-                        self.api.call("tasks", "list_runs", job="old", backlog=True),
-                        self.api.call("tasks", "define_job",
-                                      job={"name": "new", "backlog": 1, "tasks": [{"name": "t"}]})):
-            self.assertEqual(refused.outcome, (501, "unimplemented"))
-            self.assertIn("level 7", refused.json["detail"])
-        refused = self.api.call("tasks", "delete_backlog", job="old", all_tenants=True)
-        self.assertEqual(refused.outcome, (501, "unimplemented"))
-        self.assertIn("level 8", refused.json["detail"])
-        job.start("a").ok()
-        job.execute(1, state="failed", retry_after_ms=1)
-        details = job.call("describe_task", run="k-a", task="t")
-        self.assertEqual(details["state"], "dead")
-        self.assertIn("feature level 7", details["error"])
-
-
 class Privacy(RecipeAccessCase):
 
     def test_only_the_methods_read_a_waiting_run(self) -> None:

@@ -349,28 +349,5 @@ class Configuration(MessagingCase):
         self.assertEqual(owner.config().get(self.key, 1).data, b"secret")
 
 
-class DuringAnUpgrade(MessagingCase):
-    """With this option, the leader acts as if a member still ran release 0.2.0."""
-
-    options = {"broadcast.allow_downgrade": "true"}
-
-    def test_only_schemas_of_the_older_release_are_stored(self):
-        config = self.client.config()
-        config.set_schema("key", '{"$ref": "#/$defs/a", "$defs": {"a": {"minimum": 5}}}')
-        for schema in ('{"pattern": "a"}', '{"items": {"$ref": "#"}}', '{"x-order": 1}'):
-            with self.refused("unimplemented", "finish the upgrade"):
-                config.set_schema("key", schema)
-        self.assertRaisesRegex(troupe.Error, "minimum 5", config.set, "key", "4")
-
-    def test_a_rollout_stores_no_unconfirmed_subscribers(self):
-        config = self.client.config()
-        config.set("staged", "old")
-        config.stage("staged", "new", percent=100)
-        values = config.subscribe("staged", "a")
-        self.assertEqual(first(values, 1)[0].data, b"new")
-        values.close()
-        self.assertEqual(config.status("staged").left_unconfirmed, [])
-
-
 if __name__ == "__main__":
     main()

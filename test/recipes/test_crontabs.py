@@ -101,17 +101,13 @@ class Import(CrontabCase):
         self.assertIn("2 created", self.troupe("tasks", "apply", "-", stdin=jobs).stdout)
         self.assertEqual(self.troupe("tasks", "define", "-", stdin=jobs).stdout, "2\n2\n")
 
-    def test_an_earlier_import_changes_only_on_request(self):
+    def test_an_earlier_import_gets_the_behaviour_of_cron(self):
         line, same_set = "@yearly earlier", ("--job-set", "earlier")
         earlier = {"name": self.import_job(line, "--dry-run"), "schedule": "@yearly",
                    "misfire": "skip", "tasks": [
                        {"name": "main", "command": "earlier", "max_attempts": 1, "result": "none"}]}
         self.troupe("tasks", "apply", "-", *same_set, stdin=json.dumps(earlier))
-        done = self.apply(line, *same_set)
-        self.assertIn("1 unchanged", done.stdout)
-        self.assertIn("--cron-defaults", done.stderr)
-        self.assertIn("+ tasks.main.cron_environment: true",
-                      self.apply(line, *same_set, "--cron-defaults").stdout)
+        self.assertIn("+ tasks.main.cron_environment: true", self.apply(line, *same_set).stdout)
         self.assertIn("1 unchanged", self.apply(line, *same_set).stdout)
 
     def test_an_alert_has_the_end_of_a_traceback(self):
@@ -127,10 +123,9 @@ class Import(CrontabCase):
         self.assertRegex(event["failed_tasks"][0]["error"], "(?s)^exit code 1: .*'customer'$")
 
 
-class TeamAtLevel4(CrontabCase):
-    options = {"broadcast.max_level": "4"}
+class Team(CrontabCase):
 
-    def test_a_team_imports_its_crontab_before_the_end_of_an_upgrade(self):
+    def test_a_team_imports_its_crontab(self):
         def log_in(user):
             token = self.troupe("token", "create", user).stdout
             self.environment["TROUPE_AUTH_TOKEN"] = token.strip()
@@ -142,14 +137,10 @@ class TeamAtLevel4(CrontabCase):
         (self.home / "teams.yaml").write_text("teams: { billing: { quota: 16MiB } }")
         self.troupe("auth", "apply", "teams.yaml")
         log_in("billing")
-        done = self.apply("@yearly export.sh")
-        self.assertIn("create billing-export-", done.stdout)
-        self.assertIn("once the servers have feature level 5", done.stderr)
+        self.assertIn("create billing-export-", self.apply("@yearly export.sh").stdout)
         job = self.json("tasks", "jobs")["jobs"][0]["job"]
         self.troupe("tasks", "run", job, "--key", "1")
         self.assertEqual(self.json("tasks", "explain", job, "latest")["run"]["name"], "k-1")
-        self.assertIn("feature level 5",
-                      self.apply("@yearly export.sh", "--cron-defaults", code=3).stderr)
 
 
 if __name__ == "__main__":

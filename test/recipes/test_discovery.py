@@ -343,13 +343,5 @@ class Mount(MessagingCase):
         self.assertEqual(kazoo.get_children(MOUNT), [])
 
 
-class FeatureLevel6(MessagingCase):
-    options = {"broadcast.max_level": "6"}
-
-    def test_a_check_with_a_host_name_needs_level_7(self) -> None:
-        with self.refused("unimplemented", "level 7"):
-            self.client.service(self.name).register(HOST, 1, check="http://shop.test/health")
-
-
 if __name__ == "__main__":
     main()

@@ -200,22 +200,6 @@ class Room(StatesCase):
             self.assertEqual(list(cat.partitions()), [0])
 
 
-class FeatureLevel6(StatesCase):
-    options = {"broadcast.max_level": "6"}
-
-    def test_states_and_takeovers_need_level_7(self) -> None:
-        with self.refused("unimplemented", "level 7"):
-            Host(self.client, self.name)
-        ann = Host(self.client, self.name, durable=False, takeover_key="secret")
-        self.assertFalse(self.connect().recipe("groups").join(
-            group=self.name, member="ann", fixed_partitions=1, takeover_key="secret")["joined"])
-        for call in (ann.calls.mark_leaving, ann.calls.report):
-            with self.refused("unimplemented", "level 7"):
-                call(**ann.member)
-        ann.leave()
-        self.assertIn("delete the group", self.run_group("configure", "--partitions", "2", code=3))
-
-
 class FrozenSamples(StatesCase):
     options = {"tree.skip_acl": "true"}
 

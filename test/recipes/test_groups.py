@@ -32,18 +32,6 @@ class GroupCase(MessagingCase):
         return self.troupe("group", command, self.name, *words, **options)
 
 
-class FeatureLevel5(GroupCase):
-    options = {"broadcast.max_level": "5"}
-
-    def test_guards_and_fixed_partitions_need_level_6(self):
-        self.group.configure(partitions=1)
-        with self.group.member("ann") as ann, self.assertRaises(troupe.Fenced):
-            self.client.transaction(
-                {"op": "guard", "path": f"{self.path}/partitions/0", "token": ann.partitions()[0]})
-        with self.refused("unimplemented", "level 6"):
-            self.client.recipe("groups").join(group=self.name, member="bob", fixed_partitions=1)
-
-
 class FrozenSample(GroupCase):
     options = {"tree.skip_acl": "true"}
 

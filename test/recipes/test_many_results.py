@@ -9,10 +9,8 @@ from support.api import Api
 from support.case import main
 from support.commands import CommandCase
 from support.ports import free_port
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.servers import troupe_program, wait_until
 
-#: Below feature level 7, a job has at most 8,000 runs outside the history.
 RUNS = 8_100
 BATCH = 100
 KEPT = 4_000
@@ -34,9 +32,9 @@ class ResultCase(CommandCase):
         self.worker = self.api.session()
         self.call("register", self.worker, worker=job, slots=BATCH, jobs=[job])
 
-    def start_worker(self, job: str, program: Any) -> None:
+    def start_worker(self, job: str) -> None:
         worker = self.enterContext(subprocess.Popen(
-            [program, "worker", "--shell", "--job", job], env=self.environment,
+            [troupe_program(), "worker", "--shell", "--job", job], env=self.environment,
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
         self.addCleanup(worker.terminate)
 
@@ -147,7 +145,7 @@ class KeysAndRepairs(ResultCase):
     def test_a_command_gets_the_key_and_the_tenant(self) -> None:
         self.define("shell", {"name": "a", "command": 'echo "$TROUPE_KEY,$TROUPE_TENANT"'})
         self.call("start_run", job="shell", key="$(id) a:b", tenant="acme gmbh")
-        self.start_worker("shell", troupe_program())
+        self.start_worker("shell")
         wait_until(lambda: self.call("list_runs", job="shell", state="succeeded")["runs"], "a run")
         self.assertEqual(self.troupe("tasks", "result", "shell", "latest", "a").stdout,
                          "$(id) a:b,acme gmbh\n")
@@ -168,46 +166,6 @@ class KeysAndRepairs(ResultCase):
             run = self.call("describe_run", job="repair", run=f"k-{key}")
             self.assertEqual((run["summary"]["state"], len(run["tasks"][0]["attempts"])),
                              ("failed", 2))
-
-
-@upgrades_from("0.6.0")
-class Upgrade(ResultCase):
-    api = Api(free_port())
-    options = {"http.listen": f"127.0.0.1:{api.port}", "tasks.keep_runs": "1ms",
-               "broadcast.max_level": "6"}
-
-    def restart(self, program: Any) -> None:
-        self.server.stop()
-        self.server.program = program
-        self.server.start()
-        wait_until(self.api.serves, "the API")
-
-    def test_old_runs_are_indexed_and_old_commands_work(self) -> None:
-        self.restart(PREVIOUS_PROGRAM)
-        self.hire("old")
-        self.define("old", {"name": "a", "max_attempts": 1, "command": "echo $TROUPE_RUN"},
-                    unique_keys=True)
-        for key, state in (("z", "succeeded"), ("y", "failed"), ("x", "failed")):
-            self.call("start_run", job="old", key=key)
-            self.execute("old", 1, state)
-        self.call("register", self.worker, worker="old", draining=True)
-        self.restart(PREVIOUS_PROGRAM)  # A new leader compacts at once.
-        wait_until(lambda: self.call("describe_run", job="old", run="k-z")["summary"]["archived"],
-                   "the compaction")
-        del self.server.options["broadcast.max_level"]
-        self.restart(troupe_program())
-        wait_until(lambda: self.api.call("tasks", "start_run", job="old", key="a:b").status == 200,
-                   "feature level 7")
-        runs = self.call("list_runs", job="old", newest_first=True)["runs"]
-        self.assertEqual([run["key"] for run in runs], ["a:b", "x", "y", "z"])
-        self.assertFalse(self.call("start_run", job="old", key="z")["started"])
-        self.assertEqual(self.call("rerun_failed", job="old")["runs"], 2)
-        self.start_worker("old", PREVIOUS_PROGRAM)
-        wait_until(lambda: len(self.call("list_runs", job="old", state="succeeded")["runs"]) == 4,
-                   "the runs")
-        listed = subprocess.check_output([str(PREVIOUS_PROGRAM), "tasks", "runs", "old"],
-                                         env=self.environment, text=True)
-        self.assertIn(runs[0]["run"], listed)
 
 
 if __name__ == "__main__":

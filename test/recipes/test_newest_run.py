@@ -7,8 +7,6 @@ import subprocess
 from support import servers
 from support.case import main
 from support.commands import CommandCase
-from support.ports import free_port
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 
 
 class RunCase(CommandCase):
@@ -106,16 +104,6 @@ class Priority(RunCase):
         repeated = self.troupe("tasks", "run", "send", "--key", "low", "--priority", "9", "--wait")
         self.assertIn("--priority has no effect", repeated.stderr)
         self.assertEqual(order.read_text().split(), ["k-high", "k-plain", "k-low"])
-
-    @upgrades_from("0.5.0")
-    def test_an_older_server_starts_no_run(self) -> None:
-        address = self.environment["TROUPE_SERVER"] = f"127.0.0.1:{free_port()}"
-        self.enterContext(servers.Troupe(servers.troupe_config("single.yaml"),
-                                         {"native.listen": address}, program=PREVIOUS_PROGRAM))
-        self.define("old", {"name": "a"})
-        for words in ("--priority 0", "--priority 5 --now"):
-            self.assertIn("needs release 0.6.0", self.tasks(f"run old {words}", code=3))
-        self.assertEqual(self.json("tasks", "runs", "old")["runs"], [])
 
 
 if __name__ == "__main__":

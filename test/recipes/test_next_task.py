@@ -121,12 +121,11 @@ class NextTask(unittest.TestCase):
         self.assertEqual(worker.finish(first), [])
         self.assertEqual(worker.poll()[0]["task"], "second")
 
-    def test_it_needs_the_feature_and_level_6(self) -> None:
-        for level, features in (("6", []), ("5", ["next-task"])):
-            self.start({"name": "second"}, **{"broadcast.max_level": level})
-            worker = HttpWorker(self.api, "ann", features=features)
-            self.assertEqual(worker.finish(*worker.poll()), [])
-            self.assertEqual(worker.poll()[0]["task"], "second")
+    def test_it_needs_the_feature(self) -> None:
+        self.start({"name": "second"})
+        worker = HttpWorker(self.api, "ann", features=[])
+        self.assertEqual(worker.finish(*worker.poll()), [])
+        self.assertEqual(worker.poll()[0]["task"], "second")
 
     def test_a_shell_worker_states_its_load_and_runs_each_task_once(self) -> None:
         self.start({"name": "each", "shards": 20, "command": "true"})

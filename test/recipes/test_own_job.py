@@ -32,7 +32,6 @@ class OwnJob(unittest.TestCase):
         self.addCleanup(worker.stop)
 
     def test_each_page_starts_the_next_one(self):
-        """`now` is what the libraries of release 0.7.0 send."""
         done, executed = threading.Event(), collections.Counter()
 
         def fetch(task):

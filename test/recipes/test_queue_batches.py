@@ -1,7 +1,6 @@
 #!/usr/bin/python3
-"""A queue's batches over HTTP, below feature level 4, and under a quota."""
+"""A queue's batches over HTTP, and under a quota."""
 
-from support import servers
 from support.case import main
 from support.messaging import MessagingCase, drain
 from support.servers import wait_until
@@ -58,42 +57,6 @@ class Purges(BatchCase):
         self.assertEqual(self.json("queue", "purge", self.name), {"messages": 5000})
         self.assertEqual(observer.exists(f"{path}/entries").numChildren, 0)
         self.troupe("queue", "delete", self.name)
-
-
-class FeatureLevel3(BatchCase):
-    options = {"broadcast.max_level": "3", "clients.super_digest": servers.SUPER_DIGEST}
-
-    def setUp(self):
-        super().setUp()
-        self.admin, self.private = self.kazoo(), f"{MOUNT}/.sdk/data/queues/{self.name}"
-        self.admin.add_auth("digest", "super:test")
-
-    def test_a_session_releases_its_records_behind_a_corrupt_one(self):
-        first, _ = self.queue.put_many(["a", "b"])
-        consumer = self.connect()
-        consumer.queue(self.name).take_many(2, visibility=HOUR, release_with_session=True)
-        self.admin.set(f"{self.private}/in_flight/{first}", b"garbage")
-        consumer.close()
-        wait_until(lambda: drain(self.queue) == [b"b"], "the release")
-
-    def test_a_purge_stores_no_cut_off(self):
-        for _ in range(4):
-            self.queue.put_many(["old"] * 500, delay=HOUR)
-        before = self.admin.exists(self.private).cversion
-        self.assertEqual(self.json("queue", "purge", self.name), {"messages": 2000})
-        wait_until(lambda: self.queue.stats().delayed == 0, "the clean-up")
-        self.assertEqual(self.admin.exists(self.private).cversion, before)
-
-    def test_the_old_layout_is_written_and_only_acks_in_a_take_are_refused(self):
-        self.queue.put_many(["a", "b", "c"])
-        receipts = [message.receipt for message in self.queue.take_many(3)]
-        self.assertEqual(self.admin.get_children(self.private), ["in_flight"])
-        refused = self.call("take", acks=receipts)
-        self.assertEqual(refused.outcome, (501, "unimplemented"))
-        self.assertIn("max_level", refused.json["detail"])
-        self.assertEqual(self.call("extend_many", receipts=receipts).ok().json, {"stale": []})
-        self.call("release", receipts=receipts).ok()
-        self.assertEqual(self.queue.take().deliveries, 1)
 
 
 class Quotas(BatchCase):

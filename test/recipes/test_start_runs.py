@@ -121,16 +121,5 @@ class Lists(ListCase):
         self.assertEqual(start().ok().json, first)
 
 
-class BelowLevel8(ListCase):
-    api = Api(free_port())
-    options = {"http.listen": f"127.0.0.1:{api.port}", "broadcast.max_level": "7"}
-
-    def test_the_method_is_refused(self) -> None:
-        self.define("old")
-        refusal = self.start("old", runs_of("a"))
-        self.assertEqual(refusal.outcome, (501, "unimplemented"))
-        self.assertIn("level 8", refusal.json["detail"])
-
-
 if __name__ == "__main__":
     main()

@@ -11,8 +11,6 @@ import time
 from support import servers
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
-from support.ports import free_port
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 
 DELIVER = """name: deliver
 backlog: 100000          # Runs that may wait beyond max_active.
@@ -294,39 +292,6 @@ class ForeignFiles(SubmitCase):
                                  f"    payload: |\n{quoted}"):
             self.assertIn("use a task's `max_attempts`", error)
             self.assertNotIn("Kubernetes", error)
-
-
-class BelowLevel7(SubmitCase):
-
-    options = {"broadcast.max_level": "6"}
-
-    def test_nothing_is_dropped_silently(self) -> None:
-        (self.home / "deliver.yaml").write_text(DELIVER)
-        for verb in ("define", "apply"):
-            self.assertIn("backlog needs release 0.7.0",
-                          self.tasks(f"{verb} deliver.yaml", code=3).stderr)
-        self.assertEqual(self.json("tasks", "jobs")["jobs"], [])
-        self.define("old", {"name": "a"})
-        for words in ("run old --in 1h", "run old --at 2031-01-01T00:00:00Z", "run old --tenant a",
-                      "runs old --backlog", "runs old --newest-first", "rerun old --failed",
-                      "hand-over old"):
-            self.assertIn("feature level 7", self.tasks(words, code=3).stderr)
-        self.tasks("run old --key a:b", code=3)
-        self.assertEqual(self.listed("old"), [])
-        for key in "ba":
-            self.tasks(f"run old --key {key}")
-        self.assertIn("k-a", self.on_terminal("runs old -n 1"))
-        self.expect_completion("tasks explain old k-b", "k-b ")
-
-
-@upgrades_from("0.6.0")
-class WithRelease6(BelowLevel7):
-
-    def setUp(self) -> None:
-        super().setUp()
-        address = self.environment["TROUPE_SERVER"] = f"127.0.0.1:{free_port()}"
-        self.enterContext(servers.Troupe(servers.troupe_config("single.yaml"),
-                                         {"native.listen": address}, program=PREVIOUS_PROGRAM))
 
 
 if __name__ == "__main__":

@@ -9,8 +9,6 @@ import subprocess
 from support import servers
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
-from support.ensemble import Ensemble
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 from support.servers import wait_until
 
 NUMBERS = "".join(f"{number}\n" for number in range(1, 20001))
@@ -149,53 +147,6 @@ class OneServer(LogCase):
         self.logs("a", code=3)
         self.troupe("ls", "/troupe/tasks/.sdk/logs", code=3)
         self.assertEqual(self.logs("a", *owner).stdout, "secret\n")
-
-
-class Upgrade(LogCase):
-
-    native = ""
-
-    @classmethod
-    def setUpClass(cls):
-        """Each test starts an ensemble of its own."""
-
-    def use(self, ensemble):
-        self.addCleanup(ensemble.remove)
-        ensemble.start_all()
-        self.environment["TROUPE_SERVER"] = ",".join(
-            f"127.0.0.1:{port}" for port in ensemble.native_ports.values())
-
-    def expect_a_run_without_logs(self):
-        self.prepare({"name": "a", "command": "echo hello", "max_attempts": 1})
-        self.start("--wait")
-        self.assertEqual(self.result("a"), "hello\n")
-        self.wait_for_text("worker.log", "does not store their output")
-
-    def test_no_log_is_stored_while_a_downgrade_is_allowed(self):
-        self.use(Ensemble(settings=["broadcast.allow_downgrade=true"]))
-        self.expect_a_run_without_logs()
-        self.wait_for_text("worker.log", "finish the upgrade")
-        self.assertIn("no output of attempt 1", self.logs("a").stderr)
-
-    @upgrades_from("0.2.0")
-    def test_a_worker_sends_logs_once_all_members_are_upgraded(self):
-        ensemble = Ensemble()
-        new_program = ensemble.programs[1]
-        ensemble.programs = dict.fromkeys(ensemble.ports, PREVIOUS_PROGRAM)
-        self.use(ensemble)
-        self.expect_a_run_without_logs()
-        self.assertIn("0.3.0", self.logs("a", code=3).stderr)
-        self.troupe("tasks", "define", "-", code=3,
-                    stdin="{ name: quiet, tasks: [ { name: a, result: none } ] }")
-        for number in ensemble.ports:
-            ensemble.end(number)
-            ensemble.programs[number] = new_program
-            ensemble.start_all()
-
-        def has_log():
-            run = self.troupe("tasks", "run", self.job, "--wait").stdout.strip()
-            return self.troupe("tasks", "logs", self.job, run, "a").stdout == "hello\n"
-        wait_until(has_log, "the log of a new run", DEADLINE_S)
 
 
 if __name__ == "__main__":

@@ -12,11 +12,9 @@ from .instructions import HTTP_CONNECTIONS
 from .noise import ratio_at_most, sampled
 from .paired import Timing
 from .queues import BACKLOG, Queue, QueueTroupe
-from .servers import BenchError, version_of
+from .servers import BenchError
 from .task_crowd import processor_seconds
 
-# The targets by the baseline's version. Against any other, a cycle must not cost more.
-MAX_TIMES_RELEASE = {"0.5.0": 0.85}
 MAX_TIMES_BASELINE = 1.05
 
 Load = Callable[[float], int]  # Runs for some seconds, and returns the number of cycles.
@@ -87,9 +85,8 @@ def cycles(folder: pathlib.Path, timing: Timing, _kinds: list[str],
         figures.append(ours)
         if baseline:
             theirs = sampled(f"{name} cycle of the baseline", (costs[1] for costs in rounds), "µs")
-            target = MAX_TIMES_RELEASE.get(version_of(baseline), MAX_TIMES_BASELINE)
-            figures += [theirs,
-                        ratio_at_most(f"{name} cycle beside the baseline", ours, theirs, target)]
+            figures += [theirs, ratio_at_most(f"{name} cycle beside the baseline", ours, theirs,
+                                              MAX_TIMES_BASELINE)]
     return figures
 
 

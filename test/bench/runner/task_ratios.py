@@ -18,11 +18,9 @@ from .http_api import Figures
 from .native import least, native_load
 from .paired import MIN_BASELINE_SHARE, Timing
 from .scheduler import DEADLINE_S, SchedulerServer
-from .servers import version_of
 from .single import figure
 from .task_crowd import processor_seconds
 
-MIN_ONE_SLOT_GAIN = 1.3
 MAX_START_RATIO = 2
 PYTHON_WORKER = """
 import sys, troupe
@@ -62,13 +60,11 @@ def worker_rate(server: SchedulerServer, kind: str, tasks: int) -> float:
 
 def one_slot(folder: pathlib.Path, timing: Timing, _kinds: list[str],
              baseline: str | None = None) -> Figures:
-    """Workers with one slot, beside a baseline or a server whose reports return no task."""
-    own = SchedulerServer(folder / "one-slot")
-    other = SchedulerServer(folder / "one-slot-baseline",
-                            **({} if baseline else {"broadcast.max_level": "5"}))
-    other.program = baseline or other.program
-    has_next_task = baseline and [*map(int, version_of(baseline).split(".")[:2])] >= [0, 6]
-    min_gain = MIN_BASELINE_SHARE if has_next_task else MIN_ONE_SLOT_GAIN
+    """Workers with one slot, beside the baseline if there is one."""
+    servers = [SchedulerServer(folder / "one-slot")]
+    if baseline:
+        servers.append(SchedulerServer(folder / "one-slot-baseline"))
+        servers[1].program = baseline
     tasks = min(max(int(200 * timing.duration_s), 20), 900)
     loads: dict[str, Callable[[SchedulerServer], float]] = {
         "a Python worker": functools.partial(worker_rate, kind="python", tasks=tasks),
@@ -76,17 +72,18 @@ def one_slot(folder: pathlib.Path, timing: Timing, _kinds: list[str],
         "a native worker": functools.partial(native_rate, workers=1, timing=timing),
         "four native workers": functools.partial(native_rate, workers=4, timing=timing)}
     figures = []
-    with own, other:
-        for server in (own, other):
-            wait_until(Api(server.http_port).serves, "the HTTP API")
+    with contextlib.ExitStack() as cleanup:
+        for server in servers:
+            wait_until(Api(cleanup.enter_context(server).http_port).serves, "the HTTP API")
         for name, rate in loads.items():
-            rounds = [(rate(own), rate(other)) for _ in range(timing.rounds)]
-            gain = statistics.median(new / old for new, old in rounds)
-            label = f"{name}, beside the baseline"
-            # Starting processes takes most of a shell worker's time, so its gain has no bound.
-            figures += [figure(name, statistics.median(new for new, _ in rounds), "1/s"),
-                        figure(label, gain, "times") if name == "a shell worker"
-                        else least(label, gain, min_gain)]
+            rounds = [[rate(server) for server in servers] for _ in range(timing.rounds)]
+            figures.append(figure(name, statistics.median(rates[0] for rates in rounds), "1/s"))
+            if baseline:
+                share = statistics.median(new / old for new, old in rounds)
+                label = f"{name}, beside the baseline"
+                # Starting processes takes most of a shell worker's time, so its share has no bound.
+                figures.append(figure(label, share, "times") if name == "a shell worker"
+                               else least(label, share, MIN_BASELINE_SHARE))
     return figures
 
 

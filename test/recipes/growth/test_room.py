@@ -93,16 +93,6 @@ class Watchers(RoomCase):
         wait_until(lambda: f"{QUEUES}/unwatched" in self.ensemble.log_path(leader).read_text(),
                    "the log line that names the queue")
 
-    def test_below_level_7_every_queue_counts_as_watched(self) -> None:
-        self.prepare("ensemble-3.yaml", "broadcast.max_level=6", "queues.max_queues=10")
-        leader = self.start_with_idle_queues([f"idle-{number}" for number in range(9)])
-        wait_until(lambda: self.api().call("queues", "put", queue="new", data="x").status == 200,
-                   "room for a new queue", DEADLINE_S, 0.1)
-        wait_until(lambda: "quota_watched_object_removed" in self.findings(leader), "the finding",
-                   DEADLINE_S, 0.1)
-        names = set(self.kazoo(leader).get_children(QUEUES)) - {".sdk"}
-        self.assertEqual(names, {"busy", "new", *(f"idle-{number}" for number in range(1, 9))})
-
 
 class Writers(RoomCase):
 

@@ -30,7 +30,6 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     check.assertEqual(summary["state"], "active")
     check.assertTrue(summary["waiting"])
     check.assertEqual(len(tasks.list_runs(job="deliver")["runs"]), 2)
-    # For over 25 waits, release 0.6.0 lists the active runs, and that list omits the backlog.
     results = {key: pool.submit(run.result, timeout=60) for key, run in runs.items()}
     check.assertRaises(troupe.RunTimeout, tomorrow.wait, timeout=1.5)
     check.assertEqual([key for key, result in results.items() if result.done()], [])
@@ -51,7 +50,7 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     serving.result()
 
 
-def use_additions_of_0_7(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
+def define_and_retry_later(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     job, deferred = client.job("quote").define(max_attempts=1), set()
 
     @job.worker(slots=2)
@@ -73,8 +72,8 @@ def use_additions_of_0_7(client: troupe.Client, pool: concurrent.futures.Executo
     check.assertEqual(run.status().state, "succeeded")
 
 
-def crawl_with_0_7(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
-    """The handler's starts have `now`, and meet `max_active`."""
+def crawl(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
+    """The handler's starts meet `max_active`."""
     job = client.job("crawl").define(max_active=2, max_attempts=1)
 
     @client.worker(jobs=["crawl"], slots=2)
@@ -98,6 +97,5 @@ if __name__ == "__main__":
     check.assertIn(f'version = "{release}"', project.read_text(), "this is another library")
     with concurrent.futures.ThreadPoolExecutor(50) as threads, troupe.connect(server) as own:
         use(own, threads)
-        if release != "0.6.0":
-            use_additions_of_0_7(own, threads)
-            crawl_with_0_7(own, threads)
+        define_and_retry_later(own, threads)
+        crawl(own, threads)

@@ -442,22 +442,6 @@ class Teams(QuotaCase):
                       self.access.troupe("quota-set", "/c*", "-B", "2GiB").stderr)
 
 
-class Upgrades(QuotaCase):
-
-    def test_a_topic_from_a_lower_level_is_counted_after_the_upgrade(self):
-        self.start({"broadcast.max_level": "3"})
-        self.call("topics", "publish", topic="old", data=DATA)
-        refused = self.access.troupe("quota-set", "/troupe/topics/o*", "-B", "1", code=None)
-        self.assertIn("needs feature level 4", refused.stderr)
-        done = self.access.troupe("quota-set", "/troupe/topics/old", "-B", "1MiB")
-        self.assertIn("misses some data", done.stderr)
-        self.server.stop()
-        del self.server.options["broadcast.max_level"]
-        self.server.start()
-        wait_until(self.api.serves, "the API")
-        wait_until(lambda: self.quota("/troupe/topics/old")["bytes"] > SIZE, "the topic's usage")
-
-
 class Warnings(QuotaCase):
 
     def test_a_quota_that_is_not_enforced_says_so(self):

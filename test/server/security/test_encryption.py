@@ -17,7 +17,6 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.http import Http
 from support.ports import free_port
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 
 MARKER = b"x" * 100  # The data of the znodes that AccidentCase.create makes.
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
@@ -47,7 +46,7 @@ def segment_versions(directory):
 
 
 def without_plugins(text):
-    """Returns a deployment file that release 0.1.0 accepts."""
+    """Returns the deployment file without recipes, so that only the test writes to the log."""
     return re.sub(r"(?m)^(plugins:|.*recipe\.).*\n", "", text).replace(", api: true", "")
 
 
@@ -187,13 +186,12 @@ class Encryption(AccidentCase):
             self.assertIn(f"encryption_key_file: {reason}", done.stderr)
             self.assertNotIn(self.key, done.stdout + done.stderr)
 
-    def exchange_snapshots(self, plain_program):
+    def test_members_with_different_keys_or_none_exchange_snapshots(self):
         """Member 3 is plain; members 1 and 2 have keys of their own."""
         ensemble = Ensemble(settings=TRIMMED_LOG)
         self.addCleanup(ensemble.remove)
         text = without_plugins(ensemble.files[1].read_text())
         ensemble.files[3].write_text(text)
-        ensemble.programs[3] = plain_program
         for number in (1, 2):
             key_file = self.folder / f"{number}.key"
             key_file.write_text(secrets.token_hex(32))
@@ -218,30 +216,6 @@ class Encryption(AccidentCase):
             ensemble.end(number)
             self.assertTrue(list((self.directory(ensemble, number) / "replaced/log").iterdir()))
             self.assertEqual(readable(self.directory(ensemble, number)), [])
-
-    def test_members_with_different_keys_or_none_exchange_snapshots(self):
-        self.exchange_snapshots(servers.troupe_program())
-
-    @upgrades_from("0.1.0")
-    def test_the_old_program_exchanges_snapshots_with_encrypted_members(self):
-        self.exchange_snapshots(PREVIOUS_PROGRAM)
-
-    @upgrades_from("0.1.0")
-    def test_the_old_program_refuses_the_new_formats(self):
-        # From feature level 4 on, the identity file stops the old program before it reads the log.
-        held, segment = {"broadcast.max_level": 3}, "a newer program wrote this segment"
-        for options, error in (({**held, **self.encrypted}, segment),
-                               ({**held, "log.compression": "zstd"}, segment),
-                               (self.encrypted, "this is valid data of feature level")):
-            directory = self.filled(options).data_dir
-            before = contents(directory)
-            old = self.single({"log.damage": "replace"}, data_dir=directory)
-            done = subprocess.run([PREVIOUS_PROGRAM, *old.command()[1:]], capture_output=True,
-                                  text=True, check=False, timeout=30)
-            self.assertIn(error, done.stderr)
-            # It takes the lock and removes unfinished files first.
-            kept = {name: data for name, data in before.items() if not name.endswith(".tmp")}
-            self.assertEqual({**contents(directory), "lock": b""}, {**kept, "lock": b""})
 
 
 if __name__ == "__main__":

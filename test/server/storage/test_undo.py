@@ -139,12 +139,6 @@ class Undo(BackupCase):
                            "/shop/orders/o-0000000000")
         self.assertEqual(link.last_zxid >> 32, epoch, "there was an election")
 
-        ensemble.end(follower, signal.SIGTERM)
-        ensemble.settings = ["broadcast.allow_downgrade=true"]
-        ensemble.start_all()
-        self.assertIn("finish the upgrade",
-                      self.troupe("undo", "/shop", "--to", point, "--apply", code=3).stderr)
-
     def test_an_interrupted_undo_can_be_repeated(self):
         link, original, point = self.deleted_shop({"native.max_batch_operations": "20"})
         words = ("undo", "/shop", "--to", point, "--apply")

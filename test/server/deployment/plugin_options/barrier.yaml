@@ -12,5 +12,5 @@ components:
   shapes:     { type: recipe.barrier, mount: /shapes, max_calls: [], max_calls_per_session: ten, max_decisions: }
   relative:   { type: recipe.barrier, mount: barrier }
   unsure:     { type: recipe.barrier, mount: /unsure, max_mount_bytes: much }
-  limits:     { type: recipe.barrier, mount: /limits, remembered_bytes: much, max_members: 0 }
+  limits:     { type: recipe.barrier, mount: /limits, max_members: 0 }
   ageing: { type: recipe.barrier, mount: /ageing, max_data_version: new }

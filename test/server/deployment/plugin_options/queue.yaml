@@ -16,7 +16,6 @@ components:
     max_decisions: -1
     watchdog: 2h
     max_mount_bytes: much
-    remembered_bytes: much
   ranges:
     type: recipe.queue
     mount: /ranges
