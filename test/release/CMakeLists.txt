@@ -8,16 +8,6 @@ endif()
 # The unit tests know this build folder as TOY_PLUGINS.
 add_subdirectory(plugins "${CMAKE_BINARY_DIR}/test/plugins")
 
-# These examples were released for CAF 0.17.
-if(CAF_VERSION VERSION_LESS 1)
-  add_subdirectory(embedded/released)
-  troupe_do_not_optimise(smallest crew foremen)
-  foreach(part smallest crew foremen)
-    troupe_process_test(embedded:${part} embedded/test_released.py 300 NEEDS ${part}
-                        ARGUMENTS ${part} "${CMAKE_BINARY_DIR}" "$<TARGET_FILE_DIR:crew>")
-  endforeach()
-endif()
-
 if(NOT TARGET troupe_program)
   return()
 endif()
@@ -50,13 +40,6 @@ if(TARGET troupe_entities)
     "CXX=${CMAKE_CXX_COMPILER}"
     "CPATH=$<JOIN:$<TARGET_PROPERTY:troupe_entities,INCLUDE_DIRECTORIES>,:>")
 endif()
-if(CAF_VERSION VERSION_LESS 1)
-  add_subdirectory("${PROJECT_SOURCE_DIR}/test/frozen/release-0.6.0/carts"
-                   "${CMAKE_BINARY_DIR}/test/embedded/carts")
-  troupe_do_not_optimise(carts)
-  troupe_process_test(embedded:carts embedded/test_carts.py 300 BUSY ARGUMENTS Small NEEDS carts
-                      ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
-endif()
 if(TARGET reception)
   troupe_do_not_optimise(reception reception_test)
   # The precompiled header would put Troupe's headers before the macros of caf/test/dsl.hpp.
@@ -73,7 +56,6 @@ endif()
 
 troupe_process_test(compat:feature_level compat/test_feature_level.py 120)
 troupe_process_test(lint:previous_tests compat/previous/test_run_suite.py 60)
-troupe_process_test(compat:rolling_upgrade compat/test_rolling_upgrade.py 240)
 
 # The marked examples of the manual, as printed. Each page has its own network namespace, so the
 # pages can use the default ports in parallel. CONTRIBUTING.md describes the markers.
@@ -112,10 +94,6 @@ endif()
 
 troupe_process_test(embedded:installed embedded/test_examples.py 1500 TIER long
                     ARGUMENTS Installed ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
-if(TARGET carts)
-  troupe_process_test(embedded:carts_installed embedded/test_carts.py 600 TIER long
-                      ARGUMENTS Installed ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
-endif()
 troupe_process_test(embedded:second_release embedded/test_application.py 1200 TIER long
                     ARGUMENTS SecondRelease ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}")
 foreach(part headers example)
@@ -152,6 +130,18 @@ if(TARGET plugin_scheduler)
   troupe_process_test(compat:stored_histories compat/test_stored_histories.py 120)
   troupe_process_test(compat:stored_level_7 compat/test_stored_level_7.py 240)
   troupe_process_test(compat:stored_levels compat/test_stored_levels.py 240)
+  # CI opens every directory and backup, and replays every stored answer. It runs these further
+  # cases only on the data of the releases before and after these three.
+  set(repeated_cases)
+  foreach(release Release050 Release060 Release070)
+    foreach(case a_retry_gets_the_first_result_and_changes_nothing stored_timers_fire
+                 the_end_of_the_stored_session_releases_what_it_held a_stored_token_expires
+                 rules_deliver_stored_and_new_events_without_a_gap sessions_keep_their_users
+                 a_lease_returns_only_its_overdue_messages active_failed_and_repaired_runs_finish
+                 stored_and_new_failures_are_announced_once)
+      list(APPEND repeated_cases ${release}.test_${case})
+    endforeach()
+  endforeach()
   troupe_process_test(compat:stored_recipes compat/test_stored_recipes.py 360 BUSY
-                      NEEDS example_plugins)
+                      NEEDS example_plugins SPLIT long ${repeated_cases})
 endif()

@@ -1,4 +1,4 @@
-"""Lists the names that a release offers, one fact per line. A later release may only add lines."""
+"""Lists the names that a release offers, one fact per line, to compare them with the next one's."""
 
 import json
 import re

@@ -53,8 +53,8 @@ class Player:
             self.call("start_run", job=job, key=key)
             self.play(job, key, story.before)
 
-    def finish(self, job, key, steps_done=0):
-        self.play(job, key, STORIES[job].after[steps_done:])
+    def finish(self, job, key):
+        self.play(job, key, STORIES[job].after)
         run = self.call("describe_run", job=job, run=f"k-{key}")
         expect(run["summary"]["state"], "succeeded", f"the run {key} of {job}")
 

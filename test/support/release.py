@@ -1,14 +1,17 @@
 """Runs a server with the files of an earlier release and reads its state."""
 
 import collections
+import fnmatch
+import functools
 import json
 import os
 import pathlib
 import re
 import subprocess
+import tempfile
 import time
-from collections.abc import Callable
-from typing import TypeVar, cast
+import tomllib
+from collections.abc import Iterable
 
 from kazoo.client import KazooClient
 
@@ -25,23 +28,17 @@ FROZEN_0_5 = FROZEN.with_name("release-0.5.0")
 FROZEN_0_6 = FROZEN.with_name("release-0.6.0")
 FROZEN_0_7 = FROZEN.with_name("release-0.7.0")
 FROZEN_0_8 = FROZEN.with_name("release-0.8.0")
+REMOVED_NAMES = servers.ROOT / "test/release/compat/removed_names.toml"
 STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted directory.
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
-# `./dev check upgrade` sets both.
-PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")
-PREVIOUS_RELEASE = os.environ.get("TROUPE_PREVIOUS_RELEASE")
-PREVIOUS_LEVEL = int(PREVIOUS_RELEASE.split(".")[1]) if PREVIOUS_RELEASE else None
+PREVIOUS_RELEASE, PREVIOUS_LEVEL = "0.8.0", 8
+PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")  # `./dev check upgrade` sets it.
 HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
+MIN_LEVEL = 8  # A server records at least this feature level.
 PROGRAM_LEVEL = 9  # The feature level of this tree.
 SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
 RUN_INDEX = re.compile(r"(?P<job>.*/tasks/triggers/[^/]+)/(started|failed|keys)(/[^/]+)?")
-Test = TypeVar("Test")
-
-
-def releases_since(release: str) -> list[str]:
-    """Returns this release and each later one, without the release of this tree."""
-    return [f"0.{level}.0" for level in range(int(release.split(".")[1]), PROGRAM_LEVEL)]
 
 
 def upgrades_from(*releases):
@@ -50,11 +47,6 @@ def upgrades_from(*releases):
         test.upgrades_from = releases
         return test
     return mark
-
-
-def upgrades_since(release: str) -> Callable[[Test], Test]:
-    """Like `upgrades_from`, for this release and each later one."""
-    return cast(Callable[[Test], Test], upgrades_from(*releases_since(release)))
 
 
 def make_leader(ensemble, number):
@@ -69,9 +61,18 @@ def make_leader(ensemble, number):
     servers.wait_until(leads, f"member {number} to lead", 30, 0.1)
 
 
-def frozen_since(release: str) -> list[pathlib.Path]:
-    """Returns the frozen folders of this release and each later one."""
-    return [FROZEN.with_name(f"release-{each}") for each in releases_since(release)]
+def marked_level(directory: pathlib.Path) -> int:
+    """From level 4 on, the version of the file `identity` is the level."""
+    return int((directory / "identity").read_text().split()[1])
+
+
+def missing_names(kind: str, actual: Iterable[str]) -> set[str]:
+    """Returns the previous release's names that are gone, apart from those removed on purpose."""
+    removed = tomllib.loads(REMOVED_NAMES.read_text("utf-8")).get(kind, [])
+    released = ((FROZEN_0_8 / "installed_paths.txt").read_text("utf-8").splitlines()
+                if kind == "paths" else expected_of(FROZEN_0_8, kind))
+    return {name for name in set(released) - set(actual)
+            if not any(fnmatch.fnmatchcase(name, pattern) for pattern in removed)}
 
 
 def expected_of(frozen, name):
@@ -79,11 +80,20 @@ def expected_of(frozen, name):
     return json.loads((frozen / "expected" / f"{name}.json").read_text("utf-8"))
 
 
+@functools.cache
+def _clock_library() -> bytes:
+    with tempfile.TemporaryDirectory() as folder:
+        library = pathlib.Path(folder, "shifted_clock.so")
+        source = pathlib.Path(__file__).with_name("shifted_clock.c")
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+        return library.read_bytes()
+
+
 def shifted_clock(folder: pathlib.Path, now: float) -> dict[str, str]:
     """Returns the variables that start a program's wall clock at `now`."""
     library = folder / "shifted_clock.so"
-    source = pathlib.Path(__file__).with_name("shifted_clock.c")
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+    library.unlink(missing_ok=True)  # A running program may have mapped it.
+    library.write_bytes(_clock_library())
     return {"LD_PRELOAD": str(library), "CLOCK_SHIFT_S": str(round(now - time.time()))}
 
 
@@ -181,7 +191,7 @@ def dump_tree(server):
 
 
 def assert_same_tree(case, actual, frozen):
-    """Compares two results of `dump_tree`, apart from the indexes that level 7 gives a job."""
+    """Compares two results of `dump_tree`, apart from the indexes that a leader adds to a job."""
     indexes = {path: found for path in actual
                if path not in frozen and (found := RUN_INDEX.fullmatch(path))}
     parents = {found["job"] for found in indexes.values()}

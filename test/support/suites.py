@@ -13,6 +13,7 @@ BUILD = TEST_FOLDER.parent / "build" / "release"
 # These scripts need what their check downloads or packages, so ctest has no entry for them.
 _CHECKS = {
     "conformance/applications/*": "applications",
+    "release/compat/test_older_peer.py": "upgrade 0.7.0",
     "release/docs/test_disaster_systemd.py": "disaster",
     "release/docs/test_service_accounts.py": "disaster",
     "release/kubernetes/test_chart_life_cycle.py": "chart",

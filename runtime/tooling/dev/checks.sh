@@ -28,8 +28,9 @@ usage: ./dev check NAME [ARGUMENT...]
   fuzz [TARGET] [SECONDS]
                          each fuzz target, or TARGET, for SECONDS (default 60); findings become
                          files in build/fuzz/findings
-  upgrade [RELEASE]      upgrade three members under load, from the previous release or RELEASE;
+  upgrade                upgrade three members under load from the previous release, and go back;
                          the first run builds it from the git history, into build/releases
+  upgrade 0.7.0          build that release, and check only that an ensemble refuses it as a peer
   previous-tests [--no-long | PATTERN]
                          the previous release's process tests, unchanged, on the new program
   history [OPTION...]    abandon and retry 5,000 calls of every client library through leader
@@ -38,7 +39,7 @@ usage: ./dev check NAME [ARGUMENT...]
                          the first run downloads them into build/applications
   archive                run the archive on minimal Debian 12 and 13, and on RHEL 9's libraries
   arm64                  run the archive for arm64 under qemu, in an ensemble with x86-64 members
-  disaster [DIR]         recover a site and upgrade a worker under systemd, with a new package or
+  disaster [DIR]         recover a site and run the workers under systemd, with a new package or
                          the one in DIR
   chart-objects          validate the Helm chart with a Kubernetes API server on loopback
   chart                  install, scale, back up and restore the chart, with pods in namespaces
@@ -82,7 +83,7 @@ command_thread_test() {
     # These kinds of unit tests use Troupe's real threads. Only a real worker has the thread that
     # writes task logs.
     local units='.*embed|adapter|byte stream|client actors|fault |handler scopes|hung calls|locale'
-    units+='|log lines|peers on loopback|pinned actor|reactor|run queue|sockets|watchdog|workers'
+    units+='|log lines|peers on loopback|pinned actor|reactor|run queue|sockets|workers'
     units+='|plugin crashes|stall meter'
     local others='actors:|patterns:|recipes:task_logs|io_threads:|server:(io_threads|tls)$'
     run_ctest tsan 1 -R "${1:-^(unit:($units)|$others)}"

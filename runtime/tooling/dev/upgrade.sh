@@ -1,30 +1,46 @@
 # shellcheck shell=bash
 # Part of ./dev: builds earlier releases, upgrades from them, and runs their tests.
-: "${root:?}" "${with_harness:?}"
+: "${root:?}" "${jobs:?}" "${with_harness:?}"
 
-# The releases for `./dev check upgrade` and `./dev bench --against`, and the default of the former.
-declare -A release_commits=(
-  [0.1.0]=83662f8 [0.2.0]=ca1278d5 [0.3.0]=d324d9af [0.4.0]=dc12339f [0.5.0]=34f78051
-  [0.6.0]=f2ef1044 [0.7.0]=c2ac4d753 [0.8.0]=611a61af1
-)
+# The releases for `./dev check upgrade` and `./dev bench --against`.
+declare -A release_commits=([0.8.0]=611a61af1)
 previous_release=0.8.0
+# The newest release that an ensemble refuses as a peer.
+older_release=0.7.0
+older_commit=c2ac4d753
 
 require_commit() {
   git -C "$root" cat-file -e "$1^{commit}" ||
     die "the git history lacks the release commit $1; run: git fetch --unshallow"
 }
 
-# install_release COMMIT PREFIX: PREFIX appears only when it is complete. An interrupted build
-# continues at the next call, because the extracted files have the time of the commit.
-install_release() {
-  local commit=$1 prefix=$2 source=$2.source search_path=$PATH
+# install_whole SOURCE PREFIX
+install_whole() { CI=false "$1/dev" install "$2"; }
+
+# install_without_recipes SOURCE PREFIX: for the older release, which needs Debian's compiler.
+install_without_recipes() {
+  install_missing clang-19
+  PATH=/usr/bin:$PATH cmake -G Ninja -S "$1" -B "$1/build/release" -DCMAKE_BUILD_TYPE=Release \
+    -DCMAKE_CXX_COMPILER=clang++-19 -DTROUPE_RECIPES=none -DTROUPE_QUICK_BUILD=ON
+  PATH=/usr/bin:$PATH cmake --build "$1/build/release" --parallel "$jobs" --target installed_files
+  PATH=/usr/bin:$PATH cmake --install "$1/build/release" --prefix "$2"
+}
+
+# provide_commit COMMIT INSTALLER: sets the caller's `prefix` to an installation of the commit, which
+# appears only when it is complete. An interrupted build continues at the next call, because the
+# extracted files have the time of the commit.
+provide_commit() {
+  local commit=$1 source=$root/build/releases/$1.source
+  prefix=$root/build/releases/$commit
+  # Each program must load its own plugins.
+  unset TROUPE_PLUGIN_PATH
+  [[ ! -d $prefix ]] || return 0
+  install_missing git
   require_commit "$commit"
   say "dev: building release commit $commit once, into $prefix"
   mkdir -p "$source"
   git -C "$root" archive "$commit" | tar -x -C "$source"
-  # Releases before 0.8.0 have no toolchain of their own, and need Debian's compilers.
-  [[ -f $source/runtime/tooling/dev/toolchain.sh ]] || search_path=/usr/bin:$PATH
-  CI=false PATH=$search_path "$source/dev" install "$source/build/prefix"
+  "$2" "$source" "$source/build/prefix"
   mv -T "$source/build/prefix" "$prefix"
   rm -rf "$source"
 }
@@ -32,21 +48,28 @@ install_release() {
 # provide_release COMMAND RELEASE: sets the caller's `prefix` to an installation of the release.
 provide_release() {
   local commit=${release_commits[${2:-none}]:-}
-  [[ -n $commit ]] || die "./dev $1 takes one of these releases: ${!release_commits[*]}"
-  prefix=$root/build/releases/$commit
-  install_missing git
-  [[ -d $prefix ]] || install_release "$commit" "$prefix"
-  # Each program must load its own plugins.
-  unset TROUPE_PLUGIN_PATH
+  [[ -n $commit ]] || die "./dev $1 takes only the release ${!release_commits[*]}"
+  provide_commit "$commit" install_whole
 }
 
 command_upgrade_test() {
-  local release=${*:-$previous_release} prefix
-  provide_release "check upgrade" "$release"
-  build_program program_and_plugins cpp_driver carts
-  export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$release
+  local prefix
   export TROUPE_PROGRAM="$root/build/release/bin/troupe"
-  exec "${with_harness[@]}" "$root/test/release/compat/run_upgrades.py"
+  case $* in
+    "" | "$previous_release")
+      provide_release "check upgrade" "$previous_release"
+      build_program program_and_plugins
+      export TROUPE_PREVIOUS_PROGRAM="$prefix/bin/troupe" TROUPE_PREVIOUS_RELEASE=$previous_release
+      exec "${with_harness[@]}" "$root/test/release/compat/run_upgrades.py"
+      ;;
+    "$older_release")
+      build_program program_and_plugins
+      provide_commit "$older_commit" install_without_recipes
+      export TROUPE_OLDER_PROGRAM="$prefix/bin/troupe"
+      exec "${with_harness[@]}" "$root/test/release/compat/test_older_peer.py"
+      ;;
+    *) die "usage: ./dev check upgrade [$older_release]" ;;
+  esac
 }
 
 command_previous_tests() {

@@ -21,8 +21,8 @@ from support.api import Api
 from support.case import Worker, main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, expect
-from support.release import (DEADLINE_S, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PROGRAM_LEVEL,
-                             upgrades_since)
+from support.release import (DEADLINE_S, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PREVIOUS_RELEASE,
+                             PROGRAM_LEVEL, upgrades_from)
 from support.servers import wait_until
 
 QUEUE = "work"
@@ -72,17 +72,12 @@ def end_session(ensemble, caller):
     wait_until(ended, "the end of a session", DEADLINE_S, PACE_S)
 
 
-def consume_over_http(ensemble, journal, has_level_4, stop):
+def consume_over_http(ensemble, journal, stop):
     """Takes batches, and crashes on the poison message before it has handled any of its batch."""
     caller, handled = Caller(ensemble), {}
     while handled or not stop.is_set():
         stop.wait(PACE_S)
-        if not handled:
-            results = take(caller, 5, wait_ms=200)
-        elif has_level_4.is_set():
-            results = take(caller, 5, acks=list(handled))
-        else:
-            results = caller.call("queues/ack", queue=QUEUE, receipts=list(handled))
+        results = take(caller, 5, acks=list(handled)) if handled else take(caller, 5, wait_ms=200)
         expect(results.get("stale", []), [], "the stale receipts")
         for data in handled.values():
             journal.add("acked", "http", data)
@@ -114,7 +109,7 @@ def consume_with_kazoo(ensemble, journal, stop):
         client.close()
 
 
-@upgrades_since("0.3.0")
+@upgrades_from(PREVIOUS_RELEASE)
 class SharedQueue(unittest.TestCase):
 
     def setUp(self):
@@ -125,7 +120,7 @@ class SharedQueue(unittest.TestCase):
         self.ensemble.start_all()
         self.journal = Journal(self.ensemble.folder)
         self.caller, self.confirmed, self.numbers = Caller(self.ensemble), [], itertools.count()
-        self.has_level_4, self.stop = threading.Event(), threading.Event()
+        self.stop = threading.Event()
         self.addCleanup(self.stop.set)
 
     def start_consumers(self):
@@ -136,7 +131,7 @@ class SharedQueue(unittest.TestCase):
              "1ms", "--", "sh", "-c", SCRIPT, self.journal.path], stdin=subprocess.DEVNULL))
         self.addCleanup(self.native.kill)
         self.threads = [
-            Worker(consume_over_http, self.ensemble, self.journal, self.has_level_4, self.stop),
+            Worker(consume_over_http, self.ensemble, self.journal, self.stop),
             Worker(consume_with_kazoo, self.ensemble, self.journal, self.stop)]
 
     def put(self, count, groups=(), poison=False):
@@ -193,11 +188,9 @@ class SharedQueue(unittest.TestCase):
     def wait_for_level(self, level):
         wait_until(lambda: all(self.ensemble.facts(number, "tree").get("feature_level")
                                == str(level) for number in self.ensemble.ports), f"level {level}")
-        self.has_level_4.set()
 
     def share_the_queue(self):
-        if PREVIOUS_LEVEL >= 4:
-            self.wait_for_level(PREVIOUS_LEVEL)
+        self.wait_for_level(PREVIOUS_LEVEL)
         # The previous release delivers two batches, which stay in flight, and block their groups.
         self.put(5, [f"held{number}" for number in range(5)])
         held = self.hold(5)

@@ -9,13 +9,13 @@ from kazoo.client import KazooClient
 
 from support.case import main
 from support.ensemble import Ensemble
-from support.release import HOLD_PREVIOUS_LEVEL, PREVIOUS_PROGRAM, upgrades_since
+from support.release import HOLD_PREVIOUS_LEVEL, PREVIOUS_PROGRAM, PREVIOUS_RELEASE, upgrades_from
 
 SHORT_LOG = ("log.segment_bytes=64KiB", "log.first_segment_bytes=16KiB", "log.snapshots_kept=1",
              "log.snapshot_log_bytes=64KiB", "broadcast.keep_bytes=4KiB")
 
 
-@upgrades_since("0.4.0")
+@upgrades_from(PREVIOUS_RELEASE)
 class Snapshots(unittest.TestCase):
 
     def client(self, hosts):

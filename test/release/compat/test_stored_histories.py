@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The current program reads the history files of release 0.3.0, and keeps all released names."""
+"""The current program reads the history files of release 0.3.0, and keeps the names of 0.8.0."""
 
 import contextlib
 import shutil
@@ -8,17 +8,13 @@ import unittest
 from support import interfaces
 from support.case import main
 from support.import_case import ImportCase
-from support.release import FROZEN_0_3, expected_of, frozen_since
+from support.release import FROZEN_0_3, expected_of, missing_names
 from support.restores import HistoryCase
 from support.secure import run_troupe
 from support.servers import troupe_program, wait_until
 
 HISTORY = FROZEN_0_3 / "history"
 CONTEXT = expected_of(FROZEN_0_3, "context")
-
-
-def released(kind):
-    return {name for frozen in frozen_since("0.3.0") for name in expected_of(frozen, kind)}
 
 
 class Members(HistoryCase):
@@ -37,7 +33,7 @@ class Members(HistoryCase):
 
     def test_members_keep_their_ensemble_and_its_metrics(self):
         def missing():
-            return released("metrics") - set(interfaces.metrics(ensemble.http(leader)))
+            return missing_names("metrics", interfaces.metrics(ensemble.http(leader)))
 
         ensemble = self.with_directories("member-2", "member-3")
         leader = ensemble.start_all()
@@ -80,11 +76,8 @@ class Import(ImportCase):
 class Names(unittest.TestCase):
 
     def test_commands_flags_and_options_remain(self):
-        # A file may still set these: see runtime/server/compose/retired_options.cpp.
-        retired = (" options inherit_acl", "gateway.http options local_admins")
-        for name, listed in (("commands", interfaces.commands), ("options", interfaces.options)):
-            missing = released(name) - set(listed(troupe_program()))
-            self.assertEqual({entry for entry in missing if not entry.endswith(retired)}, set())
+        self.assertEqual(missing_names("commands", interfaces.commands(troupe_program())), set())
+        self.assertEqual(missing_names("options", interfaces.options(troupe_program())), set())
 
 
 if __name__ == "__main__":

@@ -8,9 +8,10 @@ from typing import Any
 from support.answers import AGES, GENERATED, MESSAGES, comparable, http_answer
 from support.api import Api
 from support.case import main
+from support.ensemble import Ensemble
 from support.frozen_case import FrozenCase
-from support.release import (FROZEN_0_8, OWNER, PROGRAM_LEVEL, Server, expected_of, shifted_clock,
-                             task_counts)
+from support.release import (FROZEN_0_2, FROZEN_0_8, MIN_LEVEL, OWNER, PROGRAM_LEVEL, Server,
+                             expected_of, marked_level, shifted_clock, task_counts)
 from support.restores import HistoryCase
 from support.servers import troupe_program, wait_until
 
@@ -128,14 +129,24 @@ class Level8(Level7):
                                          job="mistake")["summary"].get("backlog"), "the clean-up")
 
 
-class StoppedEnsemble(HistoryCase):
-    """Three members that stopped at level 5."""
+class TwoOfThreeMembers(HistoryCase):
+    """An absent member holds the level back, but never below the lowest one."""
 
-    def test_two_members_continue_the_work_and_the_third_raises_the_level(self) -> None:
-        def await_level(level: int) -> None:
-            wait_until(lambda: all(ensemble.facts(number, "tree").get("feature_level") == str(level)
-                                   for number in ensemble.running), f"level {level}")
+    def await_level(self, ensemble: Ensemble, level: int) -> None:
+        wait_until(lambda: all(ensemble.facts(number, "tree").get("feature_level") == str(level)
+                               and marked_level(self.directory(ensemble, number)) == level
+                               for number in ensemble.running), f"level {level}")
 
+    def test_a_restored_backup_of_the_oldest_format_gets_the_lowest_level(self) -> None:
+        ensemble = self.stopped_ensemble()
+        self.restore(ensemble, 1, FROZEN_0_2 / "state.backup")
+        for number in (1, 2):
+            ensemble.start(number)
+        ensemble.wait()
+        self.await_level(ensemble, MIN_LEVEL)
+        Api(ensemble.http(2).port).get("/tree/app/config").ok()
+
+    def test_members_that_stopped_at_level_5_continue_their_work(self) -> None:
         context = expected_of(FROZEN_0_8, "ensemble")
         ensemble = self.stopped_ensemble(context["settings"])
         clock = shifted_clock(ensemble.members[1].folder, context["time"])
@@ -146,7 +157,7 @@ class StoppedEnsemble(HistoryCase):
             ensemble.start(number)
         api = Api(ensemble.http(ensemble.wait()).port)
         wait_until(api.serves, "the recipes")
-        await_level(5)
+        self.await_level(ensemble, MIN_LEVEL)
         for request, frozen in context["reads"]:
             with self.subTest(request):
                 actual = http_answer(api, request)
@@ -154,7 +165,7 @@ class StoppedEnsemble(HistoryCase):
         api.call("queues", "ack", queue="mail", receipt=context["receipt"]).ok()
 
         ensemble.start_all()
-        await_level(PROGRAM_LEVEL)
+        self.await_level(ensemble, PROGRAM_LEVEL)
         session = Api(ensemble.http(3).port, context["session"])
         wait_until(session.serves, "the recipes of member 3")
         self.assertEqual(session.call("queues", "stats", queue="mail").ok().json["in_flight"], 0)

@@ -11,8 +11,9 @@ from support.case import main
 from support.frozen_case import AdditionsCase, FrozenCase
 from support.old_runs import STORIES, player_of
 from support.release import (DEADLINE_S, FROZEN_0_2, FROZEN_0_3, FROZEN_0_4, FROZEN_0_5, FROZEN_0_6,
-                             FROZEN_0_7, FROZEN_0_8, Server, assert_same_tree, dump_tree,
-                             expected_of, frozen_since, report_task, task_counts)
+                             FROZEN_0_7, FROZEN_0_8, MIN_LEVEL, PROGRAM_LEVEL, Server,
+                             assert_same_tree, dump_tree, expected_of, marked_level, missing_names,
+                             report_task, task_counts)
 from support.servers import troupe_program, wait_until
 from support.webhooks import Receiver
 
@@ -32,10 +33,9 @@ class Release020(FrozenCase):
             self.server.log_in(tokens["root"])
         if source.endswith(".backup"):
             for words in (["verify"], ["restore", "--data-dir", self.server.data_dir]):
-                done = subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
-                                      timeout=DEADLINE_S, check=True, stderr=subprocess.PIPE)
-            self.assertEqual(b"below feature level 5" in done.stderr,
-                             self.frozen not in frozen_since("0.5.0"))
+                subprocess.run([troupe_program(), "backup", *words, self.frozen / source],
+                               timeout=DEADLINE_S, check=True, stderr=subprocess.PIPE)
+            self.assertEqual(marked_level(self.server.data_dir), MIN_LEVEL)
         else:
             shutil.copytree(self.frozen / source, self.server.data_dir)
         if source == "encrypted":
@@ -66,8 +66,8 @@ class Release020(FrozenCase):
     def test_znodes_and_answers_are_unchanged(self):
         self.open()
         self.assert_tree(self.expected("tree"))
-        self.assertEqual(set(self.expected("offered")) - set(offered(self.server)), set())
         self.replay(self.expected("reads"), MESSAGES | AGES | {"feature_level"})
+        self.assertEqual(marked_level(self.server.data_dir), PROGRAM_LEVEL)
 
     def test_sessions_tokens_and_receipts_continue_their_work(self):
         self.open()
@@ -110,6 +110,7 @@ class Release020(FrozenCase):
         self.assertEqual((group["offset"], group["consumer"]), (1, ""))
         self.assertRegex(self.server.api.get("/tree/zookeeper/restores").ok().body.decode(),
                          r"source_time_ms=\d{13} ")
+        self.assertEqual(int(self.server.json("status")["feature_level"]), PROGRAM_LEVEL)
 
     def test_stored_timers_fire(self):
         self.open(at="timers_due")
@@ -140,6 +141,21 @@ class Release020(FrozenCase):
             events = [json.loads(message["data"])
                       for message in self.call("topics", "read", topic=name)["messages"]]
             self.assertEqual([event.get("data") for event in events], ["before", "after"])
+
+
+class CorruptRecord(FrozenCase):
+    """Release 0.2.0 has stored a record for each message in flight."""
+
+    def test_a_session_releases_its_record_behind_a_corrupt_one(self) -> None:
+        context = expected_of(FROZEN_0_2, "context")
+        self.server = Server(troupe_program(), FROZEN_0_2 / "deployment.yaml", context["time"])
+        self.server.options["tree.skip_acl"] = "true"
+        shutil.copytree(FROZEN_0_2 / "stored", self.server.data_dir)
+        self.enterContext(self.server).wait_for_recipes()
+        self.server.connect().create("/troupe/queues/.sdk/data/queues/bound/in_flight/a", b"junk")
+        self.server.api.delete("/sessions", context["session"]).ok()
+        messages = self.call("queues", "take", queue="bound", wait_ms=WAIT_MS)["messages"]
+        self.assertEqual([message["data"] for message in messages], ["bound"])
 
 
 class Release030(Release020):
@@ -353,6 +369,10 @@ class Release080(Release050):
     """The same work at feature level 8. test_stored_levels.py has that release's other data."""
 
     frozen = FROZEN_0_8
+
+    def test_routes_methods_and_fields_remain(self) -> None:
+        self.open()
+        self.assertEqual(missing_names("offered", offered(self.server)), set())
 
 
 class Comparison(unittest.TestCase):

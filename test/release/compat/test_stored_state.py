@@ -9,8 +9,8 @@ import unittest
 from kazoo.exceptions import NoAuthError
 from support.answers import comparable
 from support.case import main
-from support.release import (FROZEN, OWNER, Server, assert_same_tree, dump_tree, finish_task,
-                             wait_for_run)
+from support.release import (FROZEN, OWNER, PROGRAM_LEVEL, Server, assert_same_tree, dump_tree,
+                             finish_task, marked_level, wait_for_run)
 from support.servers import troupe_program, wait_until
 
 
@@ -27,11 +27,7 @@ class StoredState(unittest.TestCase):
         shutil.copytree(FROZEN / "stored", server.data_dir)
         return self.enterContext(server)
 
-    def test_every_znode_has_its_data_acl_and_stat(self):
-        server = self.open_copy({"broadcast.max_level": "6"})
-        self.assertEqual(dump_tree(server), expected("tree"))
-
-    def test_level_7_adds_only_the_indexes_of_the_runs(self):
+    def test_every_znode_has_its_data_acl_and_stat_and_only_indexes_are_added(self):
         server = self.open_copy()
         client = server.connect()
         for entry in ("paused/started/0000000100000033.20250601T120000Z",
@@ -39,6 +35,7 @@ class StoredState(unittest.TestCase):
                       "report/failed/0000000300000013.k-failed", "report/keys/k-archived"):
             wait_until(lambda entry=entry: client.exists(f"/tasks/triggers/{entry}"), entry)
         assert_same_tree(self, dump_tree(server), expected("tree"))
+        self.assertEqual(marked_level(server.data_dir), PROGRAM_LEVEL)
 
     def test_json_output_keeps_every_field(self):
         server = self.open_copy()

@@ -12,8 +12,9 @@ from support.access import ANONYMOUS, Access
 from support.case import main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller, RecipeLoad, expect, expect_same_result
-from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM, SUPER_USER,
-                             make_leader, upgrades_since)
+from support.release import (HOLD_PREVIOUS_LEVEL, PREVIOUS_LEVEL, PREVIOUS_PROGRAM,
+                             PREVIOUS_RELEASE, PROGRAM_LEVEL, SUPER_USER, make_leader,
+                             marked_level, upgrades_from)
 
 MAX_STEPS = 12
 
@@ -66,8 +67,7 @@ def keep_messages_in_flight(caller):
         yield expect((stats["ready"], stats["in_flight"]), (0, len(messages)), "the queue's counts")
 
 
-def keep_level_4(caller):
-    """A leader below level 4 refuses `acks`, `env` and `on_failure`."""
+def keep_leases_and_definitions(caller):
     caller.call("queues/put", queue="leased", messages=[{"data": "x"}] * (MAX_STEPS + 1))
     receipts = []
     for revision in itertools.count(1):
@@ -80,8 +80,7 @@ def keep_level_4(caller):
         yield expect(defined["revision"], revision, "the job's revision")
 
 
-def keep_level_5(caller: Caller) -> Iterator[None]:
-    """A leader below level 5 refuses `unique_keys`, and lets no manual run wait."""
+def keep_waiting_runs(caller: Caller) -> Iterator[None]:
     for step in itertools.count():
         caller.call("tasks/define_job", job={
             "name": "solo", "overlap": "forbid", "unique_keys": True, "parameters": str(step),
@@ -90,8 +89,7 @@ def keep_level_5(caller: Caller) -> Iterator[None]:
         yield expect(bool(run["waiting"]), step > 0, "whether the run waits")
 
 
-def keep_level_6(caller: Caller) -> Iterator[None]:
-    """A leader below level 6 refuses a `max_active` above 100, and a fixed group."""
+def keep_active_runs_and_a_fixed_group(caller: Caller) -> Iterator[None]:
     caller.call("tasks/define_job", job={"name": "many", "max_active": 200, "tasks": [
         {"name": "t", "labels": ["absent"]}]})
     member = {"group": "fixed", "member": "ann"}
@@ -105,8 +103,7 @@ def keep_level_6(caller: Caller) -> Iterator[None]:
         yield expect(len(runs), count, "the active runs")
 
 
-def keep_level_7(caller: Caller) -> Iterator[None]:
-    """A leader below level 7 refuses a backlog, a key of any text, and a durable group."""
+def keep_backlog_and_entity(caller: Caller) -> Iterator[None]:
     caller.call("tasks/define_job", by_program=True, job={
         "name": "burst", "max_active": 1, "backlog": 100,
         "tasks": [{"name": "t", "labels": ["absent"]}]})
@@ -129,8 +126,7 @@ def keep_level_7(caller: Caller) -> Iterator[None]:
         yield
 
 
-def keep_level_8(caller: Caller) -> Iterator[None]:
-    """A leader below level 8 refuses `start_runs` and `delete_backlog`, and its purge lags."""
+def keep_bulk_calls(caller: Caller) -> Iterator[None]:
     runs = [{"key": str(number), "delay_ms": 3_600_000} for number in range(3)]
     caller.call("tasks/define_job", job={"name": "listed", "tasks": [{"name": "t"}]})
     while True:
@@ -152,7 +148,7 @@ def keep_lock(caller):
         yield caller.post("/txn", {"operations": [{"op": "guard", "path": path, "token": token}]})
 
 
-@upgrades_since("0.2.0")
+@upgrades_from(PREVIOUS_RELEASE)
 class UpgradeUnderLoad(unittest.TestCase):
 
     def setUp(self):
@@ -160,24 +156,14 @@ class UpgradeUnderLoad(unittest.TestCase):
         self.addCleanup(self.ensemble.remove)
         self.ensemble.programs = dict.fromkeys(self.ensemble.ports, PREVIOUS_PROGRAM)
         self.ensemble.start_all()
-        self.login, self.kept = None, []
-        if PREVIOUS_LEVEL >= 3:
-            access = Access({number: (member.native_port, member.http_port)
-                             for number, member in self.ensemble.members.items()})
-            access.enable()
-            self.login = access.api().headers
-            self.kept = [keep_users(access), keep_task_log(self.caller())]
-        if PREVIOUS_LEVEL >= 4:
-            self.kept.append(keep_level_4(self.caller()))
-        if PREVIOUS_LEVEL >= 5:
-            self.kept.append(keep_level_5(self.caller()))
-        if PREVIOUS_LEVEL >= 6:
-            self.kept.append(keep_level_6(self.caller()))
-        if PREVIOUS_LEVEL >= 7:
-            self.kept.append(keep_level_7(self.caller()))
-        if PREVIOUS_LEVEL >= 8:
-            self.kept.append(keep_level_8(self.caller()))
-        self.kept += [keep_messages_in_flight(self.caller()), keep_lock(self.caller())]
+        access = Access({number: (member.native_port, member.http_port)
+                         for number, member in self.ensemble.members.items()})
+        access.enable()
+        self.login = access.api().headers
+        self.kept = [keep_users(access), *(keep(self.caller()) for keep in (
+            keep_task_log, keep_leases_and_definitions, keep_waiting_runs,
+            keep_active_runs_and_a_fixed_group, keep_backlog_and_entity, keep_bulk_calls,
+            keep_messages_in_flight, keep_lock))]
         self.in_session, self.sessionless = self.caller(), self.caller()
         self.sessionless.headers = {}
         self.keys = itertools.count(1)
@@ -248,18 +234,24 @@ class UpgradeUnderLoad(unittest.TestCase):
             print(self.ensemble.tails(), file=sys.stderr)
             raise
 
+    def await_level(self, level):
+        servers.wait_until(lambda: all(marked_level(member.data_dir) == level
+                                       for member in self.ensemble.members.values()),
+                           f"level {level} in every directory")
+
     def test_every_call_takes_effect_once(self):
         self.take_steps((self.upgrade, 1), (self.lead, 1), (self.lead, 2), (self.lead, 1),
                         (self.crash, 1),  # Only old members can succeed this leader.
                         (self.upgrade, 2), (self.lead, 2), (self.lead, 3),
                         (self.upgrade, 3), (self.lead, 3), (self.crash, 3))
+        self.await_level(PROGRAM_LEVEL)
 
-    @upgrades_since("0.3.0")
     def test_max_level_keeps_the_way_back(self):
         self.take_steps(*((self.upgrade_and_hold, number) for number in (1, 2, 3)),
                         (self.lead, 1), (self.crash, 1),
                         (self.downgrade, 1), (self.lead, 1), (self.downgrade, 2), (self.lead, 3),
                         (self.downgrade, 3))
+        self.await_level(PREVIOUS_LEVEL)
 
 
 if __name__ == "__main__":

@@ -35,6 +35,13 @@ class BankCase(unittest.TestCase):
             self.bank.start(number)
             self.bank.await_service(1, 2, 3)
 
+    def pause_and_resume(self, number):
+        """The host resumes with accounts that have moved, so only the fence stops its saves."""
+        self.bank.hosts[number].pause()
+        self.bank.await_service(*{1, 2, 3} - {number})
+        self.bank.hosts[number].resume()
+        self.bank.await_service(1, 2, 3)
+
     def vanish_and_return(self, number):
         """Returns the host's old address, at which all packets are dropped."""
         address = self.bank.vanish(number)
@@ -45,10 +52,11 @@ class BankCase(unittest.TestCase):
 
 class Compact(BankCase):
 
-    def test_a_rolling_restart_fails_no_request_and_a_vanished_host_loses_no_money(self):
+    def test_a_restart_fails_no_request_and_a_paused_or_a_vanished_host_loses_no_money(self):
         self.bank.open()
         self.restart_in_turn(1, 2, 3)
         self.assertEqual(self.bank.failures, [])
+        self.pause_and_resume(3)
         self.vanish_and_return(2)
         self.bank.audit()
 
@@ -157,15 +165,11 @@ class Faults(BankCase):
     def test_kills_and_pauses_of_each_host(self):
         self.bank.open()
         for number in (1, 2, 3):
-            others = {1, 2, 3} - {number}
             self.bank.hosts[number].kill()
-            self.bank.await_service(*others)
+            self.bank.await_service(*{1, 2, 3} - {number})
             self.bank.start(number)
             self.bank.await_service(1, 2, 3)
-            self.bank.hosts[number].pause()
-            self.bank.await_service(*others)
-            self.bank.hosts[number].resume()
-            self.bank.await_service(1, 2, 3)
+            self.pause_and_resume(number)
         self.bank.audit()
 
     def test_accounts_move_to_a_lagging_follower(self):

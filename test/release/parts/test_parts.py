@@ -56,8 +56,8 @@ class Configure(unittest.TestCase):
                        hidden=files_of(*RECIPE_PACKAGES, *PROGRAM_PACKAGES))
         self.assertEqual(self.products(), {
             "take_lock", "embed_lock", "troupe-structs", "libtroupe.so", "libtroupe_lock.so",
-            "libtroupe-client.so", "libtroupe-lock-client.so", "libtroupe-remote.so",
-            "libtroupe-singleton.so", "libtroupe-testing.so"})
+            "libtroupe-client.so", "libtroupe-lock-client.so", "libtroupe-singleton.so",
+            "libtroupe-testing.so"})
 
     def test_the_client_needs_no_library_of_the_server(self) -> None:
         self.configure("-DTROUPE_CLIENT_ONLY=ON", hidden=unused_by_client())
@@ -123,7 +123,7 @@ class Configure(unittest.TestCase):
     def test_the_default_has_all_released_libraries_and_needs_no_snappy_pc(self) -> None:
         self.configure(hidden=[path for path in files_of("libsnappy-dev") if path.suffix == ".pc"])
         recipes = "config discovery group lock queue scheduler sync topic trigger".split()
-        libraries = "client commands lock-client queue-pool remote singleton task-pool testing"
+        libraries = "client commands lock-client queue-pool singleton task-pool testing"
         released = {"troupe", "troupe-structs", "libtroupe.so", "libtroupe_dns.so",
                     *(f"libtroupe-{name}.so" for name in libraries.split()),
                     *(f"libtroupe_{name}.so" for name in recipes),

@@ -49,7 +49,7 @@ class Subproject(unittest.TestCase):
         work = pathlib.Path(folder).resolve()
         cls.source, cls.build = work / "parent", work / "build"
         for origin, name in (("test/release/plugins/parent", "."), ("plugins/example", "example"),
-                             ("test/release/embedded/released", "embedded")):
+                             ("test/release/parts/application", "application")):
             shutil.copytree(ROOT / origin, cls.source / name, dirs_exist_ok=True)
         commit_working_tree(work / "troupe.git")
         run("cmake", "-G", "Ninja", "-S", cls.source, "-B", cls.build, "-DCMAKE_CXX_FLAGS=-DPARENT",
@@ -70,7 +70,7 @@ class Subproject(unittest.TestCase):
         command = self.compile_command(self.build / "unrelated.cpp")
         flags = [flag for flag in command[1:command.index("-o")] if flag != "-std=gnu++17"]
         self.assertEqual(flags, ["-DPARENT", "-fvisibility=hidden"])
-        command = self.compile_command(self.source / "embedded/smallest.cpp")
+        command = self.compile_command(self.source / "application/embed_lock.cpp")
         self.assertEqual([flag for flag in command if flag.startswith(("-W", "-O", "-g"))], [])
 
     def test_troupe_writes_nothing_into_the_parents_build_folder(self):
@@ -85,18 +85,16 @@ class Subproject(unittest.TestCase):
 
     def test_a_plugin_and_an_embedder_compile(self):
         commands = map(self.compile_command, (self.source / "example/barrier.cpp",
-                                              self.source / "embedded/smallest.cpp"))
+                                              self.source / "application/embed_lock.cpp"))
         run("ninja", "-C", self.build, *(words[words.index("-o") + 1] for words in commands))
 
     @unittest.skipUnless(KEPT_FOLDER, "set TROUPE_SUBPROJECT_DIR to build Troupe inside the parent")
     def test_the_plugin_and_the_embedder_build_and_run(self):
-        run("ninja", "-C", self.build, "-j", JOBS, "all", "smallest")
+        run("ninja", "-C", self.build, "-j", JOBS, "all", "embed_lock")
         self.assertIn("plugin:barrier:", run("ctest", "--test-dir", self.build))
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        deployment = (self.source / "embedded/crew.yaml").read_text().replace(":2191", ":0")
-        (home / "crew.yaml").write_text(deployment)
-        self.assertIn("hello, version 0",
-                      run(self.build / "embedded/smallest", "crew.yaml", cwd=home))
+        self.assertIn("holds /troupe/locks/stock", run(self.build / "application/embed_lock",
+                                                       ROOT / "configs/single.yaml", cwd=home))
 
         troupe, address = (self.build / "program.txt").read_text(), f"127.0.0.1:{free_port()}"
         self.assertIn("recipe.scheduler", run(troupe, "check", ROOT / "configs/single.yaml"))

@@ -1,5 +1,5 @@
 # A project that builds Troupe from a git URL, for test_subproject.py. The test copies
-# plugins/example and test/release/embedded/released beside this file.
+# plugins/example and test/release/parts/application beside this file.
 cmake_minimum_required(VERSION 4.4)
 project(parent LANGUAGES CXX)
 enable_testing()
@@ -19,4 +19,4 @@ file(CONFIGURE OUTPUT unrelated.cpp CONTENT "int main() { return 0; }\n")
 add_executable(unrelated "${CMAKE_BINARY_DIR}/unrelated.cpp")
 add_test(NAME unrelated COMMAND unrelated)
 add_subdirectory(example)
-add_subdirectory(embedded EXCLUDE_FROM_ALL)
+add_subdirectory(application EXCLUDE_FROM_ALL)
