@@ -30,7 +30,10 @@ LEFT_OUT = {
     "lint:|tidy|bench:|docs:runner": "test the release's linters and test tools",
     "cmake:|package:|docs:reference": "test the release's build, packages and generated files",
     "install:|embedded:|compat:installed_api": "test C++ programs that are built with the SDK",
+    "compat:feature_level": "set max_level below 8 in every case",
 }
+# The build has no suite for these scripts of the release, because their programs are deleted.
+WITHOUT_PROGRAM = ("test/release/embedded/test_carts.py", "test/release/embedded/test_released.py")
 
 
 @dataclass(frozen=True)
@@ -139,6 +142,9 @@ def report_left_out(known: list[Suite], checkout: Path) -> None:
         path = script.relative_to(checkout)
         if path.is_relative_to("test/frozen"):
             continue
+        if str(path) in WITHOUT_PROGRAM:
+            print(f"left out, because its program is deleted: {path}", file=sys.stderr)
+            continue
         is_upgrade = script.match("compat/*upgrade*") or script.match("compat/test_mixed_*")
         check = "upgrade" if is_upgrade else suites.check_of(script)
         if check is None:
@@ -152,7 +158,7 @@ def check_differences(chosen: list[Suite], checkout: Path) -> None:
         script = checkout / row.script
         if script in pages(checkout):
             continue
-        if script not in scripts or row.case not in cases_of(script, checkout):
+        if script not in scripts or not any(map(row.names, cases_of(script, checkout))):
             sys.exit(f"{differences.FILE}: no suite runs {row.case} of {row.script}; remove it")
 
 

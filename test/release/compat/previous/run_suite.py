@@ -3,6 +3,7 @@
 
 Runs a script of an earlier release. A case that DIFFERENCES lists must fail at exactly the listed
 places. It continues after a failed assertion or wait, so that a changed wording hides nothing.
+An omitted case is not loaded, so the fixture of its class does not run for it either.
 The package `support` is the earlier release's here, so this script does not import it.
 """
 
@@ -105,6 +106,20 @@ def missing_lines(listed: set[str]) -> Iterator[None]:
         raise
 
 
+@contextlib.contextmanager
+def omitting(rows: list[differences.Difference], checkout: pathlib.Path) -> Iterator[None]:
+    original = unittest.TestLoader.getTestCaseNames
+
+    def case_names(loader: unittest.TestLoader, owner: type[unittest.TestCase]) -> list[str]:
+        own_rows = [row for row in rows if row.is_omitted
+                    and checkout / row.script == pathlib.Path(inspect.getfile(owner))]
+        return [name for name in original(loader, owner)
+                if not any(row.names(f"{owner.__name__}.{name}") for row in own_rows)]
+
+    with mock.patch.object(unittest.TestLoader, "getTestCaseNames", case_names):
+        yield
+
+
 def main() -> None:
     file, checkout, script = map(pathlib.Path, sys.argv[1:4])
     listed = {(checkout / row.script, row.case): row for row in differences.read(file)}
@@ -127,6 +142,7 @@ def main() -> None:
     lines = {line for path, line in listed if str(path) in sys.argv[1:]}
     with mock.patch.object(unittest.TestCase, "run", run), contextlib.ExitStack() as stack:
         stack.enter_context(mock.patch.object(os, "execvpe", execvpe))
+        stack.enter_context(omitting(list(listed.values()), checkout))
         if lines:
             stack.enter_context(missing_lines(lines))
         runpy.run_path(str(script), run_name="__main__")

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from collections.abc import Sequence
 
 from support.skips import main
 
@@ -22,19 +23,25 @@ class Old(unittest.TestCase):
         self.assertEqual(1, 2)
     def test_passes(self):
         self.expect("old")
+class Retired(unittest.TestCase):
+    setUpClass = classmethod(lambda cls: 1 / 0)
+    def test_any(self): pass
 unittest.main()
 """
 
 
 class Verdicts(unittest.TestCase):
 
-    def expect(self, code: int, text: str, **places: str) -> None:
+    def expect(self, code: int, text: str, omitted: Sequence[str] = ("Retired",),
+               **places: str) -> None:
         checkout = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         script, listed = checkout / "test" / "old.py", checkout / "differences.toml"
         script.parent.mkdir()
         script.write_text(SUITE)
-        listed.write_text("".join(f'["test/old.py"."Old.test_{name}"]\nat = "{at}"\n'
-                                  'wording = "A reason."\n' for name, at in places.items()))
+        rows = {f"Old.test_{name}": f'at = "{at}"\nwording' for name, at in places.items()}
+        rows |= dict.fromkeys(omitted, "omitted")
+        listed.write_text("".join(f'["test/old.py"."{case}"]\n{keys} = "A reason."\n'
+                                  for case, keys in rows.items()))
         done = subprocess.run(
             [sys.executable, "-B", pathlib.Path(__file__).with_name("run_suite.py"), listed,
              checkout, script], capture_output=True, text=True, check=False)
@@ -55,6 +62,10 @@ class Verdicts(unittest.TestCase):
 
     def test_a_case_whose_places_all_depend_on_timing_may_pass(self) -> None:
         self.expect(0, "OK", differs="6>4 8 9 10", passes="12>4?")
+
+    def test_only_omitted_cases_and_classes_are_left_out(self) -> None:
+        self.expect(0, "Ran 1 test", omitted=("Old.test_differs", "Retired"))
+        self.expect(1, "ZeroDivisionError", omitted=("Old.test_differs",))
 
     def test_a_listed_place_must_not_pass(self) -> None:
         self.expect(1, "differ from the listed ones", differs="6>4 7 8 9 10")
