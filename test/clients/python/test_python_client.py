@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """The Python package against one server: the tree, watches, locks, sessions and recipes."""
 
-import importlib
 import itertools
 import pickle
 import re
@@ -401,12 +400,6 @@ class PythonClient(PythonCase):
             moving.exists("/failover")
             proxy.answering.clear()
         waiter.finish(DEADLINE_S)
-
-    def test_a_result_type_takes_the_fields_of_its_first_release(self):
-        run = importlib.import_module("troupe.api.tasks").RunFacts(
-            due_ms=1, ended_ms=3, job="etl", overdue=False, revision=1, run="k-1", started_ms=2,
-            state="failed", tasks=1)
-        self.assertIs(run.archived, False)
 
     def test_recipe_errors(self):
         for code, call in (("unknown_recipe", self.client.recipe("no/such").claims),

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Java and Go libraries keep every public signature of every release."""
+"""The Java and Go libraries keep the public signatures of the previous release."""
 
 import pathlib
 import re
@@ -10,15 +10,18 @@ import unittest
 
 from support import servers
 from support.case import main
-from support.release import releases_since
 
 LISTERS = pathlib.Path(__file__).resolve().with_name("signatures")
 JACKSON = [f"/usr/share/java/jackson-{name}.jar" for name in ("core", "databind", "annotations")]
-COMMITS = dict(re.findall(r"\[(\d+\.\d+\.\d+)\]=(\w+)",
-                          (servers.ROOT / "runtime/tooling/dev/upgrade.sh").read_text("utf-8")))
-FIRST_RELEASE = "0.3.0"  # Of both libraries.
-# Release 0.4.0 has added a slice to this struct, and programs use that field since.
-IRREPARABLE = {"api.QueuesTakeParams is comparable"}
+PREVIOUS_COMMIT = "611a61af1"  # Release 0.8.0.
+# The signatures that a release may remove on purpose. The manual shows none of them.
+REMOVED = {
+    "java": [
+        # A generated record is a result, and its only constructor gains each new field.
+        r"troupe\.api\.\w+\$\w+: new\(.*\) \[.*\]",
+    ],
+    "go": [],
+}
 
 
 class LibrarySignatures(unittest.TestCase):
@@ -27,38 +30,31 @@ class LibrarySignatures(unittest.TestCase):
                          "default-jdk-headless or libjackson2-databind-java is not installed")
     def test_java(self) -> None:
         self.compare("java", ["java", *servers.JVM_FLAGS, "-cp", ":".join(JACKSON),
-                              str(LISTERS / "Signatures.java")],
-                     "if a record has gained components, name them in ADDED_FIELDS of "
-                     "runtime/client/python/troupe/generate/_model.py, and run ./dev docs")
+                              str(LISTERS / "Signatures.java")])
 
     @unittest.skipUnless(shutil.which("go"), "golang-go is not installed")
     def test_go(self) -> None:
-        self.compare("go", ["go", "run", str(LISTERS / "signatures.go")],
-                     "keep the released declaration, and add the new one beside it")
+        self.compare("go", ["go", "run", str(LISTERS / "signatures.go")])
 
-    def compare(self, language: str, lister: list[str], advice: str) -> None:
+    def compare(self, language: str, lister: list[str]) -> None:
         scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(servers.ROOT / "runtime/client" / language, scratch / "current")
-        releases = releases_since(FIRST_RELEASE)
-        for release in releases:
-            archive = subprocess.run(
-                ["git", "-C", servers.ROOT, "archive",
-                 f"{COMMITS[release]}:runtime/client/{language}"], capture_output=True, check=False)
-            if archive.returncode != 0:
-                self.skipTest(f"the git history lacks release {release}")
-            (scratch / release).mkdir()
-            subprocess.run(["tar", "-xC", scratch / release], input=archive.stdout, check=True)
+        archive = subprocess.run(
+            ["git", "-C", servers.ROOT, "archive", f"{PREVIOUS_COMMIT}:runtime/client/{language}"],
+            capture_output=True, check=False)
+        if archive.returncode != 0:
+            self.skipTest("the git history lacks the previous release")
+        (scratch / "previous").mkdir()
+        subprocess.run(["tar", "-xC", scratch / "previous"], input=archive.stdout, check=True)
         subprocess.run([*lister, *scratch.iterdir()], cwd=scratch, check=True)
-
-        def signatures(name: str) -> set[str]:
-            return set((scratch / name / "signatures").read_text("utf-8").splitlines())
-
-        for release in releases:
-            with self.subTest(release):
-                self.assertGreater(len(signatures(release)), 1000)
-                lost = sorted(signatures(release) - signatures("current") - IRREPARABLE)
-                if lost:
-                    self.fail("\n".join([f"these no longer hold; {advice}:", *lost]))
+        previous, current = (set((scratch / name / "signatures").read_text("utf-8").splitlines())
+                             for name in ("previous", "current"))
+        self.assertGreater(len(previous), 1000)
+        lost = [line for line in sorted(previous - current)
+                if not any(re.fullmatch(pattern, line) for pattern in REMOVED[language])]
+        if lost:
+            self.fail("\n".join(["these no longer hold; keep them or, if the previous release's "
+                                 "manual does not show them, list them in REMOVED:", *lost]))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,3 @@
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.function.Predicate;
@@ -7,11 +6,6 @@ import troupe.api.Tasks;
 
 /** Prints whether a run waits if a task of its job starts it, and if another thread does. */
 public final class OwnRun {
-  // The constructors of releases 0.3.0 and 0.4.0 must still compile.
-  static final List<Object> RELEASED = List.of(new Tasks.StartRunResult("k-1", true),
-      new Tasks.RunFacts(1, 3, "own", false, 1, "k-1", 2, null, 1),
-      new Tasks.RunFacts(false, 1, 3, "own", false, 1, "k-1", 2, null, 1));
-
   private OwnRun() {}
 
   public static void main(String[] arguments) {

@@ -18,7 +18,7 @@ class Empty:
 
 
 def empty_list() -> Any:
-    """Declares a field of a dataclass whose default is an empty list."""
+    """Declares a field whose default is an empty list. Users' generated modules may call it."""
     return dataclasses.field(default_factory=list)
 
 

@@ -115,28 +115,10 @@ def _members(struct: Struct) -> list[tuple[Field, str, str]]:
 
 def _record(struct: Struct) -> list[str]:
     members = _members(struct)
-    body = [line for omitted in struct.omitted_fields
-            for line in _released_constructor(struct, omitted)]
     return [*_javadoc("  ", struct.doc, {name: field.doc for field, name, _ in members}),
             *listed(f"  public record {struct.name}(",
                     (f"{annotation}{_type(field, field.is_nullable)} {name}"
-                     for field, name, annotation in members), ") {" + "}" * (not body), " " * 6),
-            *body, *["  }"] * bool(body)]
-
-
-def _released_constructor(struct: Struct, omitted: set[str]) -> list[str]:
-    parameters, arguments = [], []
-    for field, name, _ in _members(struct):
-        if field.name in omitted:
-            empty = {"bool": "false", "int": "0L", "uint": "0L", "bytes": "new byte[0]",
-                     "string": '""'}.get(str(field.type), "null")
-            arguments.append("List.of()" if field.depth else empty)
-        else:
-            parameters.append(f"{_type(field, field.is_nullable)} {name}")
-            arguments.append(name)
-    return [*_javadoc(MEMBER, "Leaves the components of later releases empty."),
-            *listed(f"{MEMBER}public {struct.name}(", parameters, ") {", " " * 8),
-            *listed(f"{MEMBER}  this(", arguments, ");", " " * 10), f"{MEMBER}}}"]
+                     for field, name, annotation in members), ") {}", " " * 6)]
 
 
 def _class(struct: Struct) -> list[str]:

@@ -15,46 +15,6 @@ HAND_WRITTEN = {"read_znode", "write_znode", "delete_znode", "watch", "open_sess
 # The generated code of some language uses each of these types.
 RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json", "JsonNode",
                   "List", "Literal", "Long", "None", "Route", "Sequence", "String", "True"}
-COMMAND_FIELDS = {"cron_environment", "result_use", "started", "stdout_masking",
-                  "wait_for_children", "result_masked"}
-# Fields that shipped result types have gained, with one set for each release that added any.
-# Programs that construct such a type, as tests do, need not give them.
-ADDED_FIELDS = {"Assignment": [{"date", "env", "fire_time", "secrets"}, {"details"}, {"brief"}],
-                "AssignmentResult": [{"members"}],
-                "BacklogFacts": [{"deleting", "postponed"}],
-                "CallerType": [{"grants"}],
-                "CheckBackfillResult": [{"left_out", "left_out_until_ms"}],
-                "ControlResult": [{"followers", "waiting"}],
-                "DescribeRunResult": [{"parameters", "progress", "waiting"}],
-                "DescribeTaskResult": [{"masking"}, {"worker_kind"},
-                                       {"error_classes", "fanned_out", "key", "tenant"},
-                                       COMMAND_FIELDS],
-                "DescribeResult": [{"receiver"}, {"durable", "states"}],
-                "EndedSession": [{"user"}],
-                "GetResult": [{"token"}],
-                "JobFacts": [{"failing", "job_set", "last_success_ms"}, {"held_fire_times"},
-                             {"backlog", "by_program", "recently_failed", "recently_succeeded",
-                              "repairable_runs"}],
-                "JoinResult": [{"guard_prefix"}, {"durable"}],
-                "MemberStatus": [{"entities", "leaving", "stuck_keys", "unreachable"}],
-                "Message": [{"alone"}],
-                "NextTask": [{"started"}],
-                "ReadResult": [{"lost", "restored", "reused"}],
-                "ReportResult": [{"next"}],
-                "RerunFailedResult": [{"evicted"}],
-                "RerunResult": [{"followers", "waiting"}],
-                "RunFacts": [{"archived"}, {"repaired_by", "started_by", "waiting"},
-                             {"evicted", "in_backlog", "key", "priority", "tenant"}],
-                "StartRunResult": [{"reused_key", "waiting"}, {"used_default"}],
-                "Status": [{"receiver"}],
-                "StatusResult": [{"left_unconfirmed"}],
-                "Summary": [{"durable", "states"}],
-                "TakeResult": [{"stale"}],
-                "TaskDetails": [{"error_classes", "fanned_out", "key", "tenant"}, COMMAND_FIELDS],
-                "Top": [{"paths"}],
-                "WorkerFacts": [{"features"}, {"hung", "hung_slots", "stalled"}],
-                "View": [{"gap"}],
-                "ViewsResult": [{"restored"}]}
 
 Scalar = Literal["bool", "int", "uint", "float", "string", "bytes", "empty", "json"]
 SCALARS: dict[str, Scalar] = {"boolean": "bool", "integer": "int", "number": "float",
@@ -78,18 +38,6 @@ class Struct:
     is_params: bool = False  #: Only one method's parameters have this type.
     is_sent: bool = False  #: A request can contain it, so its optional fields can be unset.
     fields: list["Field"] = dataclasses.field(default_factory=list)
-
-    @property
-    def omitted_fields(self) -> list[set[str]]:
-        """Returns the JSON names that each earlier form of the type lacks, the oldest first."""
-        names = set() if self.is_sent else {field.name for field in self.fields}
-        added = [each for each in ADDED_FIELDS.get(self.name, []) if each < names]
-        return [set().union(*added[first:]) for first in range(len(added))]
-
-    @property
-    def added_fields(self) -> set[str]:
-        """Returns the JSON names of the fields that a constructor may omit."""
-        return set().union(*self.omitted_fields)
 
 
 @dataclasses.dataclass

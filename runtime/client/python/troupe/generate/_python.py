@@ -72,13 +72,6 @@ def _declaration(name: str, field: Field, is_sent: bool) -> str:
     return f"{name}: {kind}{' | None' * may_be_unset}"
 
 
-def _empty_value(field: Field) -> str:
-    if field.depth:
-        return "_api.empty_list()"
-    return {"bool": "False", "int": "0", "uint": "0", "string": '""',
-            "bytes": 'b""'}.get(str(field.type), "None")
-
-
 def _method(method: Method, component: Component, scope: Scope) -> list[str]:
     members = _members(method.params)
     result = SCALARS["json"] if method.result == "json" else method.result and method.result.name
@@ -112,7 +105,6 @@ def _struct(struct: Struct) -> list[str]:
     members = _members(struct)
     lines = _docstring("    ", struct.doc, {name: field.doc for name, field in members.items()})
     lines += [f"    {_declaration(name, field, struct.is_sent)}"
-              + (f" = {_empty_value(field)}" if field.name in struct.added_fields else "")
               for name, field in members.items()]
     if renamed := [f'"{name}": {quoted(field.name)}' for name, field in members.items()
                    if name != field.name]:
