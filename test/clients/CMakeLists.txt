@@ -110,9 +110,9 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
   troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
-                            UnrestrictedWorkers Assignments JobHandles JobHandlesAtLevel6
+                            UnrestrictedWorkers Assignments JobHandles
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
-                            HandlerErrors BulkStarts BulkStartsAtLevel7
+                            HandlerErrors BulkStarts OlderServers
                             LockCycles NestedLocks CallsInHandlers LostEphemerals ThinLinks
                             test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)

@@ -8,9 +8,6 @@ import (
 	"troupe.example/troupe/api"
 )
 
-// Programs for release 0.6.0 may build these structs without the names of their fields.
-var _, _ = StartOptions{"key", nil}, TaskError{"class", true, nil}
-
 func runWithKey(key any) *Run { return (&Job{Name: "job"}).Run(fmt.Sprint(key)) }
 
 func endOf(wait *runWait, summary *api.TasksRunFacts) []api.TasksEndedRun {

@@ -2,7 +2,6 @@ package troupe
 
 import (
 	"context"
-	"errors"
 	"net"
 	"strconv"
 	"sync"
@@ -126,17 +125,7 @@ func (b *Balancer) list(ctx context.Context, waitMs int64) (api.ServicesListResu
 		after := list.Instances[len(list.Instances)-1].ID
 		var page api.ServicesListResult
 		page, err = services.List(ctx, api.ServicesListParams{Service: params.Service, Max: params.Max, After: after})
-		added = 0
-		for _, instance := range page.Instances {
-			if instance.ID > after { // A leader of release 0.2 ignores After.
-				list.Instances = append(list.Instances, instance)
-				added++
-			}
-		}
-	}
-	if errors.Is(err, &Error{Code: "unknown_field"}) { // A member of release 0.2 has no pages.
-		params.Max = nil
-		return services.List(ctx, params)
+		list.Instances, added = append(list.Instances, page.Instances...), len(page.Instances)
 	}
 	return list, err
 }

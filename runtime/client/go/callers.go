@@ -13,11 +13,7 @@ func (c *Client) invoke(ctx context.Context, call api.Call, send func(request) (
 	if err != nil {
 		return nil, err
 	}
-	for _, variant := range ownJobVariants(ctx, call) {
-		if body, err := c.invoke(ctx, variant, send); !isUnsupported(err) || errors.Is(err, ErrOutcomeUnknown) {
-			return body, err
-		}
-	}
+	call = withOwnJobFlag(ctx, call)
 	warning := c.retargetWarning(ctx, call)
 	answer, err := send(request{Call: call})
 	if err != nil {

@@ -77,7 +77,7 @@ func (c *Client) findComponent(ctx context.Context, wanted defaultComponent, opt
 	if chosen, ok := c.components.chosen.Load(wanted); ok {
 		return chosen.(component), nil
 	}
-	candidates, isComplete, err := c.candidates(ctx, wanted)
+	candidates, err := c.candidates(ctx, wanted)
 	if err != nil {
 		return component{}, err
 	}
@@ -94,28 +94,8 @@ func (c *Client) findComponent(ctx context.Context, wanted defaultComponent, opt
 			"is called %s; choose one with %s: %s", wanted.recipeType, wanted.name, option,
 			strings.Join(listed, ", "))
 	}
-	if found.Name != wanted.name && !isComplete {
-		if err := c.checkNotConfigured(ctx, wanted.name); err != nil {
-			return component{}, err
-		}
-	}
 	chosen, _ := c.components.chosen.LoadOrStore(wanted, found)
 	return chosen.(component), nil
-}
-
-// checkNotConfigured is needed because a server of release 0.3.0 lists only the running recipes.
-func (c *Client) checkNotConfigured(ctx context.Context, name string) error {
-	var health struct {
-		Components map[string]any `json:"components"`
-	}
-	call := api.Call{Method: http.MethodGet, Target: "/health/ready"}
-	if _, err := c.send(ctx, request{Call: call}, &health); err != nil {
-		return err
-	}
-	if _, ok := health.Components[name]; ok {
-		return newError(errUnknownRecipe, "the component %s is not running; run `troupe doctor`", name)
-	}
-	return nil
 }
 
 // findLock returns the component and the whole path of a lock.
@@ -139,7 +119,7 @@ func (c *Client) findLock(ctx context.Context, name string) (_, path string, _ e
 				"the lock %q must be a path below one of the server's lock mounts %v", name, mounts)
 		}
 		// A reload of the server may have added the mount.
-		candidates, _, err := c.candidates(ctx, defaultLocks)
+		candidates, err := c.candidates(ctx, defaultLocks)
 		if err != nil {
 			return "", "", err
 		}
@@ -147,23 +127,17 @@ func (c *Client) findLock(ctx context.Context, name string) (_, path string, _ e
 	}
 }
 
-// candidates returns at least one component, and whether the list has those that are not running.
-func (c *Client) candidates(ctx context.Context,
-	wanted defaultComponent) ([]component, bool, error) {
+// candidates returns at least one component, which need not be running.
+func (c *Client) candidates(ctx context.Context, wanted defaultComponent) ([]component, error) {
 	var list struct {
-		Running    []component `json:"recipes"`
 		Configured []component `json:"configured"`
 	}
 	call := api.Call{Method: http.MethodGet, Target: "/v1/recipes"}
 	if _, err := c.send(ctx, request{Call: call}, &list); err != nil {
-		return nil, false, err
-	}
-	all, isComplete := list.Configured, len(list.Configured) > 0
-	if !isComplete {
-		all = list.Running
+		return nil, err
 	}
 	var typed, named []component
-	for _, listed := range all {
+	for _, listed := range list.Configured {
 		if listed.Type == wanted.recipeType {
 			typed = append(typed, listed)
 		}
@@ -172,11 +146,11 @@ func (c *Client) candidates(ctx context.Context,
 		}
 	}
 	if len(named) > 0 && (!wanted.prefersType || len(typed) == 0) {
-		return named, isComplete, nil
+		return named, nil
 	} else if len(typed) == 0 {
-		return nil, false, newError(errUnknownRecipe, "the server runs no %s; add one to its "+
+		return nil, newError(errUnknownRecipe, "the server runs no %s; add one to its "+
 			"deployment file, as in configs/single.yaml", wanted.recipeType)
 	}
 	sort.Slice(typed, func(i, j int) bool { return typed[i].Name < typed[j].Name })
-	return typed, isComplete, nil
+	return typed, nil
 }

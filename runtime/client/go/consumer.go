@@ -154,16 +154,9 @@ func (c *consumer) reportFailure(d *delivery, failure error) {
 	}
 	c.report([]*delivery{d}, func(ctx context.Context) ([]string, error) {
 		result, err := c.calls(c.own).Nack(ctx, nack)
-		if nack.Permanent != nil && isUnsupported(err) {
-			nack.Permanent = nil
-			result, err = c.calls(c.own).Nack(ctx, nack)
-		}
 		switch {
 		case errors.Is(err, ErrFenced):
 			return []string{d.Receipt}, nil
-		case err == nil && isFinal && !result.Dead:
-			logf("troupe: message %s is delivered again, because a permanent failure needs release 0.8.0 "+
-				"on all members", d.ID)
 		case err == nil && isPostponed && result.Dead:
 			logf("troupe: message %s is a dead letter in spite of RetryLater, because it has reached the "+
 				"queue's max_deliveries", d.ID)
@@ -268,7 +261,7 @@ func (c *consumer) take(request *takeRequest) {
 		c.change(func(h *holdings) { h.endTake(deliveries) })
 		return
 	}
-	// An older server still accepts the acks and the take apart.
+	// The cause, such as a full quota, may not concern the acks. The next take has none.
 	var problem *Error
 	wereAcksRefused := len(request.acks) > 0 && errors.As(err, &problem) && problem.Status != 0
 	if !wereAcksRefused && c.ctx.Err() == nil {
@@ -280,15 +273,7 @@ func (c *consumer) take(request *takeRequest) {
 // release waits for no outage, because the server also takes the messages back by itself.
 func (c *consumer) release(deliveries []*delivery) {
 	defer c.change(func(h *holdings) { h.endReturn(deliveries) })
-	ctx, queues := detached{c.ctx}, c.calls(c.own)
-	err := queues.Release(ctx, api.QueuesReleaseParams{Queue: c.Name, Receipts: receipts(deliveries)})
-	if isUnsupported(err) {
-		_, err = forEachReceipt(receipts(deliveries), func(receipt string) error {
-			_, err := queues.Nack(ctx,
-				api.QueuesNackParams{Queue: c.Name, Receipt: receipt, Reason: "the consumer was stopped"})
-			return err
-		})
-	}
+	err := c.calls(c.own).Release(detached{c.ctx}, api.QueuesReleaseParams{Queue: c.Name, Receipts: receipts(deliveries)})
 	if err != nil {
 		c.client.options.Logf("troupe: %s cannot return %d prefetched messages, so their deliveries "+
 			"count: %v", c.subject, len(deliveries), err)
@@ -313,11 +298,12 @@ func (c *consumer) extend(ctx context.Context, deliveries []*delivery) error {
 			return err
 		}
 		batch, sent := firstBatch(deliveries), time.Now()
-		stale, err := c.extendReceipts(ctx, c.calls(session), receipts(batch))
+		result, err := c.calls(session).ExtendMany(ctx, api.QueuesExtendManyParams{Queue: c.Name,
+			Receipts: receipts(batch), VisibilityMs: api.Ptr(c.Visibility.Milliseconds())})
 		if err != nil {
 			return err
 		}
-		c.lose(withReceipts(batch, stale), "the queue has taken it back")
+		c.lose(withReceipts(batch, result.Stale), "the queue has taken it back")
 		c.change(func(*holdings) {
 			for _, d := range batch {
 				d.session, d.confirmed = session, sent
@@ -326,20 +312,6 @@ func (c *consumer) extend(ctx context.Context, deliveries []*delivery) error {
 		deliveries = deliveries[len(batch):]
 	}
 	return nil
-}
-
-func (c *consumer) extendReceipts(ctx context.Context, queues api.Queues, all []string) (stale []string, err error) {
-	visibilityMs := api.Ptr(c.Visibility.Milliseconds())
-	if len(all) > 1 {
-		result, err := queues.ExtendMany(ctx,
-			api.QueuesExtendManyParams{Queue: c.Name, Receipts: all, VisibilityMs: visibilityMs})
-		if !isUnsupported(err) {
-			return result.Stale, err
-		}
-	}
-	return forEachReceipt(all, func(receipt string) error {
-		return queues.Extend(ctx, api.QueuesExtendParams{Queue: c.Name, Receipt: receipt, VisibilityMs: visibilityMs})
-	})
 }
 
 func (c *consumer) lose(deliveries []*delivery, cause any) {
@@ -354,18 +326,6 @@ func (c *consumer) lose(deliveries []*delivery, cause any) {
 			c.client.options.Logf("troupe: %s skips the prefetched message %s: %v", c.subject, d.ID, cause)
 		}
 	}
-}
-
-// forEachReceipt replaces a call for a batch with single calls.
-func forEachReceipt(all []string, call func(receipt string) error) (stale []string, err error) {
-	for _, receipt := range all {
-		if err := call(receipt); errors.Is(err, ErrFenced) {
-			stale = append(stale, receipt)
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	return stale, nil
 }
 
 // receipts returns nil for no deliveries, which a request omits.
@@ -385,11 +345,6 @@ func withReceipts(deliveries []*delivery, wanted []string) (found []*delivery) {
 		}
 	}
 	return found
-}
-
-// isUnsupported recognises how a member or a leader of release 0.3.0 refuses a newer call.
-func isUnsupported(err error) bool {
-	return isAny(err, &Error{Code: "unknown_field"}, &Error{Code: "unknown_method"}, &Error{Code: "unimplemented"})
 }
 
 // errorText shortens an error's text to at most 1,000 bytes.

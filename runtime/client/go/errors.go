@@ -115,8 +115,19 @@ func isResultGone(err error) bool {
 	return errors.As(err, &problem) && problem.ResultGone
 }
 
-// isInterruption reports whether a helper can continue after err, in a new session if necessary.
+// isUnknownName reports whether the server does not know a method or a field of a call.
+func isUnknownName(err error) bool {
+	return isAny(err, &Error{Code: "unknown_field"}, &Error{Code: "unknown_method"})
+}
+
+// isOlderServer reports whether the server lacks a call, or one of its fields.
+func isOlderServer(err error) bool {
+	return isUnknownName(err) || errors.Is(err, &Error{Code: "unimplemented"})
+}
+
+// isInterruption reports whether a helper can continue after err, in a new session if necessary. A
+// helper waits for an upgrade as it does for the end of an outage.
 func isInterruption(err error) bool {
-	return isAny(err, ErrUnavailable, ErrOutcomeUnknown, ErrSessionExpired) &&
+	return (isAny(err, ErrUnavailable, ErrOutcomeUnknown, ErrSessionExpired) || isOlderServer(err)) &&
 		!isAny(err, ErrAuthFailed, ErrNoAuth, ErrClosed, ErrMaxOutage)
 }

@@ -13,16 +13,11 @@ import (
 	"troupe.example/troupe/api"
 )
 
-const needsLevel7 = " needs release 0.7.0 on all members and feature level 7"
-
 // ErrJobFull matches the error of a start that exceeds the job's max_active and backlog. The Code of
 // that error is quota_exceeded.
 var ErrJobFull = &Error{Code: "job_full"}
 
-var (
-	errUnimplemented = &Error{Code: "unimplemented"}
-	plainKey         = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,64}$`)
-)
+var plainKey = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,64}$`)
 
 // Job is a job of the scheduler. Change its fields before its first use. api.Tasks has the other
 // methods.
@@ -46,7 +41,6 @@ type RunOptions struct {
 	Key      string
 	Priority *int // From 0 to 9, highest first. It replaces the priorities of the run's tasks.
 
-	// The following settings need feature level 7.
 	Tenant     string        // In the job's backlog, the tenants take turns.
 	Delay      time.Duration // The run starts no earlier than after this time.
 	At         time.Time     // The run starts no earlier than at this time. Set only Delay or At.
@@ -83,9 +77,8 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 		return nil, err
 	}
 	run := j.Run(options.keyOrRandom())
-	request, need := options.request(run, parameters)
 	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
-	reply, err := tasks.StartRun(ctx, request)
+	reply, err := tasks.StartRun(ctx, options.request(run, parameters))
 	if isResultGone(err) { // The run has started.
 		reply, err = api.TasksStartRunResult{}, nil
 	}
@@ -96,9 +89,6 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 	case errors.Is(err, ErrUnavailable):
 		return nil, newError(ErrUnavailable, "%v was not started: the request was not sent, or no member "+
 			"accepted it (%w)", run, err)
-	case need != "" && isUnsupported(err):
-		return nil, newError(errUnimplemented, "%v was not started, because %s; upgrade them, or omit it (%w)",
-			run, need, err)
 	case err != nil:
 		return nil, j.markIfFull(err)
 	}
@@ -142,26 +132,21 @@ func (o RunOptions) check() *Error {
 	return nil
 }
 
-// request also returns the highest demand that the request makes on the servers, if it makes any.
-func (o RunOptions) request(run *Run, parameters []byte) (request api.TasksStartRunParams, need string) {
-	request = api.TasksStartRunParams{Job: run.job.Name, Key: run.key, Parameters: parameters}
+func (o RunOptions) request(run *Run, parameters []byte) api.TasksStartRunParams {
+	request := api.TasksStartRunParams{Job: run.job.Name, Key: run.key, Parameters: parameters, Tenant: o.Tenant}
 	if o.Priority != nil {
-		request.Priority, need = api.Ptr(int64(*o.Priority)), "a priority needs release 0.6.0 on all members"
+		request.Priority = api.Ptr(int64(*o.Priority))
 	}
 	if o.AllowEmpty && len(parameters) == 0 {
-		request.AllowEmpty, need = api.Ptr(true), "AllowEmpty"+needsLevel7
-	}
-	if o.Tenant != "" {
-		request.Tenant, need = o.Tenant, "a tenant"+needsLevel7
+		request.AllowEmpty = api.Ptr(true)
 	}
 	if o.Delay > 0 { // A negative delay is the rest of a time that has passed.
-		request.DelayMs, need = api.Ptr(millisecondsUp(o.Delay)), "a delay"+needsLevel7
+		request.DelayMs = api.Ptr(millisecondsUp(o.Delay))
 	}
 	if o.At.Unix() > 0 { // An earlier time has passed.
 		request.StartAtMs = api.Ptr(o.At.Add(time.Millisecond - 1).UnixMilli())
-		need = "a start time" + needsLevel7
 	}
-	return request, need
+	return request
 }
 
 // millisecondsUp rounds up, so that nothing happens early, and no short time becomes "none".

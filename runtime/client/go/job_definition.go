@@ -37,8 +37,8 @@ type JobOptions struct {
 	_ struct{} // A literal must name its fields, so that a release can add some.
 }
 
-// Define creates or updates the job, with the one task "main". It is safe to repeat, and needs
-// feature level 7. It returns ErrBadVersion if a file or an operator has defined the job differently.
+// Define creates or updates the job, with the one task "main". It is safe to repeat. It returns
+// ErrBadVersion if a file or an operator has defined the job differently.
 func (j *Job) Define(ctx context.Context, options JobOptions) error {
 	if options.Timeout < 0 || options.TotalTimeout < 0 || options.Backoff < 0 || options.MaxAttempts < 0 ||
 		options.MaxBackoff < 0 || options.MaxActive < 0 || options.Backlog != nil && *options.Backlog < 0 {
@@ -58,10 +58,6 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 		}
 	}
 	_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
-	if isUnsupported(err) {
-		return newError(errUnimplemented, "job %s was not defined, because Define%s; upgrade them, or use "+
-			"`troupe tasks define` (%w)", j.Name, needsLevel7, err)
-	}
 	return err
 }
 

@@ -2,7 +2,6 @@ package troupe
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"strconv"
 	"sync"
@@ -143,27 +142,14 @@ func (l *Lock) acquire(ctx context.Context, claim api.LocksAcquireParams,
 	return granted.Locks, err
 }
 
-// claimCaller omits "holding" for a member before release 0.8.0, shortens a wait that a member of
-// release 0.3.0 refuses, and keeps the response.
+// claimCaller keeps the response, which shows whether the call was repeated.
 type claimCaller struct {
 	session *Session
 	answer  *response
 }
 
 func (c *claimCaller) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
-	r := request{Call: call, key: randomID()}
-	answer, err := c.session.send(ctx, r)
-	if fields := map[string]json.RawMessage(nil); isUnsupported(err) &&
-		json.Unmarshal(r.Body, &fields) == nil && fields["holding"] != nil {
-		delete(fields, "holding")
-		r.Body, _ = json.Marshal(fields)
-		r.isRetry = true
-		answer, err = c.session.send(ctx, r)
-	}
-	if problem := (*Error)(nil); errors.As(err, &problem) && problem.Field == "wait_ms" {
-		r.isRetry = true
-		answer, err = c.session.send(ctx, r.withWait(maxWaitMs*time.Millisecond))
-	}
+	answer, err := c.session.send(ctx, request{Call: call})
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package troupe
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 )
 
@@ -142,7 +141,7 @@ func (m *Mirror) nextUpdate() (subtreeUpdate, error) {
 	if errors.Is(err, ErrOverrun) {
 		return nil, nil
 	} else if err != nil {
-		return nil, m.explain(err)
+		return nil, err
 	}
 	return m.znodes.stage(m.root, events), nil
 }
@@ -155,7 +154,7 @@ func (m *Mirror) read() (subtreeUpdate, error) {
 	}
 	watch, err := m.client.watch(m.ctx, m.root, "?recursive&contents", nil)
 	if err != nil {
-		return nil, m.explain(err)
+		return nil, err
 	}
 	m.watch, watch.onBreak = watch, m.markStale
 	update := subtreeUpdate{}
@@ -170,11 +169,4 @@ func (m *Mirror) read() (subtreeUpdate, error) {
 		}
 	}
 	return update, nil
-}
-
-func (m *Mirror) explain(err error) error {
-	if errors.Is(err, ErrBadRequest) && strings.Contains(err.Error(), "'contents' is unknown") {
-		return newError(ErrBadRequest, "%v needs a server newer than release 0.3.0; upgrade every member", m)
-	}
-	return err
 }

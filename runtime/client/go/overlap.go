@@ -60,9 +60,6 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 			if ended == newest && ended.err != nil && !isRefused && (isAborted || ctx.Err() != nil) {
 				ended.err = errSilent
 			}
-			if ended.err == nil && r.Wait > 0 {
-				o.settle()
-			}
 			// An earlier refusal of a write proves nothing, as a later attempt may still take effect.
 			if ended == newest || ended.err == nil || !r.isWrite() && isRefused && problem.isFinal() {
 				return ended.answer, ended.copies.Load(), ended.err
@@ -121,19 +118,6 @@ func (o *overlap) start(parent context.Context, member route, r request) *attemp
 		}
 	}()
 	return a
-}
-
-// settle lets the other attempts of a successful wait end by themselves, for a moment. Release
-// 0.3.0 takes a lock back if an attempt is cancelled while the lock is being granted.
-func (o *overlap) settle() {
-	for len(o.open) > 0 {
-		select {
-		case ended := <-o.ended:
-			o.drop(ended)
-		case <-time.After(checkInterval):
-			return
-		}
-	}
 }
 
 // drop does nothing if the attempt was dropped before.

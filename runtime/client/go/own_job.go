@@ -27,10 +27,9 @@ func ownTask(ctx context.Context) (job, assignment string) {
 
 var runMethods = regexp.MustCompile(`^/v1/recipes/[^/]+/(start_runs?|rerun|control)$`)
 
-// ownJobVariants returns the calls to try first if a task starts or repairs a run of its own job,
-// because that run would otherwise wait for the task. Servers before 0.8.0 refuse "from_task".
-// Those before 0.5.0 also refuse "now", but no run waits there.
-func ownJobVariants(ctx context.Context, call api.Call) []api.Call {
+// withOwnJobFlag adds a flag to the call if a task starts or repairs a run of its own job, because
+// that run would otherwise wait for the task.
+func withOwnJobFlag(ctx context.Context, call api.Call) api.Call {
 	job, _ := ownTask(ctx)
 	var fields struct {
 		Job      string      `json:"job"`
@@ -42,22 +41,19 @@ func ownJobVariants(ctx context.Context, call api.Call) []api.Call {
 	}
 	if job == "" || !runMethods.MatchString(call.Target) || json.Unmarshal(call.Body, &fields) != nil ||
 		fields.Job != job || fields.Now != nil || fields.FromTask != nil {
-		return nil
+		return call
 	}
 	if orDefault(fields.Delay, "0") != "0" || orDefault(fields.StartAt, "0") != "0" {
-		return nil // A start time excludes "now".
+		return call // A start time excludes "now".
 	}
-	if strings.HasSuffix(call.Target, "/start_runs") {
-		return []api.Call{withFlag(call, "from_task")}
-	}
-	if strings.HasSuffix(call.Target, "/start_run") {
-		return []api.Call{withFlag(call, "from_task"), withFlag(call, "now")}
+	if strings.HasSuffix(call.Target, "/start_run") || strings.HasSuffix(call.Target, "/start_runs") {
+		return withFlag(call, "from_task")
 	}
 	switch fields.Action {
 	case "", "rerun", "skip_task", "mark_success":
-		return []api.Call{withFlag(call, "now")}
+		return withFlag(call, "now")
 	}
-	return nil
+	return call
 }
 
 // withFlag sets a field of a call whose body is a JSON object.

@@ -67,7 +67,7 @@ func (r *Run) Name() string { return r.name }
 // key had a run already, whose parameters and options then still apply.
 func (r *Run) IsNew() bool { return r.isNew }
 
-// RunStatus is the result of Run.Status. Servers before 0.7.0 give no Progress, and fewer reasons.
+// RunStatus is the result of Run.Status.
 type RunStatus struct {
 	State    RunState
 	Waiting  string // Why an active run executes no task.
@@ -82,8 +82,7 @@ func (r *Run) Status(ctx context.Context) (RunStatus, error) {
 	if err != nil {
 		return RunStatus{}, err
 	}
-	return RunStatus{State: found.Summary.State, Waiting: orDefault(found.Waiting, found.Summary.Waiting),
-		Progress: found.Progress}, nil
+	return RunStatus{State: found.Summary.State, Waiting: found.Waiting, Progress: found.Progress}, nil
 }
 
 func (r *Run) String() string { return "run " + r.Name() + " of job " + r.job.Name }
@@ -136,7 +135,7 @@ func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !found.isFannedOut() {
+	if !found.FannedOut {
 		return [][]byte{r.checkedResult(found)}, nil
 	}
 	results := make([][]byte, found.Items)
@@ -198,11 +197,6 @@ type namedTask struct {
 	api.TasksDescribeTaskResult
 }
 
-// isFannedOut also works with a server before 0.7.0, which does not send FannedOut.
-func (t namedTask) isFannedOut() bool {
-	return t.FannedOut || t.Items > 0 || t.Reason == "upstream_done"
-}
-
 // checkedResult warns if the result is cut.
 func (r *Run) checkedResult(task namedTask) []byte {
 	if line := cutLine.FindSubmatch(task.Result); line != nil {
@@ -239,7 +233,7 @@ func (r *Run) item(ctx context.Context, name string) (namedTask, error) {
 
 func (r *Run) singleTask(ctx context.Context, name string) (namedTask, error) {
 	found, err := r.finishedTask(ctx, name)
-	if err == nil && found.isFannedOut() {
+	if err == nil && found.FannedOut {
 		err = newError(ErrNoResult, "task %s of %v is fanned out; call Results, or name an item such as %s~0",
 			found.name, r, found.name)
 	}

@@ -73,7 +73,7 @@ func (m *runMonitor) serve() {
 		case isInterruption(err):
 			m.outage.Store(&err)
 			sleep(m.client.ctx, jitter(maxBackoff))
-		default: // A member is older than 0.7.0, or polling gives each wait its own error.
+		default: // For example, a limit has refused the wait. Polling gives each wait its own error.
 			m.poll(time.Now().Add(pollingPeriod))
 		}
 	}

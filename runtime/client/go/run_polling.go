@@ -1,6 +1,6 @@
 package troupe
 
-// This file checks the awaited runs in rounds, for servers before release 0.7.0.
+// This file checks the awaited runs in rounds, after the server has refused await_runs, as at a limit.
 
 import (
 	"strings"

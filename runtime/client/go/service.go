@@ -139,15 +139,7 @@ func (r *Registration) check(ctx context.Context) error {
 func (r *Registration) resume(ctx context.Context) error {
 	resumed, last := r.instance, r.token
 	resumed.Resumes = &last
-	err := r.register(ctx, resumed)
-	if isUnsupported(err) {
-		// Below feature level 6, only a lost session tells a vacancy from a deregistration.
-		if r.session.Err() == nil {
-			return newError(ErrNoNode, "another client has deregistered %s", r.subject())
-		}
-		err = r.register(ctx, r.instance)
-	}
-	if err != nil {
+	if err := r.register(ctx, resumed); err != nil {
 		return err
 	}
 	if r.token == last && !r.replaced {

@@ -72,7 +72,7 @@ type bulkStart struct {
 	firstEmpty int // Only a single start reports that the job's parameters have replaced empty ones.
 	started    int
 	doubtEnd   int
-	callRuns   int // The size of the next call. It is zero with an older server.
+	callRuns   int // The size of the next call.
 	callBytes  batchLimit
 }
 
@@ -82,7 +82,7 @@ func (b *bulkStart) prepare() error {
 			return newError(ErrBadRequest, "input %d is invalid: %s", i, err.Detail)
 		}
 		run := b.job.Run(input.Options.keyOrRandom())
-		one, _ := input.Options.request(run, input.Parameters)
+		one := input.Options.request(run, input.Parameters)
 		b.runs = append(b.runs, run)
 		b.requests = append(b.requests, api.TasksRunInputs{Key: one.Key, Parameters: one.Parameters,
 			Priority: one.Priority, AllowEmpty: one.AllowEmpty, Tenant: one.Tenant, DelayMs: one.DelayMs,
@@ -151,10 +151,8 @@ func (b *bulkStart) step(ctx context.Context) error {
 			return nil
 		}
 		return err
-	case !errors.As(err, &refusal) || refusal.Status == 0 || errors.Is(err, ErrUnavailable):
+	case !errors.As(err, &refusal) || refusal.Status == 0 || errors.Is(err, ErrUnavailable) || isOlderServer(err):
 		return err
-	case isUnsupported(err):
-		b.callRuns = 0
 	default: // A gateway or a proxy may accept only smaller bodies.
 		b.callRuns = (sent + 1) / 2
 	}

@@ -38,7 +38,7 @@ type Task struct {
 	progress progress
 	mask     mask
 
-	masking     string // How far masking may change the result. Empty below feature level 5.
+	masking     string // How far masking may change the result.
 	commandNote string
 
 	hasReadMasked atomic.Bool // The log has warned of a masked upstream result.
@@ -141,11 +141,9 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	}
 	t.masking, t.parameters, t.parametersErr = details.Masking, details.Parameters, err
 	if t.Key, t.Tenant = details.Key, details.Tenant; t.Key == "" && strings.HasPrefix(t.Run, "k-") {
-		t.Key = t.Run[len("k-"):] // A server before 0.7.0 sends no key.
+		t.Key = t.Run[len("k-"):] // The worker may not be allowed to read the details.
 	}
-	if t.commandNote = t.checkCommand(ctx, details); t.commandNote == returnedNote {
-		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
-	}
+	t.commandNote = t.checkCommand(details)
 	select {
 	case w.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -188,9 +186,6 @@ func (t *Task) reportUnstarted() error {
 	w, report := t.worker, api.TasksReport{State: "cancelled"}
 	if t.progress.stage.Load() == stageReturned {
 		report.Note = noSlotNote
-		if details, err := t.Describe(w.ctx, t.Task); err == nil { // It tells whether the server takes a note.
-			t.masking = details.Masking
-		}
 	}
 	return t.report(w.ctx, w, report)
 }
@@ -280,9 +275,6 @@ func (t *Task) supervise(ctx context.Context, handler *handlerContext, grace tim
 func (t *Task) report(ctx context.Context, caller api.Caller, report api.TasksReport) error {
 	report.Name, report.Attempt, report.Fence = t.Name, &t.Attempt, &t.Fence
 	report.Note = strings.Trim(report.Note+"; "+t.commandNote, "; ")
-	if t.masking == "" { // An older server would refuse the field.
-		report.Note = ""
-	}
 	result, err := t.worker.calls(caller).Report(ctx,
 		api.TasksReportParams{Worker: t.worker.name, Reports: []api.TasksReport{report}})
 	if err == nil && (result.Replies[0] == "cancel" || result.Replies[0] == "stale") {

@@ -7,32 +7,18 @@ import (
 	"troupe.example/troupe/api"
 )
 
-const (
-	unusedNote   = "the task's command is not run, because its labels have sent it to a handler"
-	returnedNote = "a handler has returned the task, because its command needs `troupe worker --shell`"
-)
+const unusedNote = "the task's command is not run, because its labels have sent it to a handler"
 
-// checkCommand returns returnedNote if the handler must not get the task, or "" if the task has no
-// command. A leader before 0.6.0 assigns any task to the worker, so the worker checks each one.
-func (t *Task) checkCommand(ctx context.Context, details api.TasksDescribeTaskResult) string {
+// checkCommand warns of a command that the handler does not run, and returns the note for the
+// task's reports. That is "" if the task has no command.
+func (t *Task) checkCommand(details api.TasksDescribeTaskResult) string {
 	if details.Command == "" {
 		return ""
 	}
-	note, advice := returnedNote, "set the worker's Jobs, or upgrade the servers"
-	isSentHere := details.WorkerKind == "any"
-	if details.WorkerKind == "" && len(t.worker.options.Labels) > 0 {
-		defined, err := t.definition(ctx)
-		if isSentHere = len(defined.Labels) > 0; err != nil {
-			advice = "its labels cannot be read: " + err.Error()
-		}
+	if t.worker.warnedJob.Swap(t.Job) != t.Job {
+		t.worker.client.options.Logf("troupe: task %s: %s; remove the command, or change the labels", t.Name, unusedNote)
 	}
-	if isSentHere {
-		note, advice = unusedNote, "remove the command, or change the labels"
-	}
-	if t.worker.lastWarning.Swap(t.Job+note) != t.Job+note {
-		t.worker.client.options.Logf("troupe: task %s: %s; %s", t.Name, note, advice)
-	}
-	return note
+	return unusedNote
 }
 
 // definition returns the task's entry in the run's revision of the job.

@@ -43,7 +43,6 @@ func (e retryLaterError) Error() string {
 }
 
 // RetryLater returns an error with which a handler repeats its task after delay. That uses no attempt,
-// but counts towards the task's total_timeout. The error may be wrapped. Below feature level 7, it is
-// an ordinary failure of the class "RetryLater". In a queue's handler, it delays the message, and the
-// delivery counts.
+// but counts towards the task's total_timeout. The error may be wrapped. In a queue's handler, it
+// delays the message, and the delivery counts.
 func RetryLater(delay time.Duration) error { return retryLaterError{longer(delay, 0)} }

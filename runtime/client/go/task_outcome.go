@@ -94,15 +94,9 @@ func (t *Task) failure(err error) api.TasksReport {
 // reportOutcome replaces an outcome that the server refuses by one that it takes.
 func (t *Task) reportOutcome(outcome api.TasksReport) error {
 	w := t.worker
-	switch err := t.report(w.ctx, w, outcome); {
-	case errors.Is(err, &Error{Code: "limit_exceeded"}):
-		outcome = t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err})
-	case outcome.RetryAfterMs != nil && isUnsupported(err):
-		outcome.RetryAfterMs = nil
-		outcome.Output = append([]byte("this attempt counts as failed, because RetryLater"+needsLevel7+": "),
-			outcome.Output...)
-	default:
+	err := t.report(w.ctx, w, outcome)
+	if !errors.Is(err, &Error{Code: "limit_exceeded"}) {
 		return err
 	}
-	return t.report(w.ctx, w, outcome)
+	return t.report(w.ctx, w, t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err}))
 }

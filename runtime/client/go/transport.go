@@ -36,7 +36,7 @@ type request struct {
 	idempotent bool          // It may be repeated without a key, and its outcome does not matter.
 	silence    time.Duration // If set, the response is a stream that may pause for this long.
 	isRetry    bool          // An earlier attempt may still arrive.
-	key        string        // The Idempotency-Key. A keyed write without one gets a new one.
+	key        string        // The Idempotency-Key, which send chooses for a keyed write.
 
 	// Set for an idle poll, of which only the first attempt waits. When it ends, a second attempt
 	// ends the wait. An abort could lose a result that the server has just sent.
@@ -106,9 +106,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 	}
 	if isWrite && r.Keyed {
 		r.limit = shorter(r.limit, retryWindow)
-		if r.key == "" {
-			r.key = randomID()
-		}
+		r.key = randomID()
 	}
 	// One URL may stand for many members, but only a small, repeatable request tries them all.
 	share := r.limit / membersPerTimeout
@@ -121,7 +119,7 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 	for next, backoff := r, 10*time.Millisecond; ctx.Err() == nil; next = r.waitingOnly(r.Wait - since(start)) {
 		member, begun := t.members.pick(), time.Now()
 		member.plan.timeout = shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
-		next.isRetry = r.isRetry || inDoubt
+		next.isRetry = inDoubt
 		answer, copies, err := open.attempt(ctx, member, next)
 		if r.idle != nil {
 			r.idle, r.Wait = nil, shorter(r.Wait, since(start))
@@ -138,9 +136,8 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 		if errors.As(err, &problem) {
 			status = problem.Status
 			if problem.isFinal() {
-				// A session's end also ends a call in progress, and so does a revocation in release 0.3.0.
-				problem.inDoubt = isWrite && isAny(err, ErrAuthFailed, ErrSessionExpired) ||
-					inDoubt && problem.mayPrecedeLookup()
+				// A session's end also ends a call in progress.
+				problem.inDoubt = isWrite && errors.Is(err, ErrSessionExpired) || inDoubt && problem.mayPrecedeLookup()
 				return nil, err
 			}
 		}
@@ -269,9 +266,6 @@ func (t *transport) exchange(ctx context.Context, pool *http.Transport, member r
 	problem.Zxid, _ = strconv.ParseUint(in.Header.Get("Troupe-Zxid"), 10, 64)
 	if errors.Is(problem, ErrAuthFailed) && t.login.renew(authorization) {
 		problem.Status = http.StatusServiceUnavailable // The next attempt has the file's new token.
-		if strings.HasPrefix(r.Target, "/v1/recipes/") {
-			problem.Status = http.StatusGatewayTimeout // A revocation also ends a running recipe call.
-		}
 	}
 	return nil, problem
 }
@@ -286,6 +280,10 @@ func problemFrom(body []byte, status int) *Error {
 	if json.Unmarshal(body, problem) != nil || problem.Code == "" {
 		return &Error{Code: errUnexpected.Code, Status: status, Detail: fmt.Sprintf(
 			"the server answered %d; check that it is a gateway.http with `api: true`", status)}
+	}
+	if isUnknownName(problem) { // Such a server cannot know that the name is newer.
+		problem.Detail += "; if the name and the component are right, the server is older than this " +
+			"client, so upgrade it"
 	}
 	return problem
 }

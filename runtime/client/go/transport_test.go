@@ -235,7 +235,7 @@ func TestRevocationLeavesRunningCallInDoubt(t *testing.T) {
 	expect(t, err, ErrOutcomeUnknown)
 }
 
-func TestCallWithReplacedTokenIsInDoubt(t *testing.T) {
+func TestCallWithReplacedTokenIsRepeated(t *testing.T) {
 	ctx, open := connect(t)
 	server, options, relay := api.NewServer(open), open.options, relayTo(open)
 	var puts atomic.Int64
@@ -264,12 +264,13 @@ func TestCallWithReplacedTokenIsInDoubt(t *testing.T) {
 	rotate() // This write has no key. Only its repetition with the new token can get no_auth.
 	expect(t, api.NewServer(c).AddUser(ctx, api.AddUserParams{User: "forbidden"}), ErrNoAuth)
 	c.transport.timeout = 2 * time.Second
-	for _, keyed := range []bool{true, false} {
+	for _, keyed := range []bool{true, false} { // The refused attempt has changed nothing.
 		rotate()
 		puts.Store(0)
-		expect(t, errorOf(c.Invoke(ctx, api.Call{Method: http.MethodPost, Target: "/v1/recipes/queues/put",
-			Body: []byte(`{"queue": "replaced", "data": "once"}`), Keyed: keyed})), ErrOutcomeUnknown)
-		equal(t, !keyed && puts.Load() > 1, false)
+		err := errorOf(c.Invoke(ctx, api.Call{Method: http.MethodPost, Target: "/v1/recipes/queues/put",
+			Body: []byte(`{"queue": "replaced", "data": "once"}`), Keyed: keyed}))
+		expect(t, err, ErrUnavailable)
+		equal(t, puts.Load() > 1, true)
 	}
 }
 

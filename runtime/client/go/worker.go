@@ -116,8 +116,8 @@ type worker struct {
 	unfinished atomic.Int64 // The attempts whose goroutine runs.
 	unreported atomic.Int64 // The attempts whose handler runs, or whose outcome is not yet reported.
 
-	lastWarning atomic.Value // The job and the note of the last warning about a command.
-	jobs        jobCheck
+	warnedJob atomic.Value // The job of the last warning about a command.
+	jobs      jobCheck
 
 	// The replies to polls and reports arrive in any order. If an outdated one lists an ended attempt,
 	// the scheduler refuses the second start.
@@ -197,7 +197,7 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	w.giveBackSurplus()
 	poll := api.TasksPollParams{Worker: w.name}
 	if isDraining == w.isInboxFinal {
-		poll.WaitMs = pollMs // A leader before 0.6.0 reports a cancellation only after this wait.
+		poll.WaitMs = pollMs
 	}
 	known := map[attemptKey]bool{}
 	w.inboxMutex.Lock()
@@ -273,8 +273,6 @@ func (w *worker) withdraw(key attemptKey) {
 	}
 }
 
-// register sends a record, because servers before 0.4.0 refuse or drop the setting features, but
-// store a record as it is. The features therefore take effect as soon as the servers are upgraded.
 func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool) error {
 	options, features := w.options, "env"
 	if w.session.Load() == nil {
@@ -330,8 +328,12 @@ func (w *worker) calls(caller api.Caller) api.Tasks {
 }
 
 func (w *worker) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
-	for {
+	for hasWarned := false; ; {
 		body, err := workerSession{w.session.Load()}.Invoke(ctx, call)
+		if isOlderServer(err) && !hasWarned { // Work reports only an outage.
+			hasWarned = true
+			w.client.options.Logf("troupe: the worker %s waits until the server accepts a call: %v", w.name, err)
+		}
 		if !isInterruption(err) || !sleep(ctx, checkInterval) {
 			return body, err
 		}

@@ -97,12 +97,9 @@ class Balancers(ProxiedCase):
 
     def test_pages(self) -> None:
         def scenario(driver: Any, _: str) -> None:
-            # With the rewrite, the server refuses the field as one without pages does.
-            for rewrites in ({}, {b'"max"': b'"xam"'}):
-                driver.proxy.rewrites = rewrites
-                balancer = balance(driver, "large")
-                self.assertEqual(len(balancer.send("instances").result()), 501)
-                balancer.stop()
+            balancer = balance(driver, "large")
+            self.assertEqual(len(balancer.send("instances").result()), 501)
+            balancer.stop()
 
         for number in range(501):
             self.register("large", f"i{number}")

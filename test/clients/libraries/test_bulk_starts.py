@@ -10,7 +10,6 @@ from handles import ECHO, HandleCase, Job
 from scenario import wait_until
 from support.case import main
 from support.python_package import CuttingProxy
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 
 HOUR_MS = 3_600_000
 
@@ -38,8 +37,7 @@ def parameters(job: Job, key: str) -> str:
     return str(job.admin("describe_run", run=f"k-{key}")["parameters"])
 
 
-class AnyServer:
-    """The cases that also hold where the libraries must start one run at a time."""
+class BulkStarts(HandleCase):
 
     def test_the_runs_keep_their_order_and_each_key_starts_one(self) -> None:
         def scenario(job: Job) -> None:
@@ -139,9 +137,6 @@ class AnyServer:
         self.reconnect(token=self.access.admin)
         self.play(scenario)
 
-
-class BulkStarts(AnyServer, HandleCase):
-
     def through_proxies(self, member: int, **options: Any) -> dict[str, CuttingProxy]:
         """Gives this test drivers of its own, each with a proxy before the member."""
         proxies = {}
@@ -231,17 +226,6 @@ class BulkStartsWithSmallBodies(HandleCase):
             keys = numbered(40)
             self.assertEqual(send_many(job, keys, "a" * 30_000).result(), all_new(keys))
         self.play(scenario)
-
-
-class BulkStartsAtLevel7(AnyServer, HandleCase):
-
-    settings = ("broadcast.max_level=7",)
-
-
-@upgrades_from("0.7.0")
-class BulkStartsWithRelease7(AnyServer, HandleCase):
-
-    program = PREVIOUS_PROGRAM
 
 
 if __name__ == "__main__":

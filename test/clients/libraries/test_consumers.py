@@ -9,8 +9,6 @@ from support.api import Api
 from support.case import main
 
 RENEWAL_MS = 4000  # A visibility timeout that the consumer must extend.
-# The server then refuses the calls as a member of release 0.3.0 does.
-OLD_MEMBER = {b'"acks"': b'"ackz"', b"/release": b"/releaze", b"/extend_many": b"/extend_manz"}
 
 
 class ConsumerCase(ProxiedCase):
@@ -118,21 +116,19 @@ class Consumers(ConsumerCase):
             consumer.stop()
         self.play(scenario)
 
-    def drain_with_prefetched(self, driver, name):
-        """Returns the delivery counts of the two messages that the drain has returned."""
-        self.client.queue(name).put_many(["a", "b", "c"])
-        consumer = self.consume(driver, name, RENEWAL_MS, prefetch=2)
-        self.expect_started(consumer, "a")
-        self.assertEqual(self.call("take", name, wait_ms=RENEWAL_MS * 3 // 2)["messages"], [])
-        consumer.send("stop").result()
-        self.wait_for_counts(name, in_flight=1, ready=2)
-        consumer.finish()
-        consumer.result()
-        self.assertEqual(self.counts(name), {"ready": 2})
-        return [message.deliveries for message in self.client.queue(name).peek()]
-
     def test_prefetched_messages_stay_hidden_and_return_uncharged(self):
-        self.play(lambda *subject: self.assertEqual(self.drain_with_prefetched(*subject), [0, 0]))
+        def scenario(driver, name):
+            self.client.queue(name).put_many(["a", "b", "c"])
+            consumer = self.consume(driver, name, RENEWAL_MS, prefetch=2)
+            self.expect_started(consumer, "a")
+            self.assertEqual(self.call("take", name, wait_ms=RENEWAL_MS * 3 // 2)["messages"], [])
+            consumer.send("stop").result()
+            self.wait_for_counts(name, in_flight=1, ready=2)
+            consumer.finish()
+            consumer.result()
+            self.assertEqual(self.counts(name), {"ready": 2})
+            self.assertEqual([each.deliveries for each in self.client.queue(name).peek()], [0, 0])
+        self.play(scenario)
 
     def test_a_lost_prefetched_message_does_not_start(self):
         def scenario(driver, name):
@@ -229,13 +225,6 @@ class Consumers(ConsumerCase):
             self.assertEqual(self.handle_ten(driver, name).count(b'"acks"'), 1)
         self.play(scenario)
 
-    def test_an_older_member_gets_separate_calls(self):
-        def scenario(driver, name):
-            driver.proxy.rewrites = OLD_MEMBER
-            self.assertEqual(self.handle_ten(driver, name).count(b'"acks"'), 1)
-            self.assertEqual(self.drain_with_prefetched(driver, name), [1, 1])
-        self.play(scenario)
-
 
 class HandlerErrors(ConsumerCase):
     """The errors with which a task's handler decides about a retry also work for messages."""
@@ -277,25 +266,6 @@ class HandlerErrors(ConsumerCase):
             self.assertEqual(letter.deliveries, 1)
             self.assertIn("no luck", letter.reason)
         self.play(scenario)
-
-    def test_an_older_member_delivers_a_permanent_failure_again(self):
-        def scenario(driver, name):
-            driver.proxy.rewrites = {b'"permanent"': b'"permanenz"'}
-            consumer = self.fail_once(driver, name, permanent=True)
-            self.assertEqual(consumer.next("message")["deliveries"], 2)
-            consumer.finish()
-            consumer.stop()
-            self.assertIn("a permanent failure needs release 0.8.0", driver.log_tail())
-        self.play(scenario)
-
-
-class DuringAnUpgrade(ConsumerCase):
-    """The leader refuses acks inside a take with the same code as one of release 0.3.0."""
-
-    options = {"broadcast.max_level": "3"}
-
-    def test_acks_go_alone(self):
-        self.play(lambda *subject: self.assertEqual(self.handle_ten(*subject).count(b'"acks"'), 1))
 
 
 if __name__ == "__main__":

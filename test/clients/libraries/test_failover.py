@@ -8,7 +8,6 @@ import re
 import signal
 import socket
 
-from driver import DEADLINE_S
 from network import ADDRESSES, BARE_HAPROXY, Hosts, forward, start_haproxy
 from scenario import ScenarioCase, wait_until
 from support import programs
@@ -17,7 +16,7 @@ from support.ports import free_port
 from support.python_package import CuttingProxy
 
 SESSION_S = 6
-MAX_WAIT_MS = 300_000  # Of release 0.3.0.
+MAX_WAIT_MS = 300_000  # The limit of other recipes' calls.
 
 
 @programs.needs("haproxy")
@@ -169,23 +168,6 @@ class Waiters(FailoverCase):
 
         self.play(scenario, lambda: proxy.send_signal(signal.SIGSTOP),
                   lambda: proxy.send_signal(signal.SIGCONT))
-
-    def test_a_member_that_limits_waits_gets_shorter_ones(self):
-        """The proxy refuses a long wait as release 0.3.0 does."""
-        forward(self, "127.0.0.1", self.port, self.cluster.ports()[0], r"""
-  mode http
-  option http-buffer-request
-  acl is_long req.body -m reg 'wait_ms": ?(-1|[0-9]{7})'
-  http-request return status 400 content-type application/problem+json string \
-'{"status":400,"code":"invalid_value","field":"wait_ms","detail":"too long"}' if is_long
-""".replace("\\\n", ""))
-
-        def scenario(client):
-            self.connect(client, f"http://127.0.0.1:{self.port}", timeout_s=DEADLINE_S)
-            rival = self.hold(client)
-            self.hand_over(client, rival, *self.queue_up(client))
-
-        self.play(scenario)
 
 
 class Name(FailoverCase):

@@ -92,14 +92,6 @@ class Helpers(ProxiedCase):
             mirror.stop()
         self.play(scenario)
 
-    def test_a_mirror_asks_to_upgrade_a_server_without_contents(self):
-        """A repeated parameter gets the same error as one that release 0.3.0 does not know."""
-        def scenario(driver, name):
-            driver.proxy.rewrites = {b"&contents": b"&contents&contents"}
-            self.assertIn("upgrade every member",
-                          str(driver.send("mirror", path=f"/{name}").next("error")))
-        self.play(scenario)
-
     def test_a_mirror_reports_the_differences_after_an_overrun(self):
         def scenario(driver, name):
             root = f"/{name}"

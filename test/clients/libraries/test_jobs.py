@@ -2,7 +2,6 @@
 """The handles of jobs and runs, in all libraries and in C++."""
 
 import contextlib
-import functools
 import signal
 from typing import Any
 
@@ -12,7 +11,6 @@ from scenario import wait_until
 from support import servers
 from support.case import main
 from support.python_package import CuttingProxy
-from support.release import PREVIOUS_PROGRAM, upgrades_from
 
 FAIL = {"name": "fail", "command": "exit 7", "max_attempts": 1}
 ITEM = {"name": "item", "command": 'printf %s "$TROUPE_ITEM"'}
@@ -20,8 +18,7 @@ PRICE = {"name": "price", "shards": 3, "max_attempts": 1,
          "command": 'test "$TROUPE_ITEM" != "$TROUPE_PARAMETERS" && printf "p$TROUPE_ITEM"'}
 
 
-class Results:
-    """The cases that also hold with a server of release 0.5.0."""
+class JobHandles(HandleCase):
 
     def test_a_key_starts_one_run(self) -> None:
         def scenario(job: Job) -> None:
@@ -197,32 +194,6 @@ class Results:
             self.assertEqual(job.send("wait", key).result(), "succeeded")
         self.play(scenario)
 
-
-class Polling:
-    """The cases for servers before release 0.7.0, which cannot wait for runs."""
-
-    def test_many_waiters_share_their_requests(self) -> None:
-        def count_requests() -> None:
-            wait_until(lambda: calls("list_runs") >= lists + 4 * len(self.drivers), "four rounds")
-            self.assertLess(calls("describe_run") - described, 2 * len(keys) * len(self.drivers))
-
-        def scenario(job: Job) -> Any:
-            job.define(ECHO, paused=True)
-            for key in set(keys):
-                job.start(key, key)
-            waits = [job.send("result", key) for key in keys]
-            yield
-            job.resume()
-            self.assertEqual([wait.result() for wait in waits], keys)
-
-        calls = self.calls
-        keys = [str(number % 10) for number in range(150)]
-        lists, described = calls("list_runs"), calls("describe_run")
-        self.play(scenario, count_requests)
-
-
-class JobHandles(Results, HandleCase):
-
     def test_priority(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO | {"priority": 5, "anti_affinity": job.name}, paused=True)
@@ -391,104 +362,6 @@ class JobHandleFaults(HandleCase):
 
         self.reconnect()
         self.play(scenario)
-
-
-@upgrades_from("0.5.0")
-class JobHandlesWithOldServers(Results, Polling, HandleCase):
-
-    program = PREVIOUS_PROGRAM
-
-    def test_a_priority_is_refused(self) -> None:
-        def scenario(job: Job) -> None:
-            job.define(ECHO)
-            for priority in (0, 9):
-                job.fails("start", "", "unimplemented", "priority needs release 0.6.0", data="",
-                          priority=priority)
-            self.assertEqual(job.runs(), [])
-        self.play(scenario)
-
-
-class BelowLevel7:
-
-    grant = "admin /troupe/tasks/jobs/test*"
-
-    def test_allow_empty_is_refused(self) -> None:
-        def scenario(job: Job) -> None:
-            job.define(ECHO, parameters="all")
-            job.fails("start", "", "unimplemented", "needs release 0.7.0 .* feature level 7",
-                      data="", allow_empty=True)
-            self.assertEqual(job.runs(), [])
-            self.assertEqual(job.result(job.start("one", allow_empty=True)), "one")
-
-        self.play(scenario)
-        done = self.access.troupe("tasks", "run", "test_allow_empty_is_refused-cpp",
-                                  "--allow-empty", code=3)
-        self.assertIn("feature level 7, so no run was started", done.stderr)
-
-    def test_tenants_and_start_times_are_refused(self) -> None:
-        def scenario(job: Job) -> None:
-            job.define(ECHO)
-            for option in ({"tenant": "acme"}, {"delay_ms": 1}, {"start_at_ms": 4 * 10**12}):
-                job.fails("start", "", "unimplemented", "needs release 0.7.0 .* feature level 7",
-                          data="", **option)
-            self.assertIn(job.send("start", "order:17", data="").error(),
-                          (job.invalid, "unimplemented"))
-            self.assertEqual(job.runs(), [])
-        self.play(scenario)
-
-    def test_define_is_refused_and_retry_later_fails(self) -> None:
-        def scenario(job: Job) -> None:
-            error = job.driver.send("define", job=job.name).next("error")
-            self.assertEqual(error["code"], "unimplemented")
-            self.assertIn("feature level 7", error["message"])
-            job.define({"name": "main", "max_attempts": 1}, max_active=1)
-            worker, key = job.work(), job.start("input")
-            self.assertEqual(worker.next("task")["key"], key)
-            self.assertTrue(job.send("start", "", data="").next("error")["full"])
-            worker.finish("closed", retry_after_ms=1)
-            job.fails("result", key, "run_failed", "feature level 7")
-            worker.stop()
-
-        self.reconnect(token=self.access.admin)
-        self.play(scenario)
-
-
-class JobHandlesAtLevel6(BelowLevel7, HandleCase):
-
-    settings = ("broadcast.max_level=6",)
-
-
-@upgrades_from("0.6.0")
-class JobHandlesWithRelease6(BelowLevel7, Results, Polling, HandleCase):
-
-    program = PREVIOUS_PROGRAM
-
-
-@upgrades_from("0.6.0")
-class JobHandlesDuringAnUpgrade(HandleCase):
-
-    program = PREVIOUS_PROGRAM
-
-    def test_waits_outlast_a_rolling_upgrade(self) -> None:
-        def scenario(job: Job) -> Any:
-            job.define(ECHO | {"delay_ms": 600_000})
-            slow = job.send("wait", job.start(key="slow"))
-            job.define(ECHO)
-            for number in map(str, self.ensemble.members):
-                yield
-                self.assertEqual(job.result(job.start(number)), number)
-            job.send("cancel", "slow").result()
-            self.assertEqual(slow.result(), "cancelled")
-
-        def upgrade(number: int) -> None:
-            self.ensemble.end(number, signal.SIGTERM)
-            self.ensemble.programs[number] = servers.troupe_program()
-            self.ensemble.start_all()
-
-        # The clients begin on the leader, and then move to the next member in this order.
-        leader = self.ensemble.wait()
-        order = sorted(self.ensemble.members, key=lambda number: number != leader)
-        self.play(scenario, *(functools.partial(upgrade, number) for number in order))
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from support.servers import wait_until
 BATCH = [{"data": ""}] * 500  # Its ids make a large result.
 
 
-class EvictionCase(ProxiedCase):
+class LostResults(ProxiedCase):
     options = {"tree.max_retry_bytes": "256KiB"}
 
     def first_attempt(self, driver: Driver, marker: bytes) -> Api:
@@ -50,9 +50,6 @@ class EvictionCase(ProxiedCase):
             driver.send("define", job=driver.language).result()
         return [driver.language for driver in self.drivers]
 
-
-class LostResults(EvictionCase):
-
     def test_only_the_start_that_made_a_run_is_new(self) -> None:
         jobs = self.define_jobs()
         self.assertEqual(self.lose_starts("a"), dict.fromkeys(jobs, True))
@@ -71,14 +68,6 @@ class LostResults(EvictionCase):
                                  -1)
                 page = api.call("topics", "read", topic=name).ok().json
                 self.assertEqual(len(page["messages"]), 1)
-
-
-class LostResultsAtLevel7(EvictionCase):
-    options = EvictionCase.options | {"broadcast.max_level": "7"}
-
-    def test_a_start_succeeds_without_knowing_that_it_is_new(self) -> None:
-        jobs = self.define_jobs()
-        self.assertEqual(self.lose_starts("a"), dict.fromkeys(jobs, False))
 
 
 if __name__ == "__main__":

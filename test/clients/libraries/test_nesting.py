@@ -86,13 +86,6 @@ class NestedLocks(ProxiedCase):
             self.assertNotIn(b'"holding"', b"".join(driver.proxy.requests))
         self.play(scenario)
 
-    def test_a_server_that_refuses_the_held_locks_grants_a_nested_lock(self) -> None:
-        def scenario(driver: Driver, name: str) -> None:
-            driver.proxy.requests, driver.proxy.rewrites = [], {b'"holding"': b'"unknown"'}
-            go_on(nest(driver, name, f"{name}-other")).result()
-            self.assertIn(b'"holding"', b"".join(driver.proxy.requests))
-        self.play(scenario)
-
 
 class CallsInHandlers(ScenarioCase):
 

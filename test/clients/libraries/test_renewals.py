@@ -67,14 +67,6 @@ class Renewals(ProxiedCase):
 
         self.play(scenario)
 
-    def test_a_server_that_cannot_resume(self) -> None:
-        def scenario(driver: Any, name: str) -> None:
-            driver.proxy.rewrites = {b'"resumes"': b'"unknown"'}
-            self.register(driver, name)
-            self.expect_final_deregistration(driver, name)
-
-        self.play(scenario)
-
 
 if __name__ == "__main__":
     main()

@@ -1,11 +1,9 @@
 #!/usr/bin/python3
 """The quickstart's shell worker and the libraries' example workers share a scheduler."""
 
-import json
 import os
 import pathlib
 import re
-import signal
 import subprocess
 import sys
 from typing import Any
@@ -15,10 +13,8 @@ from support import servers
 from support.api import Api
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
-from support.ensemble import Ensemble
 from support.ports import free_port
 from support.python_package import PACKAGE
-from support.release import PREVIOUS_PROGRAM, SUPER_USER, make_leader, upgrades_from
 from support.servers import wait_until
 
 LANGUAGES = ("python", "go", "java")
@@ -172,65 +168,6 @@ class UnrestrictedWorkers(ExampleCase):
     def test_each_task_has_its_effect(self) -> None:
         self.check_examples(takes_all_jobs=True)
         self.check_labelled_commands()
-
-
-@upgrades_from("0.5.0")
-class WorkerUpgrade(ExampleCase):
-    """Member 1 is upgraded. The clients use member 3, which keeps running."""
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        """Each test has an ensemble in place of the class's server."""
-
-    def setUp(self) -> None:
-        self.ensemble = Ensemble(settings=[SUPER_USER])
-        self.addCleanup(self.ensemble.remove)
-        self.ensemble.programs = dict.fromkeys(self.ensemble.ports, PREVIOUS_PROGRAM)
-        self.ensemble.start_all()
-        self.native = f"127.0.0.1:{self.ensemble.members[3].native_port}"
-        self.http_port = self.ensemble.members[3].http_port
-        super().setUp()
-
-    def upgrade_the_leader(self) -> None:
-        self.ensemble.end(1, signal.SIGTERM)
-        self.ensemble.programs[1] = servers.troupe_program()
-        self.ensemble.start_all()
-        make_leader(self.ensemble, 1)
-
-    def start_commands(self, count: int, *others: object) -> None:
-        self.define("old", {"name": "command", "command": "echo $TROUPE_ITEM >> effects",
-                            "shards": count, "max_attempts": 1, "max_backoff": "1s"}, *others)
-        self.call("start_run", job="old", key="1")
-
-    def finish_commands(self, count: int) -> None:
-        self.start("shell", "troupe", "worker", "--shell", "--slots", "4")
-        self.run_job("old")
-        self.assertEqual(sorted(map(int, (self.home / "effects").read_text().split())),
-                         list(range(count)))
-
-    def test_ready_tasks_reach_their_workers_and_an_old_leader_can_take_over(self) -> None:
-        self.start_commands(150, {"name": "up", "payload": "hello", "delay": "1ms"})
-        wait_until(lambda: self.call("describe_task", job="old", run="k-1", task="up")["state"]
-                   == "ready", "the task behind the commands")
-        self.assertEqual(len(self.call("list_waiting")["kinds"]), 1)
-        self.upgrade_the_leader()
-        handler = self.start_example("python", takes_all_jobs=True)
-        wait_until(lambda: self.result("old", "up") == "HELLO", "the handler's task", DEADLINE_S)
-        wait_until(lambda: "--shell" in json.dumps(self.call("list_waiting")), "the reason")
-        self.assertEqual(len(self.attempts("old")), 1)
-        handler.send_signal(signal.SIGINT)
-        wait_until(lambda: not self.worker_of(handler), "the handler's end", DEADLINE_S)
-        make_leader(self.ensemble, 2)
-        self.finish_commands(150)
-
-    def test_handlers_return_the_commands_of_an_old_leader(self) -> None:
-        for language in LANGUAGES:
-            self.start_example(language, takes_all_jobs=True)
-        self.check_labelled_commands()
-        self.start_commands(12)
-        self.check_notes("old", "a handler has returned the task")
-        self.upgrade_the_leader()
-        self.finish_commands(12)
 
 
 if __name__ == "__main__":

@@ -45,7 +45,6 @@ class Workers(ScenarioCase):
         self.play(self.features)
 
     def features(self, client):
-        """A server of release 0.3.0 stores the record too, so its upgrade finds the features."""
         def record():
             return next((text for path in self.cluster.children("/troupe/tasks/workers")
                          if f"labels: {client.name}\n" in (

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """The HTTP of both Python clients: the parser on seeded random and mutated responses, the form of
-requests, and the connections. The file has the name under which earlier releases' tests run."""
+requests, and the connections."""
 
 import asyncio
 import http.client

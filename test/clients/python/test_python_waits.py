@@ -119,9 +119,9 @@ class Waits(JobCase):
         interrupted.set()
         self.assertEqual(helper.finish(), "cancelled")
 
-    def test_a_wait_polls_until_the_server_is_upgraded(self) -> None:
+    def test_a_wait_polls_while_the_server_refuses_it(self) -> None:
         self.enterContext(unittest.mock.patch.object(troupe._core.run_monitor, "POLLING_S", 0.5))
-        self.relay.rewrites = {b"/await_runs": b"/await_none"}
+        self.relay.rewrites = {b'"waiter"': b'"waiter '}
         job = self.counted_job()
         first, second = job.start(), job.start()
         waits = [Worker(run.wait) for run in (first, second)]

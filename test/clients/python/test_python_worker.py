@@ -187,7 +187,7 @@ class PythonWorker(PythonCase):
     def test_a_refused_report_does_not_harm_those_that_share_its_call(self):
         proxy, together = self.proxy(), threading.Barrier(9)
         self.client = self.connect(proxy.url)
-        proxy.rewrites[b'"retry_after_ms"'] = b'"unknown_member"'  # As for release 0.6.0.
+        proxy.rewrites[b'"retry_after_ms"'] = b'"retry_after_ms '  # The JSON becomes invalid.
 
         def work(task):
             together.wait(DEADLINE_S)
@@ -208,11 +208,11 @@ class PythonWorker(PythonCase):
         together.wait(DEADLINE_S)
         wait_until(lambda: len(waiting()) == 7, "seven waiting reports", DEADLINE_S)
         proxy.answering.set()
-        self.assertEqual(self.outcome(), "failed")
+        names = [f"t{number}" for number in range(7)]
+        wait_until(lambda: [self.task(name)["result"] for name in names] == names,
+                   "the other results", DEADLINE_S)
         self.assertIn(7, [request.count(b'"fence"') for request in proxy.requests])
-        self.assertEqual([self.task(f"t{number}")["result"] for number in range(7)],
-                         [f"t{number}" for number in range(7)])
-        self.assertRegex(self.task("t7")["error"], "feature level 7.*retry in 600 s")
+        self.assertEqual(self.task("t7")["state"], "running")
 
     def test_the_next_task_needs_no_report_of_its_start(self):
         proxy, names = self.proxy(), []

@@ -150,7 +150,7 @@ class EveryCommand(CommandCase):
         self.troupe("create", "/troupe/locks/sample")
         for name, arguments in SAMPLES.items():
             self.troupe(name, *arguments.split())
-        # The script of release 0.5.0 lacks the variable, and would not quote the names.
+        # A script that lacks the variable would not quote the names.
         for words in ("queue show sa", "tasks show sa", "get /"):
             self.assertEqual(self.troupe("__complete", *words.split()).stdout, "")
         self.environment["TROUPE_COMPLETE_NAMES"] = "1"

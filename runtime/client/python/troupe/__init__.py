@@ -14,6 +14,7 @@ from . import testing as testing  # noqa: F401
 from ._client import Client, Recipe, connect
 from ._config import Config, ConfigStatus, ConfigValue, Revision
 from ._core.mirror import Mirror
+from ._core.queues import QueueStats
 from ._core.runs import RunStatus
 from ._core.services import Balancer
 from ._core.subtree import MirroredZnode
@@ -26,7 +27,7 @@ from ._groups import Assignment, Group, Membership, MemberStatus, View
 from ._jobs import Job, Run
 from ._locks import HeldLock, Lock
 from ._picker import Instance
-from ._queues import Message, Queue, QueueStats
+from ._queues import Message, Queue
 from ._services import Service
 from ._session import Session
 from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync

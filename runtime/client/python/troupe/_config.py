@@ -100,7 +100,7 @@ class Config:
         after = ""
         while True:
             page = self._call("list", prefix=prefix, after=after, with_data=True)
-            for key in page.get("corrupt", ()):
+            for key in page["corrupt"]:
                 log.warning("the key %s is left out, because its stored record is corrupt; "
                             "delete it with purge=True, and set it again", key)
             found.update((entry["key"], bytes_in(entry, "data"))
@@ -129,7 +129,7 @@ class Config:
 
     def set_schema(self, key: str, schema: str | None) -> None:
         """Requires the key's values to match a JSON Schema, given as text. None removes it."""
-        for warning in self._call("set_schema", key=key, schema=schema).get("warnings", []):
+        for warning in self._call("set_schema", key=key, schema=schema)["warnings"]:
             log.warning("the schema of %s: %s", key, warning)
 
     def stage(self, key: str, data: bytes | str, *, percent: int = 0, label: str = "",
@@ -171,7 +171,7 @@ class Config:
             results["revision"], results["staged_revision"], results["percent"], results["label"],
             {one["subscriber"]: one["applied"] for one in subscribers},
             [one["subscriber"] for one in subscribers if one["applied"] != one["wanted"]],
-            results["reverted_write"], results.get("left_unconfirmed", []))
+            results["reverted_write"], results["left_unconfirmed"])
 
     def subscribe(self, key: str, name: str, *, labels: Sequence[str] = (),
                   stop: threading.Event | None = None) -> Generator[ConfigValue, None, None]:

@@ -89,6 +89,10 @@ class OutcomeUnknown(Error):
     code = "outcome_unknown"
 
 
+class OlderServer(Error):
+    """The server lacks the call, or one of its fields, and has changed nothing."""
+
+
 class Closed(Error):
     """The client was closed."""
 
@@ -170,10 +174,15 @@ _BY_CODE = {kind.code: kind for kind in (
     NoNode, NodeExists, BadVersion, NoAuth, AuthFailed, SessionExpired, Unavailable, OutcomeUnknown,
     Fenced, Quarantined)}
 _BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
+_UNKNOWN_NAMES = ("unknown_field", "unknown_method")
+_BY_CODE |= dict.fromkeys((*_UNKNOWN_NAMES, "unimplemented"), OlderServer)
 
 
 def error_from(problem: Json) -> Error:
     """Returns the exception for an `application/problem+json` document."""
     prefix = f"{problem['code']}: "
     message = prefix + problem["detail"].removeprefix(prefix)
+    if problem["code"] in _UNKNOWN_NAMES:  # Such a server cannot know that the name is newer.
+        message += ("; if the name and the component are right, the server is older than this "
+                    "client, so upgrade it")
     return _BY_CODE.get(problem["code"], Error)(message, problem)

@@ -61,7 +61,7 @@ def _views_from(page: Json) -> list[View]:
     return [View(view["number"], view["time_ms"], view["partitions"],
                  [member["member"] for member in view["members"]], view["joined"],
                  {departure["member"]: departure["reason"] for departure in view["departed"]},
-                 0 if index else page["missed"], not index and page.get("restored", False))
+                 0 if index else page["missed"], not index and page["restored"])
             for index, view in enumerate(page["views"])]
 
 

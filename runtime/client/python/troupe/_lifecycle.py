@@ -8,10 +8,12 @@ import enum
 import random
 from collections.abc import Callable
 
-from ._errors import MaxOutageExceeded, OutcomeUnknown, SessionExpired, Stopped, Unavailable
+from ._errors import (MaxOutageExceeded, OlderServer, OutcomeUnknown, SessionExpired, Stopped,
+                      Unavailable)
 
-#: The errors after which a call can be repeated in the same session.
-CONNECTION_ERRORS = (Unavailable, OutcomeUnknown)
+#: The errors after which a call can be repeated in the same session. A helper waits for an
+#: upgrade as it does for the end of an outage.
+CONNECTION_ERRORS = (Unavailable, OutcomeUnknown, OlderServer)
 #: The errors after which a helper can continue, in a new session if necessary.
 INTERRUPTIONS = (*CONNECTION_ERRORS, SessionExpired)
 

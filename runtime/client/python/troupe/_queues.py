@@ -11,8 +11,6 @@ from ._core import messages, queues
 from ._hints import hinted
 from ._threads import blocking, run
 
-QueueStats = queues.QueueStats  # Pickles of release 0.2.0 name this module.
-
 
 @hinted("Message")
 class Message:

@@ -7,7 +7,7 @@ import math
 class RetryLater(Exception):
     """Repeats the task after this many seconds, and uses none of its `max_attempts`.
 
-    The wait counts towards `total_timeout`. Below feature level 7, it is an ordinary failure.
+    The wait counts towards `total_timeout`.
     In a queue's handler, it delays the message, and the delivery counts.
     """
 

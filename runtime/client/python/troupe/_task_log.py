@@ -183,7 +183,7 @@ class LogSender:
         try:
             if data:
                 await self._send(offset, data)
-        except Error as error:  # A server of release 0.2.0 refuses all output.
+        except Error as error:
             if not self._has_warned:
                 log.warning("the task goes on, but its output is not stored: %s", error)
             self._has_warned = True

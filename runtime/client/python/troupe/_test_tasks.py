@@ -28,15 +28,14 @@ class _Upstream:
     async def call(self, method: str, /, **parameters: object) -> Json:
         assert method == "describe_task"
         if (name := str(parameters["task"])) in self._results:
-            return {"state": "succeeded", "reason": "", "items": 0,
-                    **_field("result", self._results[name])}
+            return {"fanned_out": False, **_field("result", self._results[name])}
         items = 0
         while f"{name}~{items}" in self._results:
             items += 1
         if not items:
             raise NoNode(f"the test's task has no upstream task {name}; pass "
                          f"results={{{name!r}: VALUE}}", {"code": "no_node"})
-        return {"state": "succeeded", "items": items, **_field("result", None)}
+        return {"fanned_out": True, "items": items, **_field("result", None)}
 
 
 def task(parameters: object = None, *, key: Key = "test", tenant: Key = "", attempt: int = 1,

@@ -55,8 +55,7 @@ class Page:
     messages: list[Record]
     next_offset: int  #: Where the next read continues.
     missed: int  #: The messages at the requested offset that the retention has deleted.
-    #: Changes when the topic is created again or restored. Zero if the topic is missing, or if the
-    #: server is of release 0.2.0.
+    #: Changes when the topic is created again or restored. Zero if the topic is missing.
     generation: int = dataclasses.field(default=0, compare=False)
     restored: bool = False  #: Only a restore has changed the generation.
     lost: int = 0  #: The messages before the requested offset that this restore has lost.
@@ -88,8 +87,7 @@ class TopicStats:
 def _page_from(fields: Json) -> Page:
     return Page([Record(message["offset"], bytes_in(message, "data"), message["time_ms"])
                  for message in fields["messages"]], fields["next_offset"], fields["missed"],
-                int(fields.get("generation", 0)), fields.get("restored", False),
-                fields.get("lost", 0), fields.get("reused", 0))
+                int(fields["generation"]), fields["restored"], fields["lost"], fields["reused"])
 
 
 class Consumer:
@@ -268,7 +266,8 @@ class Topic:
         if generation is None:
             generation = last_generation if offset == last_offset else 0
         for wait_ms in polls(wait):
-            page = self._read_page(generation, offset=offset, max=count, wait_ms=wait_ms)
+            page = _page_from(self._call("read", generation=str(generation), offset=offset,
+                                         max=count, wait_ms=wait_ms))
             self._warn_of_changed_history(page, offset, generation)
             if page.messages or page.missed or page.lost:
                 break
@@ -289,15 +288,6 @@ class Topic:
             log.warning("the topic %s was restored; if the offset %s is from before that, the read "
                         "skips up to %d new messages. Store and pass each page's generation",
                         self.name, offset, page.reused)
-
-    def _read_page(self, generation: int, **parameters: object) -> Page:
-        try:
-            if generation:
-                return _page_from(self._call("read", generation=str(generation), **parameters))
-        except Error as error:
-            if error.code != "unknown_field":  # A member of release 0.2.0 has no generations.
-                raise
-        return _page_from(self._call("read", **parameters))
 
     @contextlib.contextmanager
     def consumer(self, group: str, *, start: Start = "earliest", name: str = "",

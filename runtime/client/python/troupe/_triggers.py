@@ -36,7 +36,7 @@ class Trigger:
     dropped: int  #: Events that were lost because the mount's `max_pending` was reached.
     gaps: int
     last_error: str
-    owner: str = ""  #: Such as `user:ann`. Empty from a server of release 0.2.0.
+    owner: str = ""  #: Such as `user:ann`.
     receiver: str = ""
 
 

@@ -27,8 +27,7 @@ class Task:
     `worker_grace`.
 
     `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
-    the job's zone, and empty if the server is older than release 0.4.0. `key` and `tenant` are
-    those that the run was started with, or empty.
+    the job's zone. `key` and `tenant` are those that the run was started with, or empty.
     """
 
     def __init__(self, core: worker.Task) -> None:

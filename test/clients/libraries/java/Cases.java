@@ -340,7 +340,7 @@ public final class Cases {
         () -> Client.connect(url, new Options().token(TOKEN + "-1")));
   }
 
-  void callWithAReplacedTokenIsInDoubt() throws Exception {
+  void callWithAReplacedTokenIsNotInDoubt() throws Exception {
     var server = new Server(client);
     server.addUser(new Server.AddUserParams().user("replaced"));
     var user = new Server.CreateTokenParams().user("replaced");
@@ -352,7 +352,7 @@ public final class Cases {
       fault("outage-after-one /queues/put");
       Files.writeString(file, server.createToken(user).token());
       server.revokeToken(new Server.RevokeTokenParams().token(first.id()));
-      thrown(TroupeException.OutcomeUnknown.class, () -> cut.queue("replaced").put("once"));
+      thrown(TroupeException.Unavailable.class, () -> cut.queue("replaced").put("once"));
     }
   }
 

@@ -9,11 +9,10 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from .._errors import Closed, Error, OutcomeUnknown, Unavailable
+from .._errors import Closed, Error, OlderServer, OutcomeUnknown, Unavailable
 from .._log import log
 from .._values import encode_value
 from .batch_limit import SMALL_BATCH_BYTES, TARGET_S, BatchLimit
-from .calls import UNSUPPORTED
 from .components import name_of
 from .job_requests import Duration, Key, key_text, start_fields
 from .runs import Run
@@ -98,7 +97,7 @@ class BulkStart(Generic[Handle]):
         self._first_empty: int | None = None
         self._started: list[Handle] = []
         self._doubt_end = 0
-        self._call_runs = MAX_CALL_RUNS  # The size of the next call. Zero with an older server.
+        self._call_runs = MAX_CALL_RUNS  # The size of the next call.
         # On a thin link, a call must still arrive within one member's share of the timeout.
         share = job._scheduler.sessions._transport.timeout / MEMBERS_PER_TIMEOUT
         self._call_bytes = BatchLimit(SMALL_BATCH_BYTES, MAX_CALL_BYTES, min(TARGET_S, share / 2))
@@ -175,10 +174,10 @@ class BulkStart(Generic[Handle]):
             if _is_in_doubt(error):
                 raise
             self._doubt_end = earlier_doubt
-            if isinstance(error, (Unavailable, Closed)):
+            if isinstance(error, (Unavailable, Closed, OlderServer)):
                 raise
             # A gateway or a proxy may accept only smaller bodies.
-            self._call_runs = 0 if error.code in UNSUPPORTED else (end - first + 1) // 2
+            self._call_runs = (end - first + 1) // 2
             return False
         self._call_bytes.arrived(len(body), len(body), time.monotonic() - sent_at)
         for index, is_new in enumerate(reply["started"], first):

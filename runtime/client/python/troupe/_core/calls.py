@@ -11,8 +11,6 @@ from .session import Session
 
 # A long wait is a series of polls, because a repeated call waits again from the start.
 POLL_S = 1.0
-# A member or a leader of an older release refuses a newer call like this, and applies nothing.
-UNSUPPORTED = ("unknown_field", "unknown_method", "unimplemented")
 
 
 class Calls:

@@ -3,7 +3,7 @@
 import uuid
 from collections.abc import Sequence
 
-from .._errors import NoNode, TlsError
+from .._errors import NoNode, OlderServer, TlsError
 from .._lifecycle import INTERRUPTIONS, Limits
 from .._log import log
 from .._login import Login
@@ -73,7 +73,8 @@ class Client:
                 if isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
                     raise
                 if not waits:
-                    error.args = (f"{error}; to wait for a server, pass wait_for_server=True",)
+                    if not isinstance(error, OlderServer):
+                        error.args = (f"{error}; to wait for a server, pass wait_for_server=True",)
                     raise
                 await runner.pause(runner.interrupted(error))
 

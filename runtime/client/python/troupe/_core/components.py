@@ -86,7 +86,7 @@ class Components:
         return await self._searching.run(search)
 
     async def _search(self, default: Default, option: str, code: str, timeout: float) -> Json:
-        candidates, is_complete = await self._candidates(default, timeout)
+        candidates = await self._candidates(default, timeout)
         found = next((each for each in candidates if each["component"] == default.name), None)
         if found is None:
             if len(candidates) > 1:
@@ -94,10 +94,6 @@ class Components:
                 raise Error(f"the server has several components of type {default.recipe_type}, and "
                             f"none is called {default.name}; choose one with {option}: {listed}",
                             {"code": code})
-            # A server of release 0.3.0 lists only the running recipes.
-            if not is_complete and await self._is_configured(default.name):
-                raise Error(f"the component {default.name} is not running; run `troupe doctor`",
-                            {"code": "unknown_recipe"})
             found = candidates[0]
         return self._chosen.setdefault(default, found)
 
@@ -108,31 +104,23 @@ class Components:
             return found["component"], f"{found['mount']}/{name}"
         for reads_again in (False, True):  # A reload of the server may have added the mount.
             if reads_again:
-                self._lock_components, _ = await self._candidates(LOCKS)
+                self._lock_components = await self._candidates(LOCKS)
             for each in self._lock_components:
                 if name.startswith(f"{each['mount']}/"):
                     return each["component"], name
         mounts = " or ".join(each["mount"] for each in self._lock_components)
         raise Error(f"the lock {name!r} must be a path below {mounts}", {"code": "bad_path"})
 
-    async def _candidates(self, default: Default,
-                          timeout: float | None = None) -> tuple[list[Json], bool]:
-        """Returns at least one component, and whether the list has those that are not running."""
-        listing = await self._get("/v1/recipes", timeout)
-        listed = listing.get("configured", listing["recipes"])
+    async def _candidates(self, default: Default, timeout: float | None = None) -> list[Json]:
+        """Returns at least one component, which need not be running."""
+        request = Request("GET", "/v1/recipes", is_write=False)
+        listed = (await self._transport.send(request, timeout=timeout)).json()["configured"]
         typed = [each for each in listed if each["type"] == default.recipe_type]
         named = [each for each in listed if each["component"] == default.name]
         if not (candidates := (typed or named) if default.prefers_type else (named or typed)):
             raise Error(f"the server has no component of the type {default.recipe_type}; add one "
                         "to its deployment file", {"code": "unknown_recipe"})
-        return sorted(candidates, key=operator.itemgetter("component")), "configured" in listing
-
-    async def _is_configured(self, name: str) -> bool:
-        return name in (await self._get("/health/ready"))["components"]
-
-    async def _get(self, target: str, timeout: float | None = None) -> Json:
-        request = Request("GET", target, is_write=False)
-        return (await self._transport.send(request, timeout=timeout)).json()
+        return sorted(candidates, key=operator.itemgetter("component"))
 
 
 @dataclasses.dataclass(frozen=True)

@@ -12,7 +12,7 @@ from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
 from .._task_errors import PermanentError, RetryLater
 from .._values import Json
-from .calls import POLL_S, UNSUPPORTED, Calls, milliseconds
+from .calls import POLL_S, Calls, milliseconds
 from .holdings import (MAX_STALL_S, Delivery, Extension, Holdings, Phase, Release, Request,
                        Settings, Take, Turn)
 from .idling import idling
@@ -213,13 +213,11 @@ class Consumer:
                                         Intent.FINISH):
                 log.warning("message %s is a dead letter in spite of RetryLater, because it has "
                             "reached the queue's max_deliveries", message.id)
-        elif not isinstance(error, PermanentError):
+        elif isinstance(error, PermanentError):
+            await self._runner.retry(lambda: message._nack(reason, permanent=True), Intent.FINISH)
+        else:
             await self._runner.retry(lambda: message.nack(delay=delay, reason=reason),
                                      Intent.FINISH)
-        elif not await self._runner.retry(lambda: message._fail_permanently(delay, reason),
-                                          Intent.FINISH):
-            log.warning("message %s is delivered again, because a permanent failure needs release "
-                        "0.8.0 on all members", message.id)
 
     async def _return_interrupted(self, message: Message) -> None:
         if not self._runner.is_inherited:
@@ -291,7 +289,7 @@ class Consumer:
         try:
             deliveries = await self._runner.retry(attempt)
         except Error as error:
-            # An older server still accepts the acks and the take apart.
+            # The cause, such as a full quota, may not concern the acks. The next take has none.
             were_acks_refused = bool(take.acks) and "status" in error.problem
             if not were_acks_refused:
                 self._fail(error)
@@ -320,8 +318,8 @@ class Consumer:
 
     def _deliveries(self, take: Take, results: Json, session: Session,
                     sent: float) -> list[Delivery]:
-        self._warn_of_stale(take.acks, results.get("stale", []))
-        return [Delivery(Message(self._call, fields), fields.get("alone", False), session, sent)
+        self._warn_of_stale(take.acks, results["stale"])
+        return [Delivery(Message(self._call, fields), fields["alone"], session, sent)
                 for fields in results["messages"]]
 
     def _end_take(self, deliveries: list[Delivery]) -> None:
@@ -343,8 +341,7 @@ class Consumer:
             log.warning("%s returns %d prefetched messages, because no handler has ended for %d s",
                         self._runner.subject, len(deliveries), MAX_STALL_S)
         try:
-            await release(self._call, [delivery.message for delivery in deliveries],
-                          "the consumer was stopped")
+            await release(self._call, [delivery.message for delivery in deliveries])
         except Error as error:
             log.warning("%s cannot return %d prefetched messages, so their deliveries count: %s",
                         self._runner.subject, len(deliveries), error)
@@ -393,7 +390,9 @@ class Consumer:
     async def _extend(self, session: Session, deliveries: list[Delivery]) -> None:
         for start in range(0, len(deliveries), MAX_BATCH):
             batch, sent = deliveries[start:start + MAX_BATCH], now()
-            stale = await self._extend_receipts(session, _receipts(batch))
+            stale = (await self._call.in_session(session, "extend_many", {
+                "receipts": _receipts(batch),
+                "visibility_ms": milliseconds(self._settings.visibility)}))["stale"]
             for delivery in batch:
                 if delivery.message.receipt in stale:
                     self._lose(delivery, "the queue has taken it back")
@@ -402,32 +401,9 @@ class Consumer:
                     delivery.session, delivery.confirmed_at = session, sent
                 self._notify()
 
-    async def _extend_receipts(self, session: Session, receipts: list[str]) -> list[str]:
-        """Returns the stale receipts."""
-        visibility = {"visibility_ms": milliseconds(self._settings.visibility)}
-        if len(receipts) > 1 and (results := await self._call_if_supported(
-                session, "extend_many", receipts=receipts, **visibility)) is not None:
-            return list(results["stale"])
-        stale = []
-        for receipt in receipts:
-            try:
-                await self._call.in_session(session, "extend", {"receipt": receipt, **visibility})
-            except Fenced:
-                stale.append(receipt)
-        return stale
-
     def _lose(self, delivery: Delivery, cause: object) -> None:
         if self._change(lambda: self._holdings.lose(delivery)):
             log.warning("%s skips the prefetched message %s: %s", self._runner.subject,
                         delivery.message.id, cause)
         else:
             log.info("cannot extend the visibility of message %s: %s", delivery.message.id, cause)
-
-    async def _call_if_supported(self, session: Session, method: str,
-                                 **parameters: object) -> Json | None:
-        try:
-            return await self._call.in_session(session, method, parameters)
-        except Error as error:
-            if error.code not in UNSUPPORTED:
-                raise
-            return None

@@ -2,11 +2,9 @@
 
 from collections.abc import Awaitable, Callable
 
-from .._errors import Error, NoNode
+from .._errors import NoNode
 from .._values import Json
-from .calls import UNSUPPORTED
 from .components import Component, name_of
-from .job_requests import LEVEL_7
 from .port import Result
 from .session import Sessions
 
@@ -42,11 +40,5 @@ class Definitions:
         return await start()
 
     async def _send(self, job: Json) -> None:
-        try:
-            await self._sessions.call_repeatable(await name_of(self._component), "define_job",
-                                                 {"job": job, "by_program": True})
-        except Error as error:
-            if error.code not in UNSUPPORTED:
-                raise
-            raise Error(f"job {job['name']} was not defined, because `define` {LEVEL_7}; upgrade "
-                        f"them, or use a job file ({error})", {"code": "unimplemented"}) from error
+        await self._sessions.call_repeatable(await name_of(self._component), "define_job",
+                                             {"job": job, "by_program": True})

@@ -18,16 +18,11 @@ MAX_ACTIVE = 3000  # The server's limit.
 MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
 DEFAULT_BACKLOG = 100_000
 DEFAULT_MAX_BACKOFF_MS = 60_000
-LEVEL_7 = "needs release 0.7.0 on all members and feature level 7"
 
 _FAILURE_TARGETS = ("receiver", "webhook", "queue", "topic", "job")
 _PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MILLISECOND = datetime.timedelta(milliseconds=1)
-# By field, what a start needs of the servers. The newest comes first.
-_NEEDS = {"tenant": f"a tenant {LEVEL_7}", "delay_ms": f"a delay {LEVEL_7}",
-          "start_at_ms": f"a start time {LEVEL_7}", "allow_empty": f"allow_empty {LEVEL_7}",
-          "priority": "a priority needs release 0.6.0 on all members"}
 
 
 def _invalid(text: str) -> Error:
@@ -78,7 +73,7 @@ def _time_ms(at: datetime.datetime) -> int:
 
 def start_fields(parameters: object, priority: int | None, allow_empty: bool, tenant: Key | None,
                  delay: Duration | None, at: datetime.datetime | None) -> Json:
-    """Omits every field that has its default, which an older server would refuse."""
+    """Omits every field that has its default."""
     fields: Json = {}
     if parameters is not None:
         fields["parameters"] = encode_value(parameters)
@@ -138,8 +133,3 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
     if on_failure is not None:
         job["on_failure"] = _failure_action(on_failure)
     return job
-
-
-def newest_need(fields: Json) -> str:
-    """Says what a request to start a run needs of the servers, or returns ""."""
-    return next((need for field, need in _NEEDS.items() if field in fields), "")

@@ -12,10 +12,8 @@ from .._hints import hinted
 from .._log import log
 from .._values import Json
 from .bulk_start import BulkStart, Item, KeyOf, TenantOf
-from .calls import UNSUPPORTED
 from .components import name_of
-from .job_requests import (DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key, definition,
-                           newest_need, start_fields)
+from .job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key, definition, start_fields
 from .runs import Run
 from .scheduler import Scheduler
 from .task_function import Around
@@ -169,7 +167,4 @@ class Job:
         except Error as error:
             if error.code == "quota_exceeded" and f'job "{self.name}" has ' in str(error):
                 raise JobFull(str(error), error.problem) from None
-            if error.code not in UNSUPPORTED or not (need := newest_need(fields)):
-                raise
-            raise Error(f"{run} was not started, because {need}; upgrade them, or omit it "
-                        f"({error})", {"code": "unimplemented"}) from error
+            raise

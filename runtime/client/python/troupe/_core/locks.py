@@ -255,11 +255,12 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
         request |= {"path": claim.path, "permits": claim.permits, "count": claim.count}
     # A wait with a timeout ends by itself, so it is part of no deadlock.
     holding = enclosing_znodes() if timeout is None else []
+    nested: Json = {"holding": holding} if holding else {}
     while True:
         wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_CLAIM_WAIT_MS))
         key, request["wait_ms"] = uuid.uuid4().hex, wait_ms
         try:
-            granted = await session._claim(claim.component, method, request, key, holding)
+            granted = await session._call(claim.component, method, request | nested, key)
             return dict(granted.json()["locks"][0])
         except BaseException as error:
             if isinstance(error, OutcomeUnknown) or not isinstance(error, Error):

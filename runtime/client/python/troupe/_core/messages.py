@@ -1,14 +1,12 @@
 """A message of a work queue."""
 
-import contextlib
 import json
 from typing import Any
 
-from .._errors import Error, Fenced
 from .._hints import hinted
 from .._values import Json, bytes_in
 from .arguments import check_visibility
-from .calls import UNSUPPORTED, Calls, milliseconds
+from .calls import Calls, milliseconds
 
 MAX_BATCH = 500  # The server's limit for the messages or receipts of one call.
 
@@ -44,15 +42,6 @@ class Message:
         """Returns the message to the queue. The result says whether it became a dead letter."""
         return await self._nack(reason, delay_ms=milliseconds(delay))
 
-    async def _fail_permanently(self, delay: float, reason: str) -> bool:
-        """Makes a dead letter. On a server before release 0.8.0, it is a `nack` with `delay`."""
-        try:
-            return await self._nack(reason, delay_ms=milliseconds(delay), permanent=True)
-        except Error as error:
-            if error.code not in UNSUPPORTED:
-                raise
-        return await self.nack(delay=delay, reason=reason)
-
     async def _nack(self, reason: str, **fields: object) -> bool:
         results = await self._call("nack", receipt=self.receipt,
                                    reason=reason.encode(errors="replace").decode(), **fields)
@@ -65,13 +54,6 @@ class Message:
         await self._call("extend", receipt=self.receipt, visibility_ms=milliseconds(visibility))
 
 
-async def release(call: Calls, messages: list[Message], reason: str) -> None:
-    """Returns unhandled messages. Only on a server of release 0.3.0 do their deliveries count."""
-    try:
-        await call("release", receipts=[message.receipt for message in messages])
-    except Error as error:
-        if error.code not in UNSUPPORTED:
-            raise
-        for message in messages:
-            with contextlib.suppress(Fenced):
-                await message.nack(reason=reason)
+async def release(call: Calls, messages: list[Message]) -> None:
+    """Returns unhandled messages, whose deliveries then do not count."""
+    await call("release", receipts=[message.receipt for message in messages])

@@ -172,7 +172,7 @@ class Mirror:
             return stage(self._znodes, self.path, await self._watch._next_transaction())
         except Error as error:
             if error.code != "overrun":
-                raise self._explained(error) from None
+                raise
             return None
 
     async def _read(self) -> Update:
@@ -181,10 +181,7 @@ class Mirror:
         self._watch = watch = Watch(self._transport, self._sessions, self.path, True, None,
                                     contents=True)
         self._check()
-        try:
-            await watch._start()
-        except Error as error:
-            raise self._explained(error) from None
+        await watch._start()
         update: Update = dict.fromkeys(self._znodes)
         for event in watch._take_events():
             if event.stat is not None:
@@ -192,12 +189,6 @@ class Mirror:
             elif event.path == self.path:
                 raise NoAuth(f"no_auth: the ACL of {self.path} does not let this client read it")
         return update
-
-    def _explained(self, error: Error) -> Error:
-        if error.code != "bad_request" or "'contents' is unknown" not in str(error):
-            return error
-        return Error(f"{self._runner.subject} needs a server newer than release 0.3.0; upgrade "
-                     "every member", error.problem)
 
     def _drop_watch(self) -> None:
         if self._watch is not None:

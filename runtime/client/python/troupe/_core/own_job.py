@@ -14,7 +14,6 @@ from .transport import Request
 _METHODS = re.compile(r"/v1/recipes/[^/]+/(start_runs?|rerun|control)")
 _REPAIRS = ("rerun", "skip_task", "mark_success")
 _FLAGS = ("from_task", "now")
-_FLAGS_BY_METHOD = {"start_run": _FLAGS, "start_runs": ("from_task",)}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -41,22 +40,17 @@ def current_task() -> CurrentTask | None:
     return _task.get()
 
 
-def own_job_variants(request: Request) -> list[Request]:
-    """Returns the requests to try first, if a task starts or repairs a run of its own job.
-
-    Servers before 0.8.0 refuse `from_task`. Those before 0.5.0 also refuse `now`, but no run waits
-    there.
-    """
+def with_own_job_flag(request: Request) -> Request:
+    """Adds a flag to the request if a task starts or repairs a run of its own job."""
     if not request.body or not _METHODS.fullmatch(request.target):
-        return []
+        return request
     job = task.job if (task := _task.get()) else os.environ.get("TROUPE_JOB")
     if not job:
-        return []
+        return request
     fields = json.loads(request.body)
     if (fields.get("job") != job or any(fields.get(flag) is not None for flag in _FLAGS)
             or fields.get("delay_ms") or fields.get("start_at_ms")  # These exclude `now`.
             or fields.get("action", "rerun") not in _REPAIRS):
-        return []
-    flags = _FLAGS_BY_METHOD.get(request.target.rpartition("/")[2], ("now",))
-    return [dataclasses.replace(request, body=json.dumps(fields | {flag: True}).encode())
-            for flag in flags]
+        return request
+    flag = "from_task" if request.target.endswith(("/start_run", "/start_runs")) else "now"
+    return dataclasses.replace(request, body=json.dumps(fields | {flag: True}).encode())

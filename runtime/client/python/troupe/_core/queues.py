@@ -142,7 +142,7 @@ class Queue:
             return
         self._unclaimed[:] = [entry for entry in self._unclaimed if entry not in left]
         with contextlib.suppress(Error):  # The visibility timeout returns the messages too.
-            await release(self._call, [entry.message for entry in left], "the take was cancelled")
+            await release(self._call, [entry.message for entry in left])
 
     async def consume(self, handler: Callable[[Message], object], *, visibility: float = 30,
                       retry_delay: float | None = None, stop: Event | None = None,

@@ -7,7 +7,7 @@ from .._errors import AuthFailed, Closed, Error, NoNode, SessionExpired, Stopped
 from .._fork import reset_in_children
 from .._log import log
 from .._values import Json
-from .calls import POLL_S, UNSUPPORTED, Calls
+from .calls import POLL_S, Calls
 from .runner import Runner
 from .session import Session, Sessions
 
@@ -41,7 +41,7 @@ class _Kept:
         except NoNode:
             await self.session._confirm()
             return False
-        if instance.get("token", "0") not in ("0", self.token):
+        if instance["token"] not in ("0", self.token):
             return False
         self.request["weight"] = instance["weight"]
         return True
@@ -49,7 +49,8 @@ class _Kept:
     async def resume(self, key: InstanceKey, session: Session) -> None:
         """Raises NoNode if the instance has been deregistered."""
         self.is_in_doubt = True
-        token = (await self._register_again(key, session))["token"]
+        request = self.request | {"resumes": self.token}
+        token = (await self.call.in_session(session, "register", request))["token"]
         was_replaced, self.is_replaced = self.is_replaced, token == self.token
         self.session, self.token, self.is_in_doubt, self.refusal = session, token, False, ""
         if not self.is_replaced:
@@ -57,18 +58,6 @@ class _Kept:
         elif not was_replaced:
             log.warning("another registration has replaced %s, which returns when that one ends",
                         key)
-
-    async def _register_again(self, key: InstanceKey, session: Session) -> Json:
-        try:
-            return await self.call.in_session(session, "register",
-                                              self.request | {"resumes": self.token})
-        except Error as error:
-            if error.code not in UNSUPPORTED:
-                raise
-        # Below feature level 6, only a lost session tells a vacancy from a deregistration.
-        if self.session is not None:
-            raise NoNode(f"{key} has been deregistered")
-        return await self.call.in_session(session, "register", self.request)
 
 
 class Registrations:

@@ -18,7 +18,7 @@ from .session import Sessions
 from .transport import CHECK_S, Transport
 
 WAIT_S = 5.0  # Without a session's keepalives, a silent member is noticed only after this wait.
-POLLING_S = 30.0  # After this time, the servers may have been upgraded.
+POLLING_S = 30.0  # After this time, the server may accept a wait again.
 LAST_CHECK_S = 1.0  # The check of a run after a timeout may take this long.
 
 

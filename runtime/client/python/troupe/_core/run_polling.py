@@ -1,4 +1,4 @@
-"""Checks awaited runs in rounds, where the servers have no `await_runs`."""
+"""Checks awaited runs in rounds, after the server has refused `await_runs`, as at a limit."""
 
 import collections
 import time

@@ -18,7 +18,7 @@ from .job_requests import Key, key_text, run_name
 from .own_job import current_task
 from .run_polling import describe_run
 from .scheduler import Scheduler
-from .task_results import CUT_ADVICE, checked_result, cut_reason, is_fanned_out
+from .task_results import CUT_ADVICE, checked_result, cut_reason
 from .transport import CHECK_S
 
 # Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's runs.
@@ -47,9 +47,7 @@ class RunStatus:
 
 
 def _status_of(described: Json) -> RunStatus:
-    """A server before 0.7.0 sends no progress, and only says why a run waits for its turn."""
-    summary = described["summary"]
-    return RunStatus(summary["state"], described.get("waiting") or summary.get("waiting", ""),
+    return RunStatus(described["summary"]["state"], described["waiting"],
                      bytes_in(described, "progress"))
 
 
@@ -119,7 +117,7 @@ class Run:
         """
         reader = _ResultReader(self, timeout)
         name, details = await reader.finished_task(task)
-        if not is_fanned_out(details):
+        if not details["fanned_out"]:
             return [checked_result(details, f"task {name} of {self}")]
         return [await reader.item_result(f"{name}~{index}") for index in range(details["items"])]
 
@@ -298,7 +296,7 @@ class _ResultReader:
 
     async def single_task(self, wanted: str | None) -> tuple[str, Json]:
         name, details = await self.finished_task(wanted)
-        if is_fanned_out(details):
+        if details["fanned_out"]:
             raise NoResult(f"task {name} of {self._run} is fanned out; call `results`, or name an "
                            f"item such as {name}~0")
         return name, details

@@ -26,20 +26,12 @@ def _instance_from(fields: Json) -> Instance:
 
 async def _list_in_pages(call: Calls, **parameters: object) -> Json:
     """Returns the results of `list`. Changes during later pages are newer than their version."""
-    try:
-        results = await call("list", max=PAGE_INSTANCES, **parameters)
-        page = results["instances"]
-        while results["complete"] and len(page) == PAGE_INSTANCES:
-            after = page[-1]["id"]
-            listed = await call("list", max=PAGE_INSTANCES, after=after)
-            page = [fields for fields in listed["instances"]
-                    if fields["id"] > after]  # A leader of release 0.2 ignores `after`.
-            results["instances"] += page
-        return results
-    except Error as error:
-        if error.code != "unknown_field":
-            raise
-        return await call("list", **parameters)  # A member of release 0.2 has no pages.
+    results = await call("list", max=PAGE_INSTANCES, **parameters)
+    page = results["instances"]
+    while results["complete"] and len(page) == PAGE_INSTANCES:
+        page = (await call("list", max=PAGE_INSTANCES, after=page[-1]["id"]))["instances"]
+        results["instances"] += page
+    return results
 
 
 def _strings(given: Collection[str]) -> list[str]:

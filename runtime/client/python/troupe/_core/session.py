@@ -10,7 +10,6 @@ import time
 import urllib.parse
 import uuid
 import weakref
-from collections.abc import Sequence
 
 from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired
 from .._fork import Origin, PerProcess
@@ -19,9 +18,8 @@ from .._log import log
 from .._values import Json, encode_json, wait_seconds
 from .grants import is_grant
 from .idling import prolonged
-from .own_job import own_job_variants
-from .transport import (FAILURES, JSON_CONTENT, MAX_BACKOFF_S, MAX_WAIT_MS, RETRY, Request,
-                        Response, Transport)
+from .own_job import with_own_job_flag
+from .transport import FAILURES, JSON_CONTENT, MAX_BACKOFF_S, RETRY, Request, Response, Transport
 
 CLOSE_TIMEOUT_S = 3.0
 SPARE_KEEPALIVES = 10  # At most so many start in the second half of a session's timeout.
@@ -137,24 +135,6 @@ class Session:
             request = prolonged(request, self._transport.disturbed_at)
         return await self._send(request, key or uuid.uuid4().hex)
 
-    async def _claim(self, component: str, method: str, parameters: Json, key: str,
-                     holding: Sequence[str] = ()) -> Response:
-        """Like `call`, but omits `holding` for a member before release 0.8.0, and shortens a wait
-        that a member of release 0.3.0 refuses."""
-        try:
-            if not holding:
-                return await self._call(component, method, parameters, key)
-            try:
-                return await self._call(component, method, parameters | {"holding": holding}, key)
-            except Error as error:
-                if error.code not in ("unknown_field", "unimplemented"):
-                    raise
-            return await self._repeat(component, method, parameters, key)
-        except Error as error:
-            if error.problem.get("field") != "wait_ms":
-                raise
-        return await self._repeat(component, method, parameters | {"wait_ms": MAX_WAIT_MS}, key)
-
     async def _repeat(self, component: str, method: str, parameters: Json, key: str) -> Response:
         """Sends a call whose earlier attempts may still arrive."""
         request = _call_request(component, method, parameters)
@@ -173,12 +153,7 @@ class Session:
 
     async def _send(self, request: Request, key: str | None,
                     timeout: float | None = None) -> Response:
-        for variant in own_job_variants(request):
-            try:
-                return await self._send(variant, key, timeout)
-            except Error as error:
-                if error.code not in ("unknown_field", "unimplemented"):
-                    raise
+        request = with_own_job_flag(request)
         headers = request.headers | self._header | ({"Idempotency-Key": key} if key else {})
         doubt = ""
         try:
@@ -333,13 +308,7 @@ class Sessions:
     async def _send_sessionless(self, request: Request, timeout: float | None) -> Json:
         request = dataclasses.replace(
             request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex})
-        for variant in own_job_variants(request):
-            try:
-                return (await self._transport.send(variant, timeout=timeout)).json()
-            except Error as error:
-                if error.code not in ("unknown_field", "unimplemented"):
-                    raise
-        return (await self._transport.send(request, timeout=timeout)).json()
+        return (await self._transport.send(with_own_job_flag(request), timeout=timeout)).json()
 
     def refuse_new(self) -> list[Session]:
         """Makes `open` raise Closed, and returns the sessions that may still be open."""

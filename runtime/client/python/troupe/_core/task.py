@@ -9,7 +9,7 @@ from .._task_errors import PermanentError
 from .._task_log import TaskLog
 from .._values import Json, bytes_in, encode_value
 from .port import Port
-from .task_results import checked_result, is_fanned_out
+from .task_results import checked_result
 
 
 class Caller(Protocol):
@@ -36,8 +36,7 @@ class Task:
     `worker_grace`.
 
     `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
-    the job's zone, and empty if the server is older than release 0.4.0. `key` and `tenant` are
-    those that the run was started with, or empty.
+    the job's zone. `key` and `tenant` are those that the run was started with, or empty.
     """
 
     def __init__(self, registration: Caller, assignment: Json) -> None:
@@ -91,7 +90,7 @@ class Task:
     async def result_of(self, task: str) -> bytes:
         """Reads the result of an upstream task. For a fanned-out task, call `results_of`."""
         details = await self._describe(task)
-        if is_fanned_out(details):
+        if details["fanned_out"]:
             log.warning("%s is fanned out, so its own result is empty; call `results_of`",
                         self._title(task))
         return self._result_in(details, task)
@@ -102,7 +101,7 @@ class Task:
         An item that has not succeeded has an empty result.
         """
         details = await self._describe(task)
-        if not is_fanned_out(details):
+        if not details["fanned_out"]:
             return [self._result_in(details, task)]
         return [await self.result_of(f"{task}~{index}") for index in range(details["items"])]
 
@@ -116,8 +115,8 @@ class Task:
 
     def _set_details(self, details: Json) -> None:
         self._details = details
-        self.key = details.get("key") or self.key
-        self.tenant = details.get("tenant", "")
+        self.key = details["key"]
+        self.tenant = details["tenant"]
 
     def _title(self, task: str) -> str:
         return f"task {task} of run {self.run} of job {self.job}"

@@ -13,11 +13,10 @@ from .._log import log
 from .._secrets import Mask, MissingSecret, read_secret
 from .._task_log import LogSender, TaskLog
 from .._values import Json
-from .calls import UNSUPPORTED
 from .port import Event
 from .session import Session
 from .task import Task
-from .task_command import RETURNED_NOTE, definition_of
+from .task_command import definition_of
 from .task_outcome import MAX_RESULT_BYTES, Outcomes
 from .task_turns import TaskTurns
 from .worker_registration import SESSION_CHECK_S, Registration
@@ -29,8 +28,6 @@ PROGRESS_INTERVAL_S = 1.0
 MAX_PROGRESS_BYTES = 1000
 STOP_AFTER_TIMEOUT_S = 1.0
 MIN_CANCEL_GRACE_S = 2.0  # A deletion has no grace. A process is killed before it counts as hung.
-NO_RETRY_LATER = ("RetryLater counts as a failure, because it needs release 0.7.0 on all members "
-                  "and feature level 7")
 
 #: Calls the function. Returns the final report, or None if `Attempt.note_return` was false.
 Execute = Callable[["Attempt"], Awaitable[Json | None]]
@@ -147,8 +144,6 @@ class Attempt:
             if self._cancelled.is_set():
                 return None
             grace_s = await self._read_details()
-            if self._command_note == RETURNED_NOTE:
-                return None
             await self._services.turns.acquire(self._identity["name"], self._cancelled)
             is_reported = self._reported_in is not None and not self._reported_in.lost
             if not is_reported:
@@ -171,8 +166,6 @@ class Attempt:
             elif self._is_grace_over:
                 await self._report_restart()
             elif not self.ended.is_set():
-                if self._lacks_slot:
-                    await self._read_details()  # They tell whether the server takes a note.
                 await self._report(NO_SLOT_NOTE if self._lacks_slot else "", state="cancelled")
         except Error as error:
             log.warning("cannot report task %s: %s", self._identity["name"], error)
@@ -191,9 +184,9 @@ class Attempt:
                         "worker_grace cannot be read: %s", self._identity["name"], error)
             return 0
         self.task._set_details(details)
-        self._command_note = await self._registration.commands.note_for(
+        self._command_note = self._registration.commands.note_for(
             self.task.job, self.task.run, self.task.name, details)
-        return float(details.get("worker_grace_ms", 0)) / 1000  # Release 0.2.0 has no such field.
+        return float(details["worker_grace_ms"]) / 1000
 
     async def _execute(self, grace_s: float) -> Json | None:
         """Returns None if the function was cancelled, because it may then have returned early."""
@@ -295,8 +288,7 @@ class Attempt:
             self.abort(is_revoked=reply == "cancel")
 
     async def _report(self, note: str = "", **report: object) -> str:
-        note = "; ".join(filter(None, (note, self._command_note)))
-        if note and self.task._details.get("masking"):  # A server without it refuses a note.
+        if note := "; ".join(filter(None, (note, self._command_note))):
             report["note"] = note
         return await self._services.reports.send({**self._identity, **report})
 
@@ -304,15 +296,10 @@ class Attempt:
         try:
             await self._report(**outcome)
         except Error as error:
-            if error.code == "limit_exceeded":
-                await self._report(state="failed", retry=False, error_class="result-too-large",
-                                   output=str(error))
-            elif error.code in UNSUPPORTED and outcome.pop("retry_after_ms", None) is not None:
-                log.warning("task %s: %s", self._identity["name"], NO_RETRY_LATER)
-                await self._report(**outcome | {
-                    "output": f"{NO_RETRY_LATER}; ".encode() + outcome["output"]})
-            else:
+            if error.code != "limit_exceeded":
                 raise
+            await self._report(state="failed", retry=False, error_class="result-too-large",
+                               output=str(error))
 
     async def _report_restart(self) -> None:
         """A lost task needs no report: the scheduler retries it, and counts no failure."""

@@ -9,9 +9,6 @@ from .._log import log
 from .._values import Json
 
 UNUSED_NOTE = "the task's command is not run, because its labels have sent it to a handler"
-RETURNED_NOTE = "a handler has returned the task, because its command needs `troupe worker --shell`"
-_ADVICE = {UNUSED_NOTE: "remove the command, or change the labels",
-           RETURNED_NOTE: "set the worker's `jobs`, or upgrade the servers"}
 
 
 async def definition_of(call: Callable[..., Awaitable[Json]], job: str, run: str,
@@ -46,24 +43,17 @@ class JobCheck:
 
 
 class CommandCheck:
-    """A leader before 0.6.0 assigns any task to the worker, so the worker checks each one."""
+    """Warns of the tasks whose command the worker's function does not run."""
 
-    def __init__(self, call: Callable[..., Awaitable[Json]], has_labels: bool) -> None:
-        self._call = call
-        self._has_labels = has_labels
-        self._last_warning = ("", "")  # The job and the note.
+    def __init__(self) -> None:
+        self._warned_job = ""  # That of the last warning.
 
-    async def note_for(self, job: str, run: str, task: str, details: Json) -> str:
-        """Returns RETURNED_NOTE if the function must not get the task, or "" without a command."""
-        if not details.get("command"):
+    def note_for(self, job: str, run: str, task: str, details: Json) -> str:
+        """Returns the note for the task's reports, or "" if the task has no command."""
+        if not details["command"]:
             return ""
-        if kind := details.get("worker_kind"):
-            is_sent_here = kind == "any"
-        else:
-            is_sent_here = self._has_labels and bool(
-                (await definition_of(self._call, job, run, task)).get("labels"))
-        note = UNUSED_NOTE if is_sent_here else RETURNED_NOTE
-        if self._last_warning != (job, note):
-            self._last_warning = (job, note)
-            log.warning("task %s.%s.%s: %s; %s", job, run, task, note, _ADVICE[note])
-        return note
+        if self._warned_job != job:
+            self._warned_job = job
+            log.warning("task %s.%s.%s: %s; remove the command, or change the labels", job, run,
+                        task, UNUSED_NOTE)
+        return UNUSED_NOTE

@@ -9,12 +9,6 @@ CUT_ADVICE = "store large output elsewhere, and return its location"
 _CUT_LINE = re.compile(rb"\n\[troupe: this result is cut: ([^\n]+)\]\n\Z")
 
 
-def is_fanned_out(details: Json) -> bool:
-    """A server before 0.7.0 does not send `fanned_out`."""
-    return bool(details.get("fanned_out") or details["items"]
-                or (details["state"], details["reason"]) == ("succeeded", "upstream_done"))
-
-
 def cut_reason(result: bytes) -> str:
     """Returns why `troupe worker` has cut the result, or "" if it is whole."""
     line = _CUT_LINE.search(result)

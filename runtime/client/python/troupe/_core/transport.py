@@ -161,10 +161,7 @@ class Attempts:
                          {"in_doubt": self._in_doubt or exchange.was_sent}) from None
         self._end_idle_wait()
         if isinstance(error, AuthFailed) and self._transport.login.renew(exchange.authorization):
-            # Release 0.3.0 also ends a running recipe call like this, but no other write.
-            may_have_run = self._request.target.startswith("/v1/recipes/")
-            error = Error("the token file has a new token",
-                          {"status": 504 if may_have_run else 503})
+            error = Error("the token file has a new token", {"status": 503})
         member, was_sent = exchange.member, exchange.was_sent and not rejection(error)
         status = error.problem.get("status") if isinstance(error, Error) else None
         what = f"{self._request.method} {self._request.target}"
@@ -232,7 +229,6 @@ class Transport:
                     exchange = Exchange(self, attempts.request(), event)
                     try:
                         if response := await overlap.attempt(exchange, attempts.timeout()):
-                            await overlap.settle()
                             return attempts.succeeded(response)
                         attempts.renew()
                     except FAILURES as error:
@@ -320,15 +316,6 @@ class Overlap:
             self._drop([exchange])
             raise
         raise TimeoutError("timed out")
-
-    async def settle(self) -> None:
-        """Lets the other attempts of a successful wait end by themselves, for a moment.
-
-        Release 0.3.0 takes a lock back if an attempt is cancelled while the lock is being granted.
-        """
-        for exchange in self._open if self._request.wait else ():
-            with contextlib.suppress(*FAILURES):
-                await exchange.responds_within(CHECK_S)
 
     def close(self) -> None:
         self._drop(self._open.copy())

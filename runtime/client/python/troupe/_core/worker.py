@@ -33,7 +33,7 @@ from .worker_reports import Receiver, Reports
 from .worker_slots import Offer, Slots, Stage
 from .worker_timer import SharedTimer
 
-POLL_MS = 1000  # A leader before 0.6.0 reports a cancellation only after this wait.
+POLL_MS = 1000
 # While all slots are taken, a poll can only bring a cancellation, so a short task needs no poll.
 FULL_PAUSE_S = 0.05
 STOP_WAIT_S = 5
@@ -242,7 +242,7 @@ class Worker:
             "slots": slots, "labels": [labels] if isinstance(labels, str) else list(labels),
             "resources": [{"name": name, "amount": amount}
                           for name, amount in (resources or {}).items()]}
-        if jobs:  # A server of release 0.2.0 does not know the field.
+        if jobs:
             self._settings["jobs"] = [jobs] if isinstance(jobs, str) else list(jobs)
         self._slots = Slots(sessions.port, slots)
         self._uses_processes = processes

@@ -7,7 +7,7 @@ import uuid
 from collections.abc import Callable
 from pathlib import Path
 
-from .._errors import Closed, Error, NoAuth
+from .._errors import Closed, Error, NoAuth, OlderServer
 from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS
 from .._log import log
@@ -37,7 +37,7 @@ class Registration:
         self.port = sessions.port
         self.origin = Origin()
         self.secrets_dir = secrets_dir
-        self.commands = CommandCheck(self.call, bool(settings["labels"]))
+        self.commands = CommandCheck()
         self.jobs = JobCheck(names_jobs="jobs" in settings)
         self._sessions = sessions
         self._is_draining = False  # As the scheduler knows it.
@@ -122,10 +122,6 @@ class Registration:
         self._sent_load = load
 
     def _record(self, is_draining: bool, load: int) -> str:
-        """Servers before 0.4.0 refuse or drop the setting `features`, but store a record as it is.
-
-        The features therefore take effect as soon as the servers are upgraded.
-        """
         secrets = "" if self.secrets_dir is None else ",secrets,masking"
         fields: Json = {**self._settings, **self.offer.fields(), "load": load,
                         "draining": "yes" if is_draining else "no",
@@ -146,6 +142,7 @@ class Registration:
 
     async def call(self, method: str, /, **parameters: object) -> Json:
         """Repeats the call until it is answered, also in the sessions of later registrations."""
+        has_warned = False
         while True:
             if self.origin.is_inherited:
                 if method != "describe_task":
@@ -154,6 +151,11 @@ class Registration:
             if (session := self.session) is not None and not session.lost:
                 try:
                     return await self.call_in(session, method, **parameters)
+                except OlderServer as error:
+                    if not has_warned:
+                        log.warning("the worker waits until the server accepts its call of %s: %s",
+                                    method, error)
+                    has_warned = True
                 except INTERRUPTIONS as error:  # The worker's loop reports the outage.
                     log.info("the worker repeats its call of %s: %s", method, error)
             if await self.port.wait(self._closed, SESSION_CHECK_S):

@@ -9,9 +9,7 @@ from .._errors import Error
 from .._fork import PerProcess
 from .._log import log
 from .._values import Json
-from .calls import UNSUPPORTED
 from .port import Event
-from .session import Session
 from .worker_registration import Registration
 
 MAX_SHARED_REPORTS = 32
@@ -42,7 +40,6 @@ class Reports:
     def __init__(self, registration: Registration, receiver: Callable[[], Receiver]) -> None:
         self._registration = registration
         self._receiver = receiver
-        self._refused_in: Session | None = None  # A member before 0.7.0 has refused `start_next`.
         self._mutex = PerProcess(threading.Lock)  # For the next two members.
         self._is_calling = False
         self._queue: list[_Pending] = []
@@ -98,21 +95,11 @@ class Reports:
     async def _call(self, batch: list[_Pending]) -> None:
         receiver, reports = self._receiver(), [each.report for each in batch]
         outcomes = sum(report["state"] in ("succeeded", "failed") for report in reports)
-        result = await self._report(reports, outcomes if receiver.starts_at_once else 0)
+        result = await self._registration.call(
+            "report", reports=reports, start_next=outcomes if receiver.starts_at_once else 0)
         for pending, reply in zip(batch, result["replies"], strict=True):
             pending.reply = reply
         ended = [each.report for each in batch
                  if each.reply == "accepted" and each.report["state"] != "running"]
-        if ended or result.get("next"):
-            receiver.on_reply(ended, result.get("next") or [])
-
-    async def _report(self, reports: list[Json], start_next: int) -> Json:
-        if start_next and (session := self._registration.session) is not self._refused_in:
-            try:
-                return await self._registration.call("report", reports=reports,
-                                                     start_next=start_next)
-            except Error as error:
-                if error.code not in UNSUPPORTED:
-                    raise
-                self._refused_in = session
-        return await self._registration.call("report", reports=reports)
+        if ended or result["next"]:
+            receiver.on_reply(ended, result["next"])

@@ -47,7 +47,7 @@ final class Attempt implements Runnable {
   private final Signal logSent = new Signal();
   private final Signal ended = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
-  private String masking = ""; // Likewise. It stays empty below feature level 5.
+  private String masking = ""; // Likewise.
   private String commandNote = ""; // Likewise.
   /** Null until the handler ends, and after a cancellation that may have cut it short. */
   private volatile Tasks.Report outcome;
@@ -137,8 +137,7 @@ final class Attempt implements Runnable {
       if (outcome != null) {
         reportOutcome();
       } else if (lacksSlot) {
-        readDetails(); // They tell whether the server takes a note.
-        send(withNote(report(ReportState.CANCELLED), Slots.NO_SLOT_NOTE));
+        send(report(ReportState.CANCELLED).note(Slots.NO_SLOT_NOTE));
       } else if (!isGraceOver) {
         send(report(ReportState.CANCELLED));
       } else if (task.describe(assignment.task()).state().matches("running|cancelling")) {
@@ -160,7 +159,6 @@ final class Attempt implements Runnable {
     advance(Stage.STARTING);
     try {
       Duration grace = readDetails();
-      if (commandNote.equals(CommandCheck.RETURNED_NOTE)) return false;
       awaitTurn();
       reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
@@ -217,7 +215,7 @@ final class Attempt implements Runnable {
           given != null ? TaskResults.asDescribed(given) : task.describe(assignment.task());
       task.details = details;
       masking = details.masking();
-      commandNote = worker.commands.noteFor(assignment, details.command(), details.workerKind());
+      commandNote = worker.commands.noteFor(assignment, details.command());
       return Duration.ofMillis(details.workerGraceMs());
     } catch (TroupeException error) {
       Transport.LOG.log(WARNING, "task " + assignment.name() + " will be cancelled if the session "
@@ -273,7 +271,7 @@ final class Attempt implements Runnable {
       if (Arrays.equals(report.output(), result)) return withinLimits(report);
       logRemark(MASKED_NOTE);
       return withinLimits(
-          withNote(report, MASKED_NOTE + (commandNote.isEmpty() ? "" : "; " + commandNote)));
+          report.note(MASKED_NOTE + (commandNote.isEmpty() ? "" : "; " + commandNote)));
     } catch (OutOfMemoryError error) {
       return permanentFailure("result-too-large", "the worker lacks the memory to encode a result "
           + "of " + result.length + " bytes and its items");
@@ -303,11 +301,6 @@ final class Attempt implements Runnable {
     Transport.LOG.log(WARNING, "task " + logName() + " failed: " + message);
     logRemark(message);
     return failure(errorClass, message).retry(false);
-  }
-
-  /** A server below feature level 5 would refuse the field. */
-  private Tasks.Report withNote(Tasks.Report report, String note) {
-    return masking.isEmpty() || note.isEmpty() ? report : report.note(note);
   }
 
   private void logRemark(String remark) {
@@ -345,7 +338,7 @@ final class Attempt implements Runnable {
         isLast = returned.await(LOG_INTERVAL);
         try {
           sendChunk(log.take(isLast));
-        } catch (TroupeException error) { // A server of release 0.2.0 refuses all output.
+        } catch (TroupeException error) {
           Transport.LOG.log(hasWarned ? DEBUG : WARNING,
               "output of task " + assignment.name() + " is not stored: " + error.getMessage());
           hasWarned = true;
@@ -403,13 +396,8 @@ final class Attempt implements Runnable {
     try {
       send(outcome);
     } catch (TroupeException error) {
-      if (error.code().equals("limit_exceeded")) {
-        send(failure("result-too-large", error.getMessage()).retry(false));
-      } else if (outcome.retryAfterMs() != null && Receipts.UNSUPPORTED.contains(error.code())) {
-        send(HandlerErrors.asOrdinaryFailure(outcome, report(ReportState.FAILED)));
-      } else {
-        throw error;
-      }
+      if (!error.code().equals("limit_exceeded")) throw error;
+      send(failure("result-too-large", error.getMessage()).retry(false));
     }
   }
 
@@ -428,8 +416,8 @@ final class Attempt implements Runnable {
   }
 
   private Tasks.Report report(ReportState state) {
-    return withNote(new Tasks.Report().name(assignment.name()).attempt(assignment.attempt())
-        .fence(assignment.fence()).state(state), commandNote);
+    return new Tasks.Report().name(assignment.name()).attempt(assignment.attempt())
+        .fence(assignment.fence()).state(state).note(commandNote);
   }
 
   private Tasks.Report failure(String errorClass, String message) {

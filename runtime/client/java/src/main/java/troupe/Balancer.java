@@ -176,14 +176,8 @@ public final class Balancer implements AutoCloseable {
 
   private void update(Caller caller, long waitMs) {
     var services = new Services(caller, component);
-    Services.ListResult list;
-    try {
-      list = withLaterPages(services,
-          services.list(request().version(version).waitMs(waitMs).max(PAGE_INSTANCES)));
-    } catch (TroupeException error) { // A member of release 0.2 has no pages.
-      if (!error.code().equals("unknown_field")) throw error;
-      list = services.list(request().version(version).waitMs(waitMs));
-    }
+    var list = withLaterPages(services,
+        services.list(request().version(version).waitMs(waitMs).max(PAGE_INSTANCES)));
     picker.apply(list);
     version = list.version();
   }
@@ -194,9 +188,7 @@ public final class Balancer implements AutoCloseable {
     for (var page = first.instances(); first.complete() && page.size() == PAGE_INSTANCES; ) {
       String after = page.get(page.size() - 1).id();
       page = services.list(request().after(after).max(PAGE_INSTANCES)).instances();
-      // A leader of release 0.2 ignores `after`, and repeats the whole list.
       all.addAll(page);
-      if (page.stream().anyMatch(instance -> instance.id().equals(after))) break;
     }
     return new Services.ListResult(first.complete(), all, "", first.removed(), first.version());
   }

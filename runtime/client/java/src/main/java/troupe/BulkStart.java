@@ -29,7 +29,7 @@ final class BulkStart {
   private int firstEmpty = -1;
   private int started;
   private int doubtEnd;
-  private int callRuns = MAX_CALL_RUNS; // The size of the next call. Zero with an older server.
+  private int callRuns = MAX_CALL_RUNS; // The size of the next call.
 
   private record Entry(RunInput input, RunHandle run, Tasks.RunInputs request, int maxBytes) {}
 
@@ -113,7 +113,7 @@ final class BulkStart {
       if (error.isResultGone()) return true; // The keys make another call safe.
       if (error.status() == 0 || error.isOutage()) throw error;
       // A gateway or a proxy may accept only smaller bodies.
-      callRuns = Receipts.UNSUPPORTED.contains(error.code()) ? 0 : (requests.size() + 1) / 2;
+      callRuns = (requests.size() + 1) / 2;
       return false;
     }
     callBytes.arrived(size, size, sentAt.elapsed());

@@ -6,40 +6,26 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import troupe.api.Tasks;
 
-/**
- * Decides what a worker does with a task that has a command, which its handler does not run. A
- * leader before 0.6.0 assigns any task to the worker, so the worker checks each one.
- */
+/** Warns of the tasks whose command the worker's handler does not run. */
 final class CommandCheck {
-  static final String RETURNED_NOTE =
-      "a handler has returned the task, because its command needs `troupe worker --shell`";
   private static final String UNUSED_NOTE =
       "the task's command is not run, because its labels have sent it to a handler";
 
   private final Worker worker;
-  private final AtomicReference<String> lastWarning = new AtomicReference<>(); // Job and note.
+  private final AtomicReference<String> warnedJob = new AtomicReference<>(); // The last one.
 
   CommandCheck(Worker worker) {
     this.worker = worker;
   }
 
-  /** Returns RETURNED_NOTE if the handler must not get the task, or "" without a command. */
-  String noteFor(Tasks.Assignment task, String command, String workerKind) {
+  /** Returns the note for the task's reports, or "" if the task has no command. */
+  String noteFor(Tasks.Assignment task, String command) {
     if (command.isEmpty()) return "";
-    boolean isSentHere = workerKind.isEmpty()
-        ? !worker.labels.isEmpty() && requiresLabels(task) : workerKind.equals("any");
-    String note = isSentHere ? UNUSED_NOTE : RETURNED_NOTE;
-    String warning = task.job() + note;
-    if (!warning.equals(lastWarning.getAndSet(warning))) {
-      Transport.LOG.log(WARNING, "task " + task.name() + ": " + note + (isSentHere
-          ? "; remove the command, or change the labels"
-          : "; set the worker's jobs, or upgrade the servers"));
+    if (!task.job().equals(warnedJob.getAndSet(task.job()))) {
+      Transport.LOG.log(WARNING, "task " + task.name() + ": " + UNUSED_NOTE
+          + "; remove the command, or change the labels");
     }
-    return note;
-  }
-
-  private boolean requiresLabels(Tasks.Assignment task) {
-    return definitionOf(task).map(Tasks.Task::labels).filter(all -> !all.isEmpty()).isPresent();
+    return UNUSED_NOTE;
   }
 
   /** Returns the task's entry in the run's revision of the job, if that can be read. */

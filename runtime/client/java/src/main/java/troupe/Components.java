@@ -2,7 +2,6 @@ package troupe;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.util.Comparator;
@@ -37,12 +36,7 @@ final class Components {
 
   private record Listed(String component, String type, String mount) {}
 
-  private record Listing(List<Listed> recipes, List<Listed> configured) {
-    /** A server of release 0.3.0 lists only the running recipes. */
-    boolean isComplete() {
-      return configured != null && !configured.isEmpty();
-    }
-  }
+  private record Listing(List<Listed> configured) {}
 
   Components(Transport transport) {
     this.transport = transport;
@@ -72,7 +66,7 @@ final class Components {
       return new LockPlace(found.component(), found.mount() + "/" + name);
     }
     return knownLock(name).or(() -> { // A reload of the server may have added the mount.
-      lockComponents = candidates(get("/v1/recipes", Listing.class), LOCKS);
+      lockComponents = candidates(LOCKS);
       return knownLock(name);
     }).orElseThrow(() -> new TroupeException("bad_path", "the lock '" + name + "' must be a path "
         + "below a mount of recipe.lock: " + lockComponents.stream().map(Listed::mount).toList()));
@@ -105,8 +99,7 @@ final class Components {
   }
 
   private Listed search(Default wanted, String option, String code) {
-    Listing listing = get("/v1/recipes", Listing.class);
-    List<Listed> candidates = candidates(listing, wanted);
+    List<Listed> candidates = candidates(wanted);
     Listed found = candidates.stream().filter(listed -> listed.component().equals(wanted.name()))
         .findFirst().orElse(null);
     if (found == null && candidates.size() > 1) {
@@ -115,18 +108,13 @@ final class Components {
           + option + ": " + candidates.stream().map(each -> each.component() + " at "
               + each.mount()).collect(Collectors.joining(", ")));
     }
-    if (found == null && !listing.isComplete()
-        && get("/health/ready", JsonNode.class).path("components").has(wanted.name())) {
-      throw new TroupeException("unknown_recipe",
-          "the component " + wanted.name() + " is not running; run `troupe doctor`");
-    }
     chosen.putIfAbsent(wanted, found != null ? found : candidates.get(0));
     return chosen.get(wanted);
   }
 
-  /** Returns at least one component. */
-  private static List<Listed> candidates(Listing listing, Default wanted) {
-    List<Listed> all = listing.isComplete() ? listing.configured() : listing.recipes();
+  /** Returns at least one component, which need not be running. */
+  private List<Listed> candidates(Default wanted) {
+    var all = Codec.decode(transport.get("/v1/recipes").body(), Listing.class).configured();
     List<Listed> typed = all.stream().filter(listed -> listed.type().equals(wanted.recipeType()))
         .sorted(Comparator.comparing(Listed::component)).toList();
     List<Listed> named =
@@ -135,9 +123,5 @@ final class Components {
     if (!typed.isEmpty()) return typed;
     throw new TroupeException("unknown_recipe", "the server runs no " + wanted.recipeType()
         + "; add one to its deployment file, as in configs/single.yaml");
-  }
-
-  private <T> T get(String target, Class<T> type) {
-    return Codec.decode(transport.get(target).body(), type);
   }
 }

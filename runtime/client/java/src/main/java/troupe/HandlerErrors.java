@@ -34,13 +34,6 @@ final class HandlerErrors {
         .findFirst().orElse(type.getSimpleName());
   }
 
-  /** Returns the report of a RetryLater for a server before release 0.7.0. */
-  static Tasks.Report asOrdinaryFailure(Tasks.Report later, Tasks.Report report) {
-    return report.errorClass(later.errorClass()).output(("this attempt counts as failed, because "
-        + "RetryLater" + JobHandle.NEEDS_LEVEL_7 + ": " + new String(later.output(), UTF_8))
-        .getBytes(UTF_8));
-  }
-
   /** Returns the exception itself, or its nearest cause, if it has this type. */
   static <T> Optional<T> find(Throwable error, Class<T> type) {
     return Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(MAX_CAUSES)

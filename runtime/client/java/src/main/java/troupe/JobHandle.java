@@ -13,7 +13,6 @@ import troupe.api.Tasks;
 
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
 public final class JobHandle {
-  static final String NEEDS_LEVEL_7 = " needs release 0.7.0 on all members and feature level 7";
   static final String TWO_START_TIMES =
       "a run has a delay or a start time; call only one of `delay` and `at`";
 
@@ -55,25 +54,25 @@ public final class JobHandle {
       return this;
     }
 
-    /** Keeps the job's parameters from replacing empty ones. It needs feature level 7. */
+    /** Keeps the job's parameters from replacing empty ones. */
     public StartOptions allowEmpty(boolean value) {
       allowEmpty = value;
       return this;
     }
 
-    /** In the job's backlog, the tenants take turns. It needs feature level 7. */
+    /** In the job's backlog, the tenants take turns. */
     public StartOptions tenant(String value) {
       tenant = Objects.requireNonNull(value);
       return this;
     }
 
-    /** The run starts no earlier than after this time. It needs feature level 7. */
+    /** The run starts no earlier than after this time. */
     public StartOptions delay(Duration value) {
       delayMs = value.isNegative() ? 0 : Deadline.millisUp(value); // That time has passed.
       return this;
     }
 
-    /** The run starts no earlier than at this time. It needs feature level 7. */
+    /** The run starts no earlier than at this time. */
     public StartOptions at(Instant value) {
       at = value;
       return this;
@@ -115,31 +114,13 @@ public final class JobHandle {
       return inputs;
     }
 
-    /** Fills a request, and returns its highest demand on the servers, or null. */
-    private String applyTo(Tasks.StartRunParams request, boolean isEmpty) {
+    private void applyTo(Tasks.StartRunParams request, boolean isEmpty) {
       if (hasTwoStartTimes()) throw badRequest(TWO_START_TIMES);
-      String need = null;
-      if (priority != null) {
-        request.priority(priority);
-        need = "a priority needs release 0.6.0 on all members";
-      }
-      if (allowEmpty && isEmpty) {
-        request.allowEmpty(true);
-        need = "allowEmpty" + NEEDS_LEVEL_7;
-      }
-      if (!tenant.isEmpty()) {
-        request.tenant(tenant);
-        need = "a tenant" + NEEDS_LEVEL_7;
-      }
-      if (delayMs != 0) {
-        request.delayMs(delayMs);
-        need = "a delay" + NEEDS_LEVEL_7;
-      }
-      if (startAtMs() != 0) {
-        request.startAtMs(startAtMs());
-        need = "a start time" + NEEDS_LEVEL_7;
-      }
-      return need;
+      if (priority != null) request.priority(priority);
+      if (allowEmpty && isEmpty) request.allowEmpty(true);
+      if (!tenant.isEmpty()) request.tenant(tenant);
+      if (delayMs != 0) request.delayMs(delayMs);
+      if (startAtMs() != 0) request.startAtMs(startAtMs());
     }
   }
 
@@ -161,19 +142,11 @@ public final class JobHandle {
 
   /**
    * Creates or updates the job, with the one task {@code main}, and returns this handle. It is safe
-   * to repeat, and needs feature level 7. Throws BadVersion if a file or an operator has defined
-   * the job differently.
+   * to repeat. Throws BadVersion if a file or an operator has defined the job differently.
    */
   public JobHandle define(JobOptions options) {
-    try {
-      tasks.defineJob(new Tasks.DefineJobParams().job(options.toJob(id.name())).byProgram(true));
-      return this;
-    } catch (TroupeException error) {
-      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
-      throw new TroupeException("unimplemented", "job " + id.name() + " was not defined, because "
-          + "`define`" + NEEDS_LEVEL_7 + "; upgrade them, or use `troupe tasks define` ("
-          + error.getMessage() + ")");
-    }
+    tasks.defineJob(new Tasks.DefineJobParams().job(options.toJob(id.name())).byProgram(true));
+    return this;
   }
 
   /** Returns a worker for the tasks of this job only, which starts with {@link Worker#run}. */
@@ -209,20 +182,20 @@ public final class JobHandle {
   public RunHandle start(byte[] parameters, StartOptions options) {
     RunHandle run = run(options.keyOrRandom());
     var request = new Tasks.StartRunParams().job(id.name()).key(run.key()).parameters(parameters);
-    String need = options.applyTo(request, parameters != null && parameters.length == 0);
+    options.applyTo(request, parameters != null && parameters.length == 0);
     Tasks.StartRunResult reply;
     try {
       reply = sessionless().startRun(request);
     } catch (TroupeException error) {
-      if (!error.isResultGone()) throw explained(error, run, need);
-      reply = new Tasks.StartRunResult(run.name(), false); // The run has started.
+      if (!error.isResultGone()) throw explained(error, run);
+      reply = new Tasks.StartRunResult(false, run.name(), false, false, ""); // It has started.
     }
     run.isNew = reply.started() || options.key == null;
     if (reply.usedDefault() && parameters != null) {
       Transport.LOG.log(WARNING, "the parameters are empty, so " + run + " has the job's default "
           + "parameters; set allowEmpty for an empty value, or omit them for the default");
     }
-    if (!run.isNew && (reply.waiting() == null || reply.waiting().isEmpty())) run.warnIfCancelled();
+    if (!run.isNew && reply.waiting().isEmpty()) run.warnIfCancelled();
     return run;
   }
 
@@ -240,7 +213,7 @@ public final class JobHandle {
     return new Tasks(monitor.transport::invoke, id.component());
   }
 
-  private static TroupeException explained(TroupeException error, RunHandle run, String need) {
+  private static TroupeException explained(TroupeException error, RunHandle run) {
     String cause = " (" + error.getMessage() + ")";
     if (error instanceof TroupeException.OutcomeUnknown) {
       return TroupeException.of(Map.of("code", "outcome_unknown", "key", run.key(), "detail",
@@ -255,9 +228,7 @@ public final class JobHandle {
         && error.getMessage().contains("job \"" + run.job.id.name() + "\" has ")) {
       return new TroupeException.JobFull(error);
     }
-    if (need == null || !Receipts.UNSUPPORTED.contains(error.code())) return error;
-    return new TroupeException("unimplemented",
-        run + " was not started, because " + need + "; upgrade them, or omit it" + cause);
+    return error;
   }
 
   /** Returns the handle of the run that was started with this key. It sends no request. */

@@ -120,7 +120,7 @@ public final class Mirror implements AutoCloseable {
     try {
       return contents.stage(watch.nextTransaction());
     } catch (TroupeException error) {
-      if (!error.code().equals("overrun")) throw explained(error);
+      if (!error.code().equals("overrun")) throw error;
       return null;
     }
   }
@@ -129,11 +129,7 @@ public final class Mirror implements AutoCloseable {
   private SortedMap<String, Znode> read() {
     check(); // Else a closed mirror would retry until the end of an outage.
     if (watch != null) watch.close();
-    try {
-      watch = Watch.withContents(transport, root);
-    } catch (TroupeException error) {
-      throw explained(error);
-    }
+    watch = Watch.withContents(transport, root);
     check();
     var update = new TreeMap<String, Znode>();
     contents.znodes.keySet().forEach(path -> update.put(path, null));
@@ -146,11 +142,5 @@ public final class Mirror implements AutoCloseable {
       }
     }
     return update;
-  }
-
-  private TroupeException explained(TroupeException error) {
-    if (error.status() != 400 || !error.getMessage().contains("'contents' is unknown")) return error;
-    return new TroupeException(
-        error.code(), this + " needs a server newer than release 0.3.0; upgrade every member");
   }
 }

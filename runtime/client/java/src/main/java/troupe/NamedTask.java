@@ -5,7 +5,7 @@ import troupe.api.Tasks;
 /** A task of an ended run. */
 record NamedTask(String name, Tasks.DescribeTaskResult details) {
   boolean isFannedOut() {
-    return TaskResults.isFannedOut(details);
+    return details.fannedOut();
   }
 
   /** Returns a copy, because several waits may have the same reply. */

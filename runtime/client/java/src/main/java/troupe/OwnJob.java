@@ -2,11 +2,9 @@ package troupe;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import troupe.api.Call;
-import troupe.api.Caller;
 import troupe.api.Codec;
 
 /** Marks a task's calls for its own job, whose runs would otherwise wait for it. */
@@ -31,26 +29,11 @@ final class OwnJob {
     return new Names(job, isComplete ? job + "." + run + "." + task : null);
   }
 
-  /**
-   * Passes the call on, with the flag that the own job needs. Servers before 0.8.0 refuse {@code
-   * from_task}. Those before 0.5.0 also refuse {@code now}, but no run waits there.
-   */
-  static byte[] invoke(Call call, Caller next) {
-    for (String flag : flagsFor(call)) {
-      try {
-        return next.invoke(withFlag(call, flag));
-      } catch (TroupeException error) {
-        if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
-      }
-    }
-    return next.invoke(call);
-  }
-
-  /** Returns none unless the call starts or repairs a run of the own job, and has no such flag. */
-  private static List<String> flagsFor(Call call) {
+  /** Adds a flag to the call if it starts or repairs a run of the own job, and has no such flag. */
+  static Call withFlag(Call call) {
     String job = TASK.get().job();
     if (job == null || call.body() == null || !METHODS.matcher(call.target()).matches()) {
-      return List.of();
+      return call;
     }
     JsonNode fields = Codec.decode(call.body(), JsonNode.class);
     boolean hasStartTime = // It excludes `now`.
@@ -58,15 +41,11 @@ final class OwnJob {
     if (!job.equals(fields.path("job").textValue()) || fields.hasNonNull("now")
         || fields.hasNonNull("from_task") || hasStartTime
         || !REPAIRS.contains(fields.path("action").asText("rerun"))) {
-      return List.of();
+      return call;
     }
-    if (call.target().endsWith("/start_runs")) return List.of("from_task");
-    return call.target().endsWith("/start_run") ? List.of("from_task", "now") : List.of("now");
-  }
-
-  private static Call withFlag(Call call, String flag) {
-    var fields = (ObjectNode) Codec.decode(call.body(), JsonNode.class);
-    return new Call(call.method(), call.target(), Codec.encode(fields.put(flag, true)),
+    boolean isStart = call.target().endsWith("/start_run") || call.target().endsWith("/start_runs");
+    ((ObjectNode) fields).put(isStart ? "from_task" : "now", true);
+    return new Call(call.method(), call.target(), Codec.encode(fields),
         call.needsSession(), call.keyed(), call.waitTime(), call.recipeType());
   }
 }

@@ -234,17 +234,19 @@ public final class QueueConsumer extends Loop {
     if (later.isEmpty()) Transport.LOG.log(WARNING, "the handler of " + name + " failed", error);
     long delayMs = later.map(each -> Deadline.millisUp(Deadline.min(each.delay(), MAX_DELAY)))
         .orElseGet(() -> delayMsAfter(delivery.message.deliveries()));
-    report(() -> Receipts.oneByOne(List.of(delivery), receipt -> {
-      boolean isDead =
-          receipts.nack(sessions, receipt, delayMs, shorten(error.toString()), isPermanent);
-      if (isPermanent && !isDead) {
-        Transport.LOG.log(WARNING, name + " is delivered again, because a permanent failure needs "
-            + "release 0.8.0 on all members");
-      } else if (later.isPresent() && isDead) {
-        Transport.LOG.log(WARNING, name + " is a dead letter in spite of RetryLater, because it "
-            + "has reached the queue's max_deliveries");
+    String reason = shorten(error.toString());
+    report(() -> {
+      try {
+        if (receipts.nack(sessions, delivery.message.receipt(), delayMs, reason, isPermanent)
+            && later.isPresent()) {
+          Transport.LOG.log(WARNING, name + " is a dead letter in spite of RetryLater, because it "
+              + "has reached the queue's max_deliveries");
+        }
+        return List.of();
+      } catch (TroupeException.Fenced stale) {
+        return List.of(delivery);
       }
-    }));
+    });
   }
 
   private long delayMsAfter(long deliveries) {
@@ -312,7 +314,7 @@ public final class QueueConsumer extends Loop {
       change(() -> holdings.endTake(
           taken.messages().stream().map(each -> new Delivery(each, session, sent)).toList()));
     } catch (TroupeException error) {
-      // An older server still accepts the acks and the take apart.
+      // The cause, such as a full quota, may not concern the acks. The next take has none.
       boolean wereAcksRefused = !take.acks().isEmpty() && error.status() != 0 && !error.isOutage();
       if (!wereAcksRefused && !error.isOutage()) fail(error);
       change(() -> holdings.failTake(wereAcksRefused));

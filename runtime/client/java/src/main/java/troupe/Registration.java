@@ -102,11 +102,6 @@ public final class Registration implements AutoCloseable {
       register(Codec.decode(Codec.encode(instance), Services.RegisterParams.class).resumes(last));
     } catch (TroupeException.NoNode deregistered) {
       return false;
-    } catch (TroupeException error) {
-      if (!Receipts.UNSUPPORTED.contains(error.code())) throw error;
-      // Below feature level 6, only a lost session tells a vacancy from a deregistration.
-      if (!owner.isLost()) return false;
-      register(instance);
     }
     if (registered.token() == last && !isReplaced) {
       Transport.LOG.log(WARNING,

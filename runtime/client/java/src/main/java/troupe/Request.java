@@ -69,14 +69,6 @@ record Request(String method, String target, byte[] body, Map<String, String> he
     return new Request(method, target, body, extended, waitTime, effect, sessionMark);
   }
 
-  /** The body must be a JSON object. */
-  Request without(String field) {
-    var fields = (ObjectNode) Codec.decode(body, JsonNode.class);
-    fields.remove(field);
-    return new Request(method, target, Codec.encode(fields), headers, waitTime, effect,
-        sessionMark);
-  }
-
   Request inSession(String token, long mark) {
     return new Request(method, target, body, headers, waitTime, effect, mark)
         .with("Troupe-Session", token);

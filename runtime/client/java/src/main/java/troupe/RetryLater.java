@@ -4,8 +4,8 @@ import java.time.Duration;
 
 /**
  * A handler throws this, also as the cause of another exception, to repeat its task after a delay.
- * That uses no attempt, but counts towards the task's {@code total_timeout}. Below feature level 7,
- * it is an ordinary failure. In a queue's handler, it delays the message, and the delivery counts.
+ * That uses no attempt, but counts towards the task's {@code total_timeout}. In a queue's handler,
+ * it delays the message, and the delivery counts.
  */
 @SuppressWarnings("serial")
 public class RetryLater extends RuntimeException {

@@ -26,7 +26,7 @@ public final class RunHandle {
   private final String name;
 
   /**
-   * The state of a run at one moment. Servers before 0.7.0 give no progress, and fewer reasons.
+   * The state of a run at one moment.
    *
    * @param state ACTIVE until the run has ended
    * @param waiting why an active run executes no task, or an empty string
@@ -34,8 +34,7 @@ public final class RunHandle {
    */
   public record Status(RunFactsState state, String waiting, byte[] progress) {
     static Status of(DescribeRunResult run) {
-      return new Status(run.summary().state(),
-          run.waiting().isEmpty() ? run.summary().waiting() : run.waiting(), run.progress());
+      return new Status(run.summary().state(), run.waiting(), run.progress());
     }
   }
 

@@ -84,7 +84,7 @@ final class RunMonitor {
         if (error instanceof TroupeException typed && typed.isOutage()) {
           outage = typed;
           pacing.failed(typed);
-        } else { // A member is older than 0.7.0, or polling gives each wait its own error.
+        } else { // For example, a limit has refused the wait. Polling gives each its own error.
           polling = new RunPolling(runs);
         }
       }

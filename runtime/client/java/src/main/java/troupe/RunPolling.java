@@ -11,8 +11,9 @@ import troupe.AwaitedRuns.Wait;
 import troupe.api.Tasks;
 
 /**
- * Finds the ends of runs on servers before release 0.7.0, with one request at a time. It checks the
- * run of a new wait at once, and then all runs in rounds. Only the monitor's thread uses it.
+ * Finds the ends of runs after the server has refused a wait, as at a limit. It checks the run of a
+ * new wait at once, and then all runs in rounds, with one request at a time. Only the monitor's
+ * thread uses it.
  */
 final class RunPolling {
   // Each request that finds a run still active delays the next round by its cost.

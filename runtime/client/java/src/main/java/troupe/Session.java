@@ -88,8 +88,8 @@ public final class Session implements Caller {
   @Override
   public byte[] invoke(Call call) {
     Caller direct = each -> send(Request.of(each), transport.timeout).body();
-    byte[] result = OwnJob.invoke(call, each ->
-        Rollouts.invoke(transport.components.withComponent(each), transport.components, direct));
+    byte[] result = Rollouts.invoke(transport.components.withComponent(OwnJob.withFlag(call)),
+        transport.components, direct);
     if (call.target().equals("/v1/txn") && call.body() != null
         && new String(call.body(), UTF_8).contains("\"ephemeral\":true")) {
       hasEphemerals.set(true);
@@ -113,25 +113,9 @@ public final class Session implements Caller {
             transport.timeout, stop).body();
   }
 
-  /** Like {@link #invoke}, but omits {@code holding} for a member before release 0.8.0. */
+  /** Like {@link #invoke}, but returns the whole response. */
   Transport.Response claim(Call call) {
-    var request = Request.of(call);
-    try {
-      return claim(request);
-    } catch (TroupeException error) {
-      if (!Set.of("unknown_field", "unimplemented").contains(error.code())) throw error;
-    }
-    return claim(request.without("holding").with("Troupe-Retry", "1"));
-  }
-
-  /** Shortens a wait that a member of release 0.3.0 refuses. */
-  private Transport.Response claim(Request request) {
-    try {
-      return send(request, transport.timeout);
-    } catch (TroupeException error) {
-      if (!"wait_ms".equals(error.problem().get("field"))) throw error;
-    }
-    return send(request.waitingOnly(Request.MAX_WAIT).with("Troupe-Retry", "1"), transport.timeout);
+    return send(Request.of(call), transport.timeout);
   }
 
   /** Throws SessionExpired if the session has ended, which a recipe may notice first. */

@@ -66,7 +66,7 @@ public final class Task {
 
   /** Returns the key that the run was started with, or an empty string. */
   public String key() {
-    String run = assignment.run(); // A server before 0.7.0 sends no key.
+    String run = assignment.run();
     return run.startsWith("k-") ? run.substring("k-".length()) : details().key();
   }
 
@@ -92,7 +92,7 @@ public final class Task {
   /** Reads the result of an upstream task. For a fanned-out task, call {@link #resultsOf}. */
   public byte[] resultOf(String task) {
     var details = describe(task);
-    if (TaskResults.isFannedOut(details)) {
+    if (details.fannedOut()) {
       Transport.LOG.log(WARNING,
           titleOf(task) + " is fanned out, so its own result is empty; call `resultsOf`");
     }
@@ -105,7 +105,7 @@ public final class Task {
    */
   public List<byte[]> resultsOf(String task) {
     var details = describe(task);
-    if (!TaskResults.isFannedOut(details)) {
+    if (!details.fannedOut()) {
       return List.of(resultIn(details, task));
     }
     return LongStream.range(0, details.items()).mapToObj(i -> resultOf(task + "~" + i)).toList();

@@ -17,16 +17,12 @@ final class TaskResults {
 
   /** The two types have the same components. */
   static DescribeTaskResult asDescribed(Tasks.TaskDetails task) {
-    return new DescribeTaskResult(task.attempt(), task.command(), task.dependsOn(), task.error(),
-        task.errorClasses(), task.fannedOut(), task.item(), task.items(), task.key(),
-        task.masking(), task.parameters(), task.payload(), task.progress(), task.reason(),
-        task.result(), task.state(), task.tenant(), task.workerGraceMs(), task.workerKind());
-  }
-
-  /** A server before 0.7.0 does not send {@code fanned_out}. */
-  static boolean isFannedOut(DescribeTaskResult details) {
-    return details.fannedOut() || details.items() > 0
-        || (details.state().equals("succeeded") && details.reason().equals("upstream_done"));
+    return new DescribeTaskResult(task.attempt(), task.command(), task.cronEnvironment(),
+        task.dependsOn(), task.error(), task.errorClasses(), task.fannedOut(), task.item(),
+        task.items(), task.key(), task.masking(), task.parameters(), task.payload(),
+        task.progress(), task.reason(), task.result(), task.resultMasked(), task.resultUse(),
+        task.started(), task.state(), task.stdoutMasking(), task.tenant(), task.waitForChildren(),
+        task.workerGraceMs(), task.workerKind());
   }
 
   /** Returns why {@code troupe worker} has cut the result, or nothing if it is whole. */

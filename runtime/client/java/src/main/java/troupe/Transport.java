@@ -109,8 +109,8 @@ final class Transport {
 
   /** Makes a call without a session, so that a session's loss does not cut its timeout short. */
   byte[] invoke(Call call) {
-    return OwnJob.invoke(call,
-        each -> send(Request.of(components.withComponent(each)), closed, timeout).body());
+    return send(Request.of(components.withComponent(OwnJob.withFlag(call))), closed, timeout)
+        .body();
   }
 
   Response get(String target) {
@@ -143,7 +143,6 @@ final class Transport {
           Response response = overlap.await(exchange, isDue, share,
               Deadline.min(share.plus(next.waitTime()), retries.deadline.remaining()));
           if (response != null) {
-            overlap.settle();
             return new Response(response.body, response.headers, response.sent, retries.isInDoubt);
           }
           retries.unconfirmed(exchange);
@@ -227,19 +226,6 @@ final class Transport {
           // No server acknowledges a wait, so the evidence is the success of a much later request.
           while (open.size() > 1) open.remove(0).abort();
         }
-      }
-    }
-
-    /**
-     * Lets the other attempts of a successful wait end by themselves, for a moment. Release 0.3.0
-     * takes a lock back if an attempt is cancelled while the lock is being granted.
-     */
-    void settle() {
-      if (request.waitTime().isZero()) return;
-      for (Exchange other : open) {
-        var done = new Signal();
-        other.response.whenComplete((response, error) -> done.set());
-        done.awaitUninterruptibly(Deadline.after(CHECK_INTERVAL));
       }
     }
 
@@ -394,10 +380,8 @@ final class Transport {
       if (error instanceof TroupeException.Interrupted interrupted) throw interrupted;
       requireOpen(cancel);
       int status = 0;
-      if (error instanceof TroupeException.AuthFailed && renewLogin(exchange.credentials)) {
-        // Release 0.3.0 also ends a running recipe call like this, but no other write.
-        if (!request.target().startsWith("/v1/recipes/")) return;
-      } else if (error instanceof TroupeException refusal) {
+      if (error instanceof TroupeException.AuthFailed && renewLogin(exchange.credentials)) return;
+      if (error instanceof TroupeException refusal) {
         status = refusal.status();
         if (isFinal(refusal)) {
           boolean isEarly = EARLY_STATUSES.contains(status) || EARLY_CODES.contains(refusal.code());

@@ -5,11 +5,13 @@ import java.io.IOException;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** The base of all errors. {@link #code} is the HTTP API's error code, or a recipe's own. */
 @SuppressWarnings("serial")
 public class TroupeException extends RuntimeException {
   private static final ObjectMapper MAPPER = new ObjectMapper();
+  private static final Set<String> UNKNOWN_NAMES = Set.of("unknown_field", "unknown_method");
 
   private final String code;
   private Map<String, Object> problem = Map.of();
@@ -70,6 +72,10 @@ public class TroupeException extends RuntimeException {
     if (problem.get("path") instanceof String path && !detail.contains(path)) {
       detail = path + ": " + detail;
     }
+    if (UNKNOWN_NAMES.contains(code)) { // Such a server cannot know that the name is newer.
+      detail += "; if the name and the component are right, the server is older than this client, "
+          + "so upgrade it";
+    }
     TroupeException error = switch (code) {
       case "no_node" -> new NoNode(code, detail);
       case "node_exists" -> new NodeExists(code, detail);
@@ -94,10 +100,18 @@ public class TroupeException extends RuntimeException {
     return problem.containsKey("result_gone");
   }
 
-  /** Whether a long-running helper can continue after this error, perhaps in a new session. */
+  /** Whether the server lacks the call, or one of its fields. */
+  boolean isOlderServer() {
+    return UNKNOWN_NAMES.contains(code) || code.equals("unimplemented");
+  }
+
+  /**
+   * Whether a long-running helper can continue after this error, perhaps in a new session. A helper
+   * waits for an upgrade as it does for the end of an outage.
+   */
   boolean isOutage() {
     return this instanceof Unavailable || this instanceof OutcomeUnknown
-        || this instanceof SessionExpired;
+        || this instanceof SessionExpired || isOlderServer();
   }
 
   /** The znode or its parent does not exist. */

@@ -24,7 +24,7 @@ import troupe.api.Tasks;
  * unless the task requires one of its labels.
  */
 public final class Worker extends Loop {
-  private static final long POLL_MS = 1000; // An older leader reports a cancellation only then.
+  private static final long POLL_MS = 1000;
 
   String name = uniqueName("java");
   final Handler handler;
@@ -35,7 +35,6 @@ public final class Worker extends Loop {
   volatile Session session;
   /** Null if the worker takes no task with secrets. */
   Path secretsDir;
-  List<String> labels = List.of();
   final CommandCheck commands = new CommandCheck(this);
   final Inbox inbox = new Inbox(this);
   private final Sessions.Renewed sessions;
@@ -44,7 +43,8 @@ public final class Worker extends Loop {
   private final AtomicBoolean hasSeveralJobs = new AtomicBoolean();
   private boolean hasOwnPrefix;
   private String component; // If it is null, the client finds the scheduler.
-  private List<String> jobs; // Null for all jobs. A server of release 0.2.0 lacks the setting.
+  private List<String> labels = List.of();
+  private List<String> jobs; // Null for all jobs.
   private List<Tasks.Amount> resources = List.of();
   private LoadMeter load = new LoadMeter(0, null);
   private volatile long sentLoad; // Negative if the last registration has failed.
@@ -276,10 +276,6 @@ public final class Worker extends Loop {
         + "; set its jobs, or take all jobs on purpose with \"*\"");
   }
 
-  /**
-   * Servers before 0.4.0 refuse or drop the setting {@code features}, but store a record as it is.
-   * The features therefore take effect as soon as the servers are upgraded.
-   */
   private String asRecord(boolean isDraining, long value) {
     return offer.lines() + "labels: " + String.join(",", labels) + "\ndraining: " + isDraining
         + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking")
@@ -301,12 +297,15 @@ public final class Worker extends Loop {
 
   /** Repeats the call until it is answered, also in the sessions of later registrations. */
   <T> T call(Function<Tasks, T> call) {
-    while (true) {
+    for (boolean hasWarned = false; ; ) {
       try {
         return callIn(session, call);
       } catch (TroupeException error) {
         if (!error.isOutage()) throw error;
-        Transport.LOG.log(DEBUG, () -> "the worker " + name + " repeats a call: " + error);
+        boolean warns = error.isOlderServer() && !hasWarned; // The loop reports only an outage.
+        hasWarned |= warns;
+        Transport.LOG.log(warns ? WARNING : DEBUG,
+            () -> "the worker " + name + " repeats a call: " + error);
         ended.await(Outage.PAUSE);
       }
     }
