@@ -24,7 +24,7 @@ interface Status {
   reverted_write: string;
   schema: string;
   subscribers: { subscriber: string; applied: number; wanted: number }[];
-  left_unconfirmed?: string[];
+  left_unconfirmed: string[];
 }
 
 const HISTORY_PAGE = 100;
@@ -161,7 +161,7 @@ export function keyView(context: Context, key: string, wanted: number | null): C
         ? ui.card(previous ? `Changes from revision ${previous.revision} to ${selected.revision}`
           : `Revision ${selected.revision}`, changes(context, loaded.before, loaded.after))
         : ui.card("Changes", ui.empty("The history does not have this revision"))),
-      !!status.left_unconfirmed?.length && ui.notice("warn",
+      status.left_unconfirmed.length > 0 && ui.notice("warn",
         "These subscribers got the staged value, and left without confirming it: " +
         status.left_unconfirmed.join(", ")),
       rollout(context, key, status),

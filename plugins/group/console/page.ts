@@ -10,8 +10,8 @@ interface Summary {
   partitions: number;
   revoked: number;
   unowned: number;
-  durable?: boolean;
-  states?: number;
+  durable: boolean;
+  states: number;
 }
 
 interface Grant {
@@ -26,10 +26,10 @@ interface Member {
   revoked: Grant[];
   data?: string;
   data_bytes: number;
-  leaving?: boolean;
-  entities?: number;
-  unreachable?: string[];
-  stuck_keys?: string[];
+  leaving: boolean;
+  entities: number;
+  unreachable: string[];
+  stuck_keys: string[];
 }
 
 interface View {
@@ -115,7 +115,7 @@ function memberTable(context: Context, group: string, members: Member[]): Child 
   ], members, ui.empty("No members", undefined, JOIN)));
 }
 
-function troubles({ member, unreachable = [], stuck_keys = [] }: Member): string[] {
+function troubles({ member, unreachable, stuck_keys }: Member): string[] {
   return [...unreachable.map(other => `${member} cannot reach ${other}.`),
     ...stuck_keys.map(key => `${member} cannot stop the entity ${key}.`)];
 }
@@ -158,7 +158,7 @@ function groupView(context: Context, group: string): Child {
       ui.stats([["View", status.view], ["Members", status.size], ["Partitions", status.partitions],
         ["Awaiting release", status.revoked, status.revoked > 0 ? "warn" : undefined],
         ["Unowned", status.unowned, status.unowned > 0 ? "bad" : undefined],
-        ...status.durable ? [["Stored states", status.states ?? 0] as [string, number]] : []]),
+        ...status.durable ? [["Stored states", status.states] as [string, number]] : []]),
       memberTable(context, group, status.members),
       viewTable(context, views),
     ]),

@@ -34,7 +34,7 @@ export function jobButtons(context: Context, { job, paused }: Job): Child {
 }
 
 interface Repair {
-  followers?: string[];
+  followers: string[];
 }
 
 /** Asks before a repair, and afterwards names the jobs that keep the run's old result. */
@@ -44,7 +44,7 @@ async function repair(context: Context, run: string,
   const { ui } = context;
   let followers: string[] = [];
   await ui.form(question, fields, async ({ latest }) => {
-    followers = (await call(Boolean(latest))).followers ?? [];
+    followers = (await call(Boolean(latest))).followers;
   });
   if (followers.length === 0) return;
   await ui.show("Other jobs keep the old result", [
@@ -65,10 +65,7 @@ async function rerun(context: Context, job: string, summary: Run, task?: string)
     title: `Rerun: ${job} ${runLabel(summary)}${task ? ` ${task}` : ""}?`, action: "Rerun",
     body: task ? "This task and all tasks below it run again, even if they succeeded."
       : "The tasks that did not succeed run again. The others keep their results.",
-  }, fields, latest => (task || latest
-    ? context.call("rerun", { job, run, task, latest })
-    // A leader of release 0.3.0 has only this call.
-    : context.call("control", { action: "rerun", job, run })));
+  }, fields, latest => context.call("rerun", { job, run, task, latest }));
 }
 
 /** Repairs all failed runs of each of `jobs`. */

@@ -62,7 +62,7 @@ export function backlogList(context: Context, job: string, query: BacklogQuery):
   const columns: Column<Run>[] = [
     ["Run", run => runLink(context, job, run)],
     ["Tenant", run => tenantLink(context, job, run.tenant)],
-    ["Priority", ({ priority = -1 }) => (priority >= 0 ? priority : "–")],
+    ["Priority", ({ priority }) => (priority >= 0 ? priority : "–")],
     ["Due", run => ui.time(run.due_ms)],
     ["", run => runButton(context, job, run), "right"],
   ];

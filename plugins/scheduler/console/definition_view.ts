@@ -30,7 +30,7 @@ export function definitionCards(context: Context, job: string, revision: number)
       ["Task", task => task.name],
       ["Command", task => ui.h("span", { class: "mono" }, task.command || "–")],
       ["Depends on", inputs],
-      ["Labels", task => task.labels?.join(", ") || "–"],
+      ["Labels", task => task.labels.join(", ") || "–"],
       ["Attempts", task => task.max_attempts, "right"],
       ["Timeout", task => task.timeout_ms > 0 ? ui.format.duration(task.timeout_ms) : "–", "right"],
     ], definition.tasks)),

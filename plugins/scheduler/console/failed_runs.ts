@@ -16,9 +16,7 @@ interface FailedRun extends Run {
 export async function loadFailedRuns(context: Context, job?: string) {
   const { rows, partial } = await context.ui.collect<FailedRun>(context, "list_runs", "runs",
     { job, state: "failed", limit: 1000, skip_history: true });
-  // A leader of release 0.5.0 ignores `skip_history`.
-  const runs = rows.filter(run => !run.archived);
-  return { runs: runs.sort((left, right) => right.ended_ms - left.ended_ms), partial };
+  return { runs: rows.sort((left, right) => right.ended_ms - left.ended_ms), partial };
 }
 
 async function loadCause(context: Context, { job, run }: FailedRun): Promise<FailedRun["cause"]> {

@@ -50,8 +50,7 @@ async function loadPage(context: Context, { failing, search, after }: JobQuery):
     page = await read(page.next);
     jobs.push(...page.jobs);
   }
-  // A leader of release 0.3.0 ignores `failing`.
-  return { ...page, jobs: jobs.filter(job => job.failing || !failing) };
+  return { ...page, jobs };
 }
 
 /** The first page of all jobs begins with the failed ones, also those of later pages. */

@@ -95,22 +95,17 @@ function runTable(context: Context, { job, runs }: Job): Child {
 
 function heldNotice(context: Context, { job, held_fire_times: held }: Job): Child {
   const { ui } = context;
-  const request = { action: "dismiss_held", job };
   const dismiss = () => ui.form({
     title: `Dismiss the held work of ${job}?`, action: "Dismiss", danger: true,
     body: "No held fire time will start, and all held runs of the backlog are cancelled.",
-  }, [], () => context.call("control", { ...request, all_held: true }).catch(error => {
-    // A leader of release 0.7.0 cancels all held runs anyway.
-    if (!ui.isError(error, "unimplemented", "unknown_field")) throw error;
-    return context.call("control", request);
-  }));
+  }, [], () => context.call("control", { action: "dismiss_held", job, all_held: true }));
   return held > 0 && ui.notice("warn",
     `${held} held ${held === 1 ? "run" : "runs"} may have run before a restore; see `,
     ui.h("code", null, `troupe tasks explain ${job}`),
     ". Backfill what did not run, and dismiss the rest. ", ui.button("Dismiss", dismiss));
 }
 
-function repairNotice({ ui }: Context, { job, repairable_runs: runs = 0 }: Job): Child {
+function repairNotice({ ui }: Context, { job, repairable_runs: runs }: Job): Child {
   return runs > 0 && ui.notice("warn",
     `${ui.format.count(runs)} failed ${runs === 1 ? "run" : "runs"} can be repaired, here or with `,
     ui.h("code", null, `troupe tasks rerun ${job} --failed`), ".");

@@ -50,7 +50,7 @@ export function runSearch(context: Context, job: string): Child {
 /** A scheduled job shows these figures only while it is busy. */
 export function volumeFigures(context: Context, job: Job): Child {
   const { ui } = context;
-  const { backlog, recently_succeeded: succeeded = 0, recently_failed: failed = 0 } = job;
+  const { backlog, recently_succeeded: succeeded, recently_failed: failed } = job;
   if (job.schedule && !backlog && succeeded + failed < 2) return null;
   const inBacklog = (count: number) =>
     ui.link(context.href("backlog", job.job), ui.format.count(count));
@@ -61,7 +61,7 @@ export function volumeFigures(context: Context, job: Job): Child {
     ...backlog ? [
       ["In the backlog", inBacklog(backlog.runs)] as const,
       ["Booked for later", ui.format.count(backlog.scheduled)] as const,
-      ["Postponed", ui.format.count(backlog.postponed ?? 0)] as const,
+      ["Postponed", ui.format.count(backlog.postponed)] as const,
       ["Oldest in line", ui.time(backlog.oldest_ms)] as const,
     ] : [],
     ...backlog?.deleting ? [["Being removed", ui.format.count(backlog.deleting)] as const] : [],

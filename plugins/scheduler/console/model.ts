@@ -12,22 +12,21 @@ export interface Run {
   overdue: boolean;
   revision: number;
   archived: boolean;
-  waiting?: string;
-  started_by?: string;
-  repaired_by?: string;
-  // A leader before release 0.7.0 omits these.
-  key?: string;
-  tenant?: string;
-  priority?: number;
-  in_backlog?: boolean;
+  waiting: string;
+  started_by: string;
+  repaired_by: string;
+  key: string;
+  tenant: string;
+  priority: number;
+  in_backlog: boolean;
 }
 
 export interface Backlog {
   runs: number;
   scheduled: number;
-  postponed?: number;
+  postponed: number;
   oldest_ms: number;
-  deleting?: number;
+  deleting: number;
   tenants: { name: string; amount: number }[];
 }
 
@@ -45,12 +44,11 @@ export interface Job {
   failing: boolean;
   last_success_ms: number;
   held_fire_times: number;
-  // A leader before release 0.7.0 omits these.
   backlog?: Backlog;
-  recently_succeeded?: number;
-  recently_failed?: number;
-  by_program?: boolean;
-  repairable_runs?: number;
+  recently_succeeded: number;
+  recently_failed: number;
+  by_program: boolean;
+  repairable_runs: number;
 }
 
 export interface Environment {
@@ -67,7 +65,7 @@ export interface TaskDefinition extends Environment {
   for_each: string;
   shards: number;
   max_attempts: number;
-  labels?: string[];
+  labels: string[];
 }
 
 export interface JobDefinition extends Environment {
@@ -77,7 +75,7 @@ export interface JobDefinition extends Environment {
   parameters?: string;
   parameters_base64?: string;
   skip_dates: string[];
-  on_failure?: { receiver?: string; webhook: string; queue: string; topic: string; job: string };
+  on_failure?: { receiver: string; webhook: string; queue: string; topic: string; job: string };
   job_set: string;
 }
 

@@ -21,7 +21,7 @@ interface Outcome {
 }
 
 /** Shows what the run was started with. The server omits parameters that the user may not read. */
-function requestCard({ ui }: Context, { run, key, tenant, priority = -1 }: Run,
+function requestCard({ ui }: Context, { run, key, tenant, priority }: Run,
                      { parameters, parameters_base64 }: Partial<Outcome>): Child {
   const entries: (readonly [string, Child])[] = [
     ["Key", key && ui.h("span", { class: "mono" }, key)],

@@ -86,12 +86,12 @@ export class LogReader {
   }
 }
 
-/** Returns the last lines, or null if the caller may not read them or the leader keeps no logs. */
+/** Returns the last lines, or null if the caller may not read them, or they are gone. */
 export async function loadTail(context: Context, reader: LogReader): Promise<string | null> {
   try {
     await reader.poll();
   } catch (error) {
-    if (context.ui.isError(error, "no_auth", "no_node", "unimplemented")) return null;
+    if (context.ui.isError(error, "no_auth", "no_node")) return null;
     throw error;
   }
   return reader.text.replace(/\n$/, "").split("\n").slice(-TAIL_LINES).join("\n");

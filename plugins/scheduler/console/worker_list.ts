@@ -15,10 +15,9 @@ interface Worker {
   since_ms: number;
   tasks: number;
   assignments: string[];
-  // A leader before release 0.7.0 omits these.
-  hung_slots?: number;
-  hung?: string[];
-  stalled?: boolean;
+  hung_slots: number;
+  hung: string[];
+  stalled: boolean;
 }
 
 export interface Waiting {
@@ -44,7 +43,7 @@ function stateOf({ ui }: Context, worker: Worker): Child {
 function assignments(context: Context, worker: Worker): Child {
   const { ui } = context;
   const more = worker.tasks - worker.assignments.length;
-  const hung = worker.hung ?? [];
+  const { hung } = worker;
   if (worker.tasks === 0 && hung.length === 0) return "–";
   return ui.h("div", { class: "stack" }, [
     hung.map(name => {

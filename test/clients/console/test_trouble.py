@@ -10,12 +10,12 @@ from support.case import main
 from support.ensemble import Ensemble
 from support.ports import free_port
 
-# Changes the pages that the console has loaded: the first becomes one of release 0.5.0, which has
-# only `render`, and the tile of the second fails.
+# Changes the pages that the console has loaded: the first keeps only `render`, and the tile of the
+# second fails.
 CHANGE_PAGES = """
-return Promise.all([...arguments].map(url => import(url + "#0"))).then(([released, faulty]) => {
-  delete released.default.tile;
-  delete released.default.repairHref;
+return Promise.all([...arguments].map(url => import(url + "#0"))).then(([minimal, faulty]) => {
+  delete minimal.default.tile;
+  delete minimal.default.repairHref;
   faulty.default.tile = () => { throw new Error("a faulty tile"); };
 });
 """

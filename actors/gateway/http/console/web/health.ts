@@ -20,7 +20,7 @@ export interface Finding {
   advice: string;
   /** Empty if the finding concerns the whole ensemble. */
   members?: number[];
-  /** Only findings of recipes have these three, and not on a member of release 0.5.0. */
+  /** Only findings of recipes have these three. */
   mount?: string;
   objects?: FindingObject[];
   more_objects?: number;
@@ -43,8 +43,7 @@ export interface Health {
   mode?: string;
   trial?: Trial;
   findings: Finding[];
-  /** Behind a proxy, a member of release 0.4.0 may answer without it. */
-  ensemble_findings?: Finding[];
+  ensemble_findings: Finding[];
 }
 
 export const banner = h("div", { class: "banner", "aria-live": "assertive" });

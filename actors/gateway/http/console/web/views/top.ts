@@ -55,10 +55,6 @@ type Column<Row> = [string, (row: Row) => Child, "right"?];
 const { h, format } = ui;
 const maxClients = 20;
 const maxPaths = 10;
-const absences: Record<string, string> = {
-  not_connected: "is not connected",
-  older_release: "runs a release before 0.7.0; open its own console",
-};
 
 function rateColumns(requests: string): [string, (row: Rates) => Child, "right"][] {
   return [
@@ -105,8 +101,8 @@ function draw(visit: Visit, { members, missing }: TopOfMembers): Child {
       rows.sort((a, b) => rank(b) - rank(a)).slice(0, limit), empty);
   };
   const gaps = [
-    ...missing.map(({ member, reason }) =>
-      `member ${member} ${absences[reason] ?? "did not answer in time"}`),
+    ...missing.map(({ member, reason }) => `member ${member} ` +
+      (reason === "not_connected" ? "is not connected" : "did not answer in time")),
     ...members.filter(top => top.unresponsive.length > 0)
       .map(top => `no answer from ${top.unresponsive.join(", ")} of member ${top.member}`),
   ].map(gap => ui.notice("warn", `Incomplete: ${gap}.`));

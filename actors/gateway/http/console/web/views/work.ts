@@ -55,7 +55,7 @@ export function workSummary(visit: Visit, isAdmin: boolean, health: () => Health
   const load = async (): Promise<Work> => {
     const mounted = recipes();
     lastAnswer = health() ?? lastAnswer;
-    const findings = lastAnswer?.ensemble_findings ?? lastAnswer?.findings ?? [];
+    const findings = lastAnswer?.ensemble_findings ?? [];
     return {
       status: health() === null ? "unreachable" : lastAnswer?.status,
       isAlone: lastAnswer?.mode === "standalone",
