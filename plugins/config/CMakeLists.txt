@@ -27,8 +27,7 @@ if(TARGET PkgConfig::RE2)
 endif()
 
 set(validator_sources core/decimal.cpp core/exact_json.cpp core/json_schema.cpp
-                      core/old_validator.cpp core/schema_evaluator.cpp core/schema_pattern.cpp
-                      core/schema_references.cpp)
+                      core/schema_evaluator.cpp core/schema_pattern.cpp core/schema_references.cpp)
 set(validator_libraries nlohmann_json::nlohmann_json valijson PkgConfig::RE2)
 
 troupe_publish_schema(config.capnp schema)

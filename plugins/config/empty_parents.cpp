@@ -107,7 +107,7 @@ void note_purge(sdk::txn& txn, const settings& options, const sdk::znode& purged
                 troupe::zxid created) {
   const auto parent = parent_znode(purged);
   const auto found = txn.find(parent);
-  if (options.idle.period.count() == 0 || !txn.has_level(troupe::feature_level::v0_5) || !found ||
+  if (options.idle.period.count() == 0 || !found ||
       !is_bare_parent(txn, parent, found->stat.num_children))
     return;
   // Only the key that has created the parent shows its origin, and it need not be the last to go.

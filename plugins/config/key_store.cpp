@@ -8,8 +8,6 @@
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
-#include "core/old_validator.hpp"
-
 namespace configuration {
 namespace {
 
@@ -400,9 +398,6 @@ schema_info key_store::set_schema(std::string_view text) {
   sdk::txn::check_limit("the maximum size of a schema", text.size(), max_schema_bytes, node_);
   schema_info checked;
   require_valid(key_, [&] { checked = check_schema(text); });
-  // An older leader would refuse every value of the key.
-  if (!txn_.has_level(troupe::feature_level::v0_3) && !is_usable_by_release_0_2(text))
-    txn_.require_level(troupe::feature_level::v0_3, key_ + ": this schema");
   for (const auto revision : {state_.current, state_.staged}) {
     work_budget budget;
     if (revision != 0)

@@ -188,9 +188,7 @@ void set_schema(sdk::txn& txn, const settings& options, Config::SetSchemaParams:
 bool mark_unconfirmed(sdk::txn& txn, const settings& options, const key_store& key,
                       std::string_view subscriber) {
   const auto mark = key.unconfirmed() / subscriber;
-  if (!txn.has_level(troupe::feature_level::v0_8) || txn.find(mark) ||
-      txn.child_count(key.unconfirmed()) >= options.max_subscribers)
-    return false;
+  if (txn.find(mark) || txn.child_count(key.unconfirmed()) >= options.max_subscribers) return false;
   txn.ensure(mark);
   return true;
 }

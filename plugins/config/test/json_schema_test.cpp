@@ -8,7 +8,6 @@
 
 #include "core/decimal.hpp"
 #include "core/json_schema.hpp"
-#include "core/old_validator.hpp"
 #include "core/schema_references.hpp"
 #include "schema_warnings.hpp"
 
@@ -191,22 +190,6 @@ TEST_CASE("the loose forms that release 0.2.0 accepts keep their meaning") {
                      "definitions": {"a%20b": {"const": 1}}})",
                  "[[1]]", "[[2]]");
   CHECK_THAT(verdict(R"({"minimum": "five"})", "1"), Contains("must be a number"));
-}
-
-TEST_CASE("the schemas that release 0.2.0 refuses are recognised") {
-  using configuration::is_usable_by_release_0_2;
-  CHECK(is_usable_by_release_0_2(R"({"title": "a", "dependencies": {"a": ["b"]},
-      "items": {"$ref": "#/$defs/a", "description": ""}, "$defs": {"a": {"minimum": 1}}})"));
-  for (const auto& schema : std::vector<std::string>{
-           R"({"x-order": 1})", R"({"items": [{"pattern": "a"}]})", R"({"items": {"$ref": "#"}})",
-           R"({"$ref": "#/$defs/a", "type": "null", "$defs": {"a": true}})",
-           R"({"$ref": "#a", "$defs": {"a": {"$id": "#a"}}})", R"({"multipleOf": 1e16})",
-           R"({"enum": [)" + repeated("1,", 5000) + "1]}",
-           R"({"default": )" + repeated("[", 40) + repeated("]", 40) + "}"}) {
-    INFO(schema);
-    CHECK_NOTHROW(configuration::check_schema(schema));
-    CHECK_FALSE(is_usable_by_release_0_2(schema));
-  }
 }
 
 TEST_CASE("only the work that is done counts") {
