@@ -14,7 +14,6 @@ namespace services {
 inline constexpr const char* forget_deregistrations_timer = "forget_deregistrations";
 
 /// The record lasts for 10 to 20 minutes, unless newer ones displace it or `keep_idle` is shorter.
-/// Needs feature level 6.
 void record_deregistration(sdk::txn& txn, const settings& options, const sdk::znode& instance);
 /// Whether a recorded deregistration is later than the registration with this token.
 [[nodiscard]] bool is_deregistered(sdk::txn& txn, const sdk::znode& instance, std::uint64_t token);

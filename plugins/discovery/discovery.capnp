@@ -64,7 +64,7 @@ interface Services {
   # ends that, and a healthy instance stays healthy if its address, port and check are unchanged.
   # To register again, pass the last token as `resumes`. The call then replaces no other
   # registration: while one has the id, it changes nothing and returns `resumes` as the token. It
-  # fails with `no_node` after a recent `deregister` without a token. Needs feature level 6.
+  # fails with `no_node` after a recent `deregister` without a token.
 
   deregister @1 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired,
                  id :Text $Recipe.jsonRequired, token :UInt64)
@@ -109,7 +109,7 @@ interface Services {
   get @8 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired)
       -> (instance :Instance $Recipe.jsonInline, token :UInt64 $Recipe.addedIn(6))
       $Recipe.sessionless;
-  # Returns one instance. `token` identifies its registration, and is 0 below feature level 6.
+  # Returns one instance. `token` identifies its registration.
 
   services @9 (after :Text) -> (services :List(Service), next :Text) $Recipe.sessionless;
   # Returns up to 100 services that the caller may read, following the name `after`.

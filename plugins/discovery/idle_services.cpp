@@ -50,8 +50,7 @@ bool is_foreign_service(sdk::txn& txn, const sdk::znode& service, const troupe::
 
 bool is_removable(sdk::txn& txn, const sdk::znode& service,
                   const troupe::tree_view::node_facts& found) {
-  return is_vacant(found) && txn.has_level(troupe::feature_level::v0_5) &&
-         !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service);
+  return is_vacant(found) && !sdk::has_own_acl(txn, service) && !sdk::has_own_quota(txn, service);
 }
 
 /// Removes the caller's service that has been vacant for the longest time, if there is one.
@@ -99,7 +98,7 @@ std::optional<troupe::reclaimable> inspect_service(sdk::txn& txn, const settings
   return data;
 }
 
-/// Removes the marks of the services that ZooKeeper clients or an older leader have deleted.
+/// Removes the marks of the services that ZooKeeper clients have deleted.
 std::string remove_stray_marks(sdk::txn& txn, std::string position) {
   for (const auto& mark : sdk::list_children(service_marks)(txn, position))
     if (!txn.find(existing_child(txn.mount(), mark.name()))) txn.remove_some(mark);
@@ -114,7 +113,7 @@ void create_service(sdk::txn& txn, const settings& options, const sdk::znode& se
   if (!sdk::has_share(txn, limit) && !(expires && evict_service(txn)))
     sdk::require_share(txn, limit);
   txn.ensure(service);
-  if (options.idle.is_timed || !txn.has_level(troupe::feature_level::v0_5)) return;
+  if (options.idle.is_timed) return;
   // A few services are no reason to create `.sdk`, which keeps clients from deleting the mount.
   if (!txn.find(txn.private_root(false)) && sdk::count_objects(txn, limit) <= limit.max / 10)
     return;

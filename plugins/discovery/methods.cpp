@@ -104,7 +104,6 @@ instance instance_of(Services::RegisterParams::Reader params, const sdk::znode& 
 std::optional<std::uint64_t> token_without_change(sdk::txn& txn, const sdk::znode& node,
                                                   std::uint64_t token) {
   if (token == 0) return std::nullopt;
-  txn.require_level(troupe::feature_level::v0_6, "the parameter `resumes`");
   if (is_deregistered(txn, node, token))
     sdk::txn::refuse(error_code::no_node,
                      node.path() +
@@ -131,9 +130,6 @@ void register_instance(sdk::txn& txn, const registry& shared,
   if (const auto objection =
           added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
     sdk::txn::refuse(error_code::bad_arguments, *objection);
-  if (added.has_https_check()) txn.require_level(troupe::feature_level::v0_6, "an https check");
-  if (added.check_names_host())
-    txn.require_level(troupe::feature_level::v0_7, "a check with a host name");
   expect(added.ttl_ms != 0 || txn.session(),
          "an instance needs a session or a TTL; register in a session, or pass ttl_ms");
   if (txn.find(node)) txn.require(service.root(), troupe::permission_delete);
@@ -149,7 +145,7 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   const auto found = service.find(id);
   if (found && params.getToken() != 0 && params.getToken() != found->token) return;
   // The registrant of a missing instance may only be paused, so it needs the record and the drain.
-  if (params.getToken() == 0 && txn.has_level(troupe::feature_level::v0_6) && txn.find(txn.mount()))
+  if (params.getToken() == 0 && txn.find(txn.mount()))
     record_deregistration(txn, *shared.options, service.root() / id);
   if (!found) return;
   service.remember_drain(id, false);
@@ -199,7 +195,7 @@ void get_instance(sdk::txn& txn, const registry& shared, Services::GetParams::Re
   service_store service{txn, shared, txn.mount() / params.getService()};
   const auto found = service.open(view_of(params.getId()), troupe::permission_read);
   write_instance(found, results.initInstance());
-  if (txn.has_level(troupe::feature_level::v0_6)) results.setToken(found.token);
+  results.setToken(found.token);
 }
 
 // ---------------------------------------------------------------- services

@@ -230,8 +230,7 @@ void service_store::restart_timers(const instance& of) {
 
 void service_store::remember_drain(const std::string& id, bool draining) {
   sdk::cancel_lease(txn_, drain_end_timer, timer_key(id));
-  // A leader of release 0.2.0 would not know the timer.
-  if (draining && !txn_.has_older_members())
+  if (draining)
     sdk::renew_lease(txn_, drain_timer, timer_key(id), drain_memory);
   else
     sdk::cancel_lease(txn_, drain_timer, timer_key(id));

@@ -95,8 +95,7 @@ private:
     try {
       const auto found = life_.try_call("get", subject());
       if (!found) return false;
-      const auto token = found->value("token", json_value("0"));
-      if (token != "0" && token != registered_.at("token")) return true;
+      if (found->at("token") != registered_.at("token")) return true;
       request_["weight"] = found->at("weight");
       report_check(*found);
       return false;
@@ -106,7 +105,9 @@ private:
   }
 
   void resume() {
-    const auto results = try_resume();
+    auto params = request_;
+    params["resumes"] = registered_.at("token");
+    const auto results = life_.try_call("register", params);
     if (!results) return;
     if (results->at("token") == registered_.at("token"))
       return report_once("another registration has the id " + cli::harmless(id()) +
@@ -115,24 +116,6 @@ private:
     registered_in_ = life_.sessions().session_number();
     last_problem_.clear();
     err_ << "troupe: the instance is registered again\n";
-  }
-
-  std::optional<json_value> try_resume() {
-    auto params = request_;
-    params["resumes"] = registered_.at("token");
-    try {
-      return life_.try_call("register", params);
-    } catch (const cli::recipe_refusal& refusal) {
-      // An older server's schema lacks the parameter.
-      const bool is_unknown =
-          refusal.error == troupe::error_code::bad_arguments &&
-          std::string_view{refusal.what()}.find("resumes") != std::string_view::npos;
-      if (!is_unknown && refusal.error != troupe::error_code::unimplemented) throw;
-    }
-    // Below feature level 6, only a lost session tells a vacancy from a deregistration.
-    if (is_in_current_session())
-      throw cli::recipe_refusal{troupe::error_code::no_node, "the instance has been deregistered"};
-    return life_.try_call("register", request_);
   }
 
   void report_once(const std::string& problem) {
