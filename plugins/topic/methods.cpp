@@ -160,7 +160,7 @@ void read_messages(sdk::txn& txn, const settings& options, Topics::ReadParams::R
     results.setLost(shared ? params.getOffset() - offset : 0);
   }
   results.setGeneration(topic.reported_generation());
-  // A loss alone does not end the wait, because a command of release 0.4.0 exits at an empty page.
+  // A loss alone does not end the wait, because a reader takes an empty page for the wait's end.
   if (!write_page(topic, offset, params.getMax(), results.initPage())) txn.wait_for(topic.header());
 }
 

@@ -173,7 +173,7 @@ void topic_store::ensure_exists() {
     // One transaction can create several topics.
     for (generation_ = txn_.id().value; txn_.find(contents());)
       ++generation_;
-    txn_.put(contents(), txn_.has_level(troupe::feature_level::v0_4) ? name_ : "");
+    txn_.put(contents(), name_);
     txn_.create(contents() / "messages");
     defaults_ = retention_within(txn_.quota_at(root_));
     save();
@@ -182,7 +182,7 @@ void topic_store::ensure_exists() {
 }
 
 void topic_store::name_contents() {
-  if (!exists() || !txn_.has_level(troupe::feature_level::v0_4)) return;
+  if (!exists()) return;
   if (const auto found = txn_.find(contents()); found && found->data.view() != name_)
     txn_.put(contents(), name_);
 }

@@ -295,7 +295,7 @@ private:
     }
   }
 
-  /// A server of release 0.2.0 knows no generations, and a missing topic has the generation zero.
+  /// A missing topic has the generation zero.
   [[nodiscard]] bool has_other_generation(const json_value& results) const {
     const auto generation = results.value("generation", "0");
     return generation != "0" && generation != position_.value("generation", "0");
