@@ -64,7 +64,6 @@ rule findings_rule(sdk::txn& txn, const settings& options) {
 
 /// It asks for no room, because a full tree is a finding too.
 void queue_findings(sdk::txn& txn, const settings& options, const finding_sightings& seen) {
-  if (!txn.has_level(troupe::feature_level::v0_5)) return;
   const auto relaying = findings_rule(txn, options);
   const auto pending = pending_events(txn, relaying);
   if (txn.child_count(pending) >= max_pending_findings) return;

@@ -54,8 +54,7 @@ void begin_delegation(sdk::txn& txn, const rule& of) {
   const auto expires = [&](const auto& subject) {
     return is_expiring_token(txn.policy(), subject);
   };
-  if (std::ranges::any_of(of.owner, expires) && txn.has_level(troupe::feature_level::v0_5))
-    txn.ensure(delegation_mark(txn));
+  if (std::ranges::any_of(of.owner, expires)) txn.ensure(delegation_mark(txn));
 }
 
 sdk::znode governing_znode(const sdk::txn& txn, const rule& of) {

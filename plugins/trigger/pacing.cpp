@@ -57,8 +57,7 @@ troupe::milliseconds pacing_delay(const sdk::txn& txn, const rule& of) {
 
 void begin_catch_up(sdk::txn& txn, rule& behind) {
   const auto pending = count_pending(txn, behind);
-  if (behind.max_per_minute == 0 || pending == 0 || !txn.has_level(troupe::feature_level::v0_8))
-    return;
+  if (behind.max_per_minute == 0 || pending == 0) return;
   renew_minute(txn, behind);
   behind.backlog = pending + behind.actions_in_minute;
 }

@@ -20,7 +20,7 @@ inline constexpr std::int64_t minute_ms = 60'000;
 /// Returns the time until a rule that catches up may act again, or zero.
 [[nodiscard]] troupe::milliseconds pacing_delay(const sdk::txn& txn, const rule& of);
 
-/// The events that are pending now become the backlog. Does nothing below feature level 8.
+/// The events that are pending now become the backlog.
 void begin_catch_up(sdk::txn& txn, rule& behind);
 /// Call this for a successful action, before its event and the rule's last error go.
 void count_action(sdk::txn& txn, rule& acted);

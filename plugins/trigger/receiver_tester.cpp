@@ -32,7 +32,6 @@ void test_receiver(sdk::txn& txn, const settings& options,
     results.setDone(true);
     return results.setError(unknown_receiver(name));
   }
-  txn.require_level(troupe::feature_level::v0_5, "a receiver");
   const auto node = test_znode(txn, name);
   if (!params.getPoll()) return txn.put(node, "");
   const auto stored = txn.find(node);

@@ -76,7 +76,6 @@ troupe::recipe_message rule::message(const settings& options) const {
 
 void check_action(sdk::txn& txn, const settings& options, const rule& of) {
   if (of.kind == action::receiver) {
-    txn.require_level(troupe::feature_level::v0_5, "a receiver");
     if (const auto objection = receiver_objection(txn, options, of); !objection.empty())
       sdk::txn::refuse(troupe::error_code::no_auth, objection);
     if (!options.receivers.contains(of.target))

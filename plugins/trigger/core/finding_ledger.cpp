@@ -107,28 +107,23 @@ finding_ledger finding_ledger::decode(std::string_view text) {
 }
 
 std::string finding_ledger::encode() const {
-  const auto fields_of = [](const episode& told) {
-    return nlohmann::json{{"text", told.text},
-                          {"open", told.is_open},
-                          {"returns", told.returns},
-                          {"sent_ms", told.sent_ms}};
-  };
   auto stored = nlohmann::json::array();
   for (const auto& [key, told] : entries_) {
     auto objects = nlohmann::json::array();
-    for (const auto& [path, object] : told.episodes)
-      objects.emplace_back(fields_of(object))["path"] = path;
-    // A leader of release 0.5 reads the entry as one episode.
-    auto fields = fields_of(told.newest());
-    fields.update(nlohmann::json{{"key", key},
-                                 {"name", told.name},
-                                 {"severity", told.severity},
-                                 {"subjects", told.severities},
-                                 {"open", told.is_open()},
-                                 {"objects", objects},
-                                 {"more", told.more_objects},
-                                 {"updated_ms", told.updated_ms}});
-    stored.push_back(std::move(fields));
+    for (const auto& [path, object] : told.episodes) {
+      objects.push_back(nlohmann::json{{"path", path},
+                                       {"text", object.text},
+                                       {"open", object.is_open},
+                                       {"returns", object.returns},
+                                       {"sent_ms", object.sent_ms}});
+    }
+    stored.push_back(nlohmann::json{{"key", key},
+                                    {"name", told.name},
+                                    {"severity", told.severity},
+                                    {"subjects", told.severities},
+                                    {"objects", objects},
+                                    {"more", told.more_objects},
+                                    {"updated_ms", told.updated_ms}});
   }
   return json_text(stored);
 }

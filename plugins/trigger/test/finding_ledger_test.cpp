@@ -47,12 +47,17 @@ TEST_CASE("a finding is sent after a minute, and once more at its end, across le
   rig.run(60, {disk_finding});
   CHECK(rig.sent.empty());
   rig.run(10, {disk_finding});
-  // The formats of releases 0.6.0 and 0.5.0, which must stay readable.
   CHECK(rig.stored == R"([{"key":"disk:2","more":0,"name":"disk","objects":[{"open":true,)"
-                      R"("path":"","returns":0,"sent_ms":220000,"text":"full"}],"open":true,)"
-                      R"("returns":0,"sent_ms":220000,"severity":"warning",)"
-                      R"("subjects":["warning"],"text":"full","updated_ms":0}])");
-  if (GENERATE(false, true))
+                      R"("path":"","returns":0,"sent_ms":220000,"text":"full"}],)"
+                      R"("severity":"warning","subjects":["warning"],"updated_ms":0}])");
+  // The formats of releases 0.6.0 and 0.5.0 must stay readable.
+  const int release = GENERATE(9, 6, 5);
+  if (release == 6)
+    rig.stored = R"([{"key":"disk:2","more":0,"name":"disk","objects":[{"open":true,)"
+                 R"("path":"","returns":0,"sent_ms":220000,"text":"full"}],"open":true,)"
+                 R"("returns":0,"sent_ms":220000,"severity":"warning",)"
+                 R"("subjects":["warning"],"text":"full","updated_ms":0}])";
+  if (release == 5)
     rig.stored = R"([{"key":"disk:2","name":"disk","open":true,"returns":0,"sent_ms":220000,)"
                  R"("severity":"warning","subjects":["warning"],"text":"full"}])";
   rig.change_leader();
