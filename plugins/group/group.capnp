@@ -124,9 +124,9 @@ interface Groups {
   # It waits while the name `member` is taken; `joined` is false if the wait is over first.
   # The first `fixedPartitions` fixes the number of partitions, and each later member with a weight
   # must pass the same. `guardPrefix` and a partition's number form the path for a guard.
-  # A `durable` group stores the states of entities, and needs feature level 7. All members with a
-  # weight must agree on `durable`. `takeover_key` is a random secret of the member's process. With
-  # the same key, a new session takes the name from a lost one at once, from feature level 7 on.
+  # A `durable` group stores the states of entities. All members with a weight must agree on
+  # `durable`. `takeover_key` is a random secret of the member's process. With the same key, a new
+  # session takes the name from a lost one at once.
 
   leave @1 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
             incarnation :UInt64) -> () $Recipe.needsSession;
@@ -162,7 +162,7 @@ interface Groups {
                 settleMs :Int64 = -1) -> () $Recipe.sessionless;
   # Sets the number of partitions, and for how long changes of the members are collected into one
   # view. An omitted value stays as it is. It creates a missing group. Fixed partitions can change
-  # only while the group has no members, from feature level 7 on.
+  # only while the group has no members.
 
   describe @7 (group :Text $Recipe.jsonRequired)
            -> (summary :Summary $Recipe.jsonInline, members :List(MemberStatus))
@@ -185,7 +185,7 @@ interface Groups {
   markLeaving @11 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
                    incarnation :UInt64 $Recipe.jsonRequired) -> () $Recipe.needsSession;
   # Revokes the caller's partitions at once, grants it no others, and ends a settle period. The
-  # caller stays a member until `leave`. This method and the following ones need feature level 7.
+  # caller stays a member until `leave`.
 
   report @12 (group :Text $Recipe.jsonRequired, member :Text $Recipe.jsonRequired,
               incarnation :UInt64 $Recipe.jsonRequired, entities :UInt32, unreachable :List(Text),
@@ -234,7 +234,7 @@ struct StoredMember {
   # before 0.4.0 has written the record; the next view then drops a departed member.
   isLeaving @4 :Bool;
   takeoverHash @5 :Text;
-  # A hash of the member's `takeoverKey`. These two are set only from feature level 7 on.
+  # A hash of the member's `takeoverKey`.
 }
 
 struct StoredPartition {
@@ -255,8 +255,7 @@ struct StoredGroup {
   joins @4 :List(StoredMember);
   partitions @5 :List(StoredPartition);
   isFixed @6 :Bool;
-  # The number of partitions cannot change while the group has members. It is set only from feature
-  # level 6 on.
+  # The number of partitions cannot change while the group has members.
   isDurable @7 :Bool;
   isPurging @8 :Bool;
   # `delete` has begun to remove the states, so no member may use the remaining ones.

@@ -65,7 +65,6 @@ void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_
       refuse("has fixed partitions for entities; join with the weight 0, or join another group");
     return;
   }
-  txn.require_level(troupe::feature_level::v0_6, "a group of entities");
   if (current != 0 && current != wanted)
     refuse("has " + std::to_string(current) + " partitions, not " + std::to_string(wanted) +
            "; `configure` or its first member, which may be a caller without entities, has set "
@@ -84,14 +83,12 @@ void check_durable(sdk::txn& txn, const group_store& group, Groups::JoinParams::
   const auto refuse = [&](const std::string& reason) {
     sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " " + reason);
   };
-  if (params.getDurable()) {
-    txn.require_level(troupe::feature_level::v0_7, "a durable group");
-    if (params.getFixedPartitions() == 0) refuse("needs fixed_partitions to be durable");
-  }
+  if (params.getDurable() && params.getFixedPartitions() == 0)
+    refuse("needs fixed_partitions to be durable");
   if (params.getWeight() == 0) return;
   if (!params.getDurable() && count_states(txn, group.name()) > 0)
-    refuse("stores the states of entities; set `durable`, which needs release 0.7.0, or delete "
-           "the group with --with-states, which destroys all its states and alarms");
+    refuse("stores the states of entities; set `durable`, or delete the group with "
+           "--with-states, which destroys all its states and alarms");
   if (params.getDurable() == group.is_durable()) return;
   for (const auto& other : group.present_members()) {
     if (other.weight == 0 || other.name == view_of(params.getMember())) continue;
@@ -122,7 +119,7 @@ void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader par
   if (!group.prepare_states()) return txn.run_again();
   check_durable(txn, group, params);
   group_member member{.name = node.name(), .weight = params.getWeight()};
-  if (params.getTakeoverKey().size() > 0 && txn.has_level(troupe::feature_level::v0_7))
+  if (params.getTakeoverKey().size() > 0)
     member.takeover_hash = sdk::hashed_name(view_of(params.getTakeoverKey()));
   if (txn.find(node)) {
     if (!may_take_over(group, member)) return txn.wait_for(node);
@@ -134,7 +131,7 @@ void join(sdk::txn& txn, const settings& options, Groups::JoinParams::Reader par
   results.setJoined(true);
   results.setDurable(group.is_durable());
   results.setIncarnation(txn.id().value);
-  if (txn.has_level(troupe::feature_level::v0_6)) results.setGuardPrefix(guard_prefix(group));
+  results.setGuardPrefix(guard_prefix(group));
 }
 
 void leave(sdk::txn& txn, const settings& options, Groups::LeaveParams::Reader params,
@@ -148,19 +145,17 @@ void leave(sdk::txn& txn, const settings& options, Groups::LeaveParams::Reader p
   group.depart(member, api::State::LEFT);
 }
 
-/// For a call of a member about itself, which needs feature level 7.
+/// For a call of a member about itself.
 template <class Params>
-void require_own_member(sdk::txn& txn, const group_reader& group, Params params,
-                        std::string_view feature) {
+void require_own_member(sdk::txn& txn, const group_reader& group, Params params) {
   txn.require_grant(group.root(), troupe::grant_write);
-  txn.require_level(troupe::feature_level::v0_7, feature);
   require_own(txn, require_member(group, params), view_of(params.getMember()));
 }
 
 void mark_leaving(sdk::txn& txn, const settings& options, Groups::MarkLeavingParams::Reader params,
                   Groups::MarkLeavingResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
-  require_own_member(txn, group, params, "marking a member as leaving");
+  require_own_member(txn, group, params);
   group.require_valid();
   group.mark_leaving(params.getIncarnation());
 }
@@ -168,7 +163,7 @@ void mark_leaving(sdk::txn& txn, const settings& options, Groups::MarkLeavingPar
 void report(sdk::txn& txn, Groups::ReportParams::Reader params,
             Groups::ReportResults::Builder /*results*/) {
   const group_reader group{txn, view_of(params.getGroup())};
-  require_own_member(txn, group, params, "a member's report");
+  require_own_member(txn, group, params);
   store_report(txn, group, params);
 }
 
@@ -303,15 +298,12 @@ void verify(sdk::txn& txn, const settings& options, Groups::VerifyParams::Reader
 
 void check_fixed_resize(sdk::txn& txn, const group_store& group, std::size_t partitions) {
   if (!group.is_fixed() || partitions == group.partitions().size()) return;
-  const auto refuse = [&](const std::string& remedy) {
+  if (txn.child_count(group.root()) > 0)
     sdk::txn::refuse(error_code::bad_arguments,
                      "the " + std::to_string(group.partitions().size()) +
                          " partitions of the group " + group.name() +
-                         " are fixed, because a change would give a key two owners; " + remedy);
-  };
-  if (!txn.has_level(troupe::feature_level::v0_7))
-    refuse("stop its members and delete the group first");
-  if (txn.child_count(group.root()) > 0) refuse("stop its members first");
+                         " are fixed, because a change would give a key two owners; stop its "
+                         "members first");
   if (partitions == 0)
     sdk::txn::refuse(error_code::bad_arguments,
                      "the group " + group.name() +
@@ -410,8 +402,6 @@ void require_exists(sdk::txn& txn, const group_reader& group) {
 }
 
 bool is_holder(sdk::txn& txn, std::string_view path, std::uint64_t token) {
-  // Below this level, the result would depend on the leader's release.
-  if (!txn.has_level(troupe::feature_level::v0_6)) return false;
   const auto below = path.substr(std::min(path.size(), txn.mount().path().size() + 1));
   const auto name = below.substr(0, below.find('/'));
   if (name.empty() || !is_usable_name(name)) return false;

@@ -17,7 +17,6 @@ constexpr std::size_t max_grants = 4096;
 group_reader open_states(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wanted) {
   group_reader group{txn, sdk::view_of(name)};
   txn.require(group.root(), wanted);
-  txn.require_level(troupe::feature_level::v0_7, "the state of an entity");
   return group;
 }
 

@@ -127,11 +127,6 @@ private:
   }
 
   void on_forwarded(const forwarded_request& received) {
-    if (received.group && *received.group != setup().group)
-      return refuse(promise_if_request(),
-                    bad_request("a request for the group " + *received.group +
-                                " has reached the group " + setup().group + " at " +
-                                setup().address + "; give each group its own address"));
     if (!has_key(received.content)) return refuse_malformed(received.content);
     const auto id = add_request(received.content);
     core().on_forwarded(id, received.content.get_as<std::string>(0), received.token,
@@ -159,7 +154,7 @@ private:
   }
 
   void forward(request_id id, routing::member_id owner, std::uint64_t token,
-               std::optional<routing::forward_terms> terms) override {
+               routing::forward_terms terms) override {
     auto& pending = pending_.at(id);
     pending.where = place::peer;
     send_to_peer(owner, id, token, pending.content, terms);

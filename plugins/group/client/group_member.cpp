@@ -22,13 +22,11 @@ TROUPE_SESSION_MESSAGE(troupe::groups::listen_event);
 namespace troupe::groups {
 namespace {
 
-using namespace std::chrono_literals;
-
 constexpr milliseconds tick_period{100};
 constexpr milliseconds join_patience{2'000};
 constexpr milliseconds listen_pause{1'000};
 constexpr milliseconds report_period{2'000};
-/// The pause after a failed report. Servers below feature level 7 take none.
+/// The pause after a failed report.
 constexpr milliseconds report_pause{30'000};
 /// The time to leave the group after the entities have had their `stop_timeout`.
 constexpr milliseconds leave_time{2'000};
@@ -36,13 +34,9 @@ constexpr std::size_t max_reported = 8, max_reported_key_bytes = 100;
 constexpr std::string_view not_joined =
     "this member has not joined the group; check that it reaches the servers";
 
-routing::stall_policy policy_of(const entities_options& options) {
-  return options.network || options.durable ? routing::bounded_policy : routing::unbounded_policy;
-}
-
 /// The time after which a stopping member kills its children.
 milliseconds stop_limit(const entities_options& options) {
-  return options.stop_timeout + (policy_of(options).abandons_stuck_actors ? leave_time : 0ms);
+  return options.stop_timeout + leave_time;
 }
 
 std::string random_name() {
@@ -90,10 +84,9 @@ group_member::group_member(caf::actor_config& config, endpoint servers, entities
                            bool is_host)
     : relaying(config, settings{std::move(servers), "entities " + options.group,
                                 options.session_timeout, stop_limit(options)}),
-      setup_(std::move(options)), is_host_(is_host), policy_(policy_of(setup_)),
-      takeover_key_(random_name()),
+      setup_(std::move(options)), is_host_(is_host), takeover_key_(random_name()),
       router_({setup_.partitions, setup_.max_buffered, setup_.idle_timeout, setup_.request_timeout,
-               setup_.stop_timeout, policy_, setup_.durable && is_host, setup_.max_unanswered},
+               setup_.stop_timeout, setup_.durable && is_host, setup_.max_unanswered},
               *this),
       is_reachable_(!is_host || !setup_.network), join_obstacle_(not_joined) {
   if (!is_host && setup_.address.empty()) setup_.address = "client-" + random_name().substr(0, 12);
@@ -168,10 +161,9 @@ bool group_member::on_listen_event(const caf::message& content) {
   return true;
 }
 
-void group_member::join_group(bool with_takeover) {
+void group_member::join_group() {
   name_ = setup_.address;
   std::ranges::replace(name_, '/', '_');
-  const bool is_durable = setup_.durable && is_host_;
   call(groups::join{.group = setup_.group,
                     .member = name_,
                     .data = is_host_ ? setup_.address : std::string{},
@@ -179,25 +171,17 @@ void group_member::join_group(bool with_takeover) {
                     .wait = join_patience,
                     .mount = setup_.mount,
                     .fixed_partitions = setup_.partitions,
-                    .durable = is_durable,
-                    .takeover_key = with_takeover ? takeover_key_ : std::string{}},
-       [this, is_durable, with_takeover](const call_result<join_result>& outcome) {
-         // A leader of release 0.6 refuses a call that sets a field which it does not know.
-         if (!outcome && with_takeover && outcome.error().is(troupe::client::fault::unimplemented))
-           return join_group(false);
+                    .durable = setup_.durable && is_host_,
+                    .takeover_key = takeover_key_},
+       [this](const call_result<join_result>& outcome) {
          if (!outcome) return rejoin_or_fail(outcome.error());
          if (is_stopping()) return;
          if (!outcome->joined) {
            join_obstacle_ = "another session has the address " + setup_.address +
                             "; wait until it expires, or give each process its own address";
            warn({troupe::client::fault::node_exists, "node_exists", join_obstacle_});
-           return join_group(with_takeover);
+           return join_group();
          }
-         if (outcome->guard_prefix.empty())
-           return rejoin_or_fail(bad_request("entities need Troupe 0.6; upgrade the servers"));
-         if (is_durable && !outcome->durable)
-           return rejoin_or_fail(
-               bad_request("durable entities need Troupe 0.7; upgrade the servers"));
          incarnation_ = outcome->incarnation;
          guard_prefix_ = outcome->guard_prefix;
          follow_group({});
@@ -335,14 +319,13 @@ void group_member::on_child_end(const caf::actor_addr& child, const caf::error& 
 
 void group_member::on_stop() {
   core().stop();
-  // Servers below feature level 7 refuse the mark.
   if (is_host_ && incarnation_ != 0)
     call(groups::mark_leaving{setup_.group, name_, incarnation_, setup_.mount},
          [this](const call_result<mark_leaving_result>& outcome) {
            if (!outcome) core().stop_alone();
            after_event();
          });
-  if (policy_.abandons_stuck_actors) after(stop_limit(setup_), [this] { end_actor(); });
+  after(stop_limit(setup_), [this] { end_actor(); });
   after_event();
 }
 
@@ -356,7 +339,7 @@ void group_member::leave_group() {
 
 void group_member::end_actor() {
   // `finish` would wait for ever for an actor that outlives its kill.
-  if (policy_.abandons_stuck_actors && live_actors_ > 0)
+  if (live_actors_ > 0)
     quit(fatal_ ? to_caf_error(*fatal_) : caf::error{caf::exit_reason::user_shutdown});
   else
     finish();

@@ -90,7 +90,7 @@ private:
   void release_partition(routing::partition_grant released) override;
 
   void listen();
-  void join_group(bool with_takeover = true);
+  void join_group();
   void rejoin_or_fail(const call_error& error);
   void follow_group(const std::string& etag);
   void apply(const std::vector<member_status>& members);
@@ -101,7 +101,6 @@ private:
 
   entities_options setup_;
   const bool is_host_;
-  const routing::stall_policy policy_;
   const std::string takeover_key_;
   routing::router router_;
   std::shared_ptr<listener> listener_;  ///< Set from the first attempt to listen.

@@ -71,29 +71,22 @@ void linked_member::probe(routing::member_id peer) {
 
 void linked_member::send_to_peer(routing::member_id peer, routing::request_id id,
                                  std::uint64_t token, const caf::message& content,
-                                 std::optional<routing::forward_terms> terms) {
-  const auto& target = peers_.at(peer).target;
-  if (!terms) return relay(target, id, caf::make_message(token, setup().group, content));
-  const auto packed = static_cast<std::uint64_t>(terms->deadline.count()) << caller_bits |
-                      static_cast<std::uint64_t>(terms->caller);
+                                 routing::forward_terms terms) {
+  const auto packed = static_cast<std::uint64_t>(terms.deadline.count()) << caller_bits |
+                      static_cast<std::uint64_t>(terms.caller);
   // The request comes last: if CAF cannot read one of its types, all later values are garbage.
-  relay(target, id, caf::make_message(token, packed, content));
+  relay(peers_.at(peer).target, id, caf::make_message(token, packed, content));
 }
 
 std::optional<linked_member::forwarded_request>
 linked_member::as_forwarded(const caf::message& content) {
-  const bool has_terms = content.match_elements<std::uint64_t, std::uint64_t, caf::message>();
-  if (!has_terms && !content.match_elements<std::uint64_t, std::string, caf::message>())
-    return std::nullopt;
-  forwarded_request received{content.get_as<std::uint64_t>(0), content.get_as<caf::message>(2)};
-  if (has_terms) {
-    const auto packed = content.get_as<std::uint64_t>(1);
-    received.terms = {static_cast<routing::caller_kind>(packed % (1U << caller_bits)),
-                      routing::duration{static_cast<std::int64_t>(packed >> caller_bits)}};
-  } else {
-    received.group = content.get_as<std::string>(1);
-  }
-  return received;
+  if (!content.match_elements<std::uint64_t, std::uint64_t, caf::message>()) return std::nullopt;
+  const auto packed = content.get_as<std::uint64_t>(1);
+  const routing::forward_terms terms{
+      static_cast<routing::caller_kind>(packed % (1U << caller_bits)),
+      routing::duration{static_cast<std::int64_t>(packed >> caller_bits)}};
+  return forwarded_request{content.get_as<std::uint64_t>(0), content.get_as<caf::message>(2),
+                           terms};
 }
 
 bool linked_member::on_link_message(const caf::message& content) {
@@ -111,7 +104,6 @@ bool linked_member::on_link_message(const caf::message& content) {
     peers_.erase(found);
     core().on_disconnected(event.peer);
   } else if (content.match_elements<std::uint64_t, std::string>()) {
-    // Without a clock, the prober's requests name their group, and fail with an explanation.
     if (content.get_as<std::string>(1) != setup().group) {
       make_response_promise().deliver(false);
       return true;
@@ -140,16 +132,17 @@ bool linked_member::on_link_answer(routing::request_id id, const caf::message& a
       std::ranges::find_if(peers_, [id](const auto& peer) { return peer.second.probe == id; });
   if (found == peers_.end()) return false;
   const auto peer = found->first;
-  const auto error =
-      answer.match_elements<caf::error>() ? answer.get_as<caf::error>(0) : caf::error{};
-  if (is_receiver_failure(error)) {
-    peers_.erase(found);
-    core().on_disconnected(peer);
-  } else if (answer.match_elements<std::int64_t>()) {
+  if (answer.match_elements<std::int64_t>()) {
     core().on_probe_answer(peer, routing::duration{answer.get_as<std::int64_t>(0)});
-  } else {
-    core().on_probe_answer(peer, std::nullopt);
+    return true;
   }
+  peers_.erase(found);
+  if (!answer.match_elements<caf::error>())
+    core().on_connect_failed(peer, "it belongs to another group; give each group its own address");
+  else if (const auto& error = answer.get_as<caf::error>(0); is_receiver_failure(error))
+    core().on_disconnected(peer);
+  else
+    core().on_connect_failed(peer, "it has answered with " + adapter::error_text(error));
   return true;
 }
 
@@ -192,7 +185,7 @@ void linked_member::report_and_leave() {
           "this process cannot end, because the actors of these keys have outlived a kill: " +
               names + "; kill the process, and look for a blocking call or an `await` in them"});
   if (incarnation() == 0) return leave_group();
-  // The servers keep this report after the departure. Those below feature level 7 refuse it.
+  // The servers keep this report after the departure.
   call(std::move(last), [this](const call_result<report_result>&) { leave_group(); });
   after(farewell_patience, [this] { leave_group(); });  // A lost session gives no answer.
 }

@@ -21,14 +21,13 @@ protected:
   struct forwarded_request {
     std::uint64_t token = 0;
     caf::message content;
-    std::optional<std::string> group = {};  ///< Unset if a probe has checked it.
     routing::forward_terms terms = {};
   };
 
   /// Ids of requests, of saves and of this class's own messages.
   routing::request_id next_id() noexcept { return ++last_id_; }
   void send_to_peer(routing::member_id peer, routing::request_id id, std::uint64_t token,
-                    const caf::message& content, std::optional<routing::forward_terms> terms);
+                    const caf::message& content, routing::forward_terms terms);
   [[nodiscard]] static std::optional<forwarded_request> as_forwarded(const caf::message& content);
   /// These two return false if the message does not concern a link.
   bool on_link_message(const caf::message& content);

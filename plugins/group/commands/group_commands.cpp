@@ -290,8 +290,7 @@ int remove_member(recipe_client& client, const arguments& given) {
 }
 
 int delete_group(recipe_client& client, const arguments& given) {
-  json_value params{{"group", given.group}};
-  if (given.with_states) params["with_states"] = true;  // An older server lacks the parameter.
+  const json_value params{{"group", given.group}, {"with_states", given.with_states}};
   return client.print(client.call("delete", params), "");
 }
 

@@ -93,17 +93,18 @@ TEST_CASE("entities: members exchange the frozen messages", "[embed]") {
   CHECK(world.ask(ann, key_in(0)) == "ann");
   const auto token = world.started->pop().job.token;
 
-  const auto forwarded = std::make_shared<channel<frozen_entities::forwarded_request>>();
-  const auto old_member = world.keep(world.app.system.spawn([=](caf::event_based_actor* self) {
+  const auto forwarded = std::make_shared<channel<frozen_entities::forwarded_with_terms>>();
+  const auto peer = world.keep(world.app.system.spawn([=](caf::event_based_actor* self) {
     return caf::behavior{
-        [=](std::uint64_t granted, const std::string& name, const caf::message& content) {
+        [](std::uint64_t /*incarnation*/, const std::string& /*group*/) { return std::int64_t{0}; },
+        [=](std::uint64_t granted, std::uint64_t terms, const caf::message& content) {
           auto promise = self->make_response_promise();
           promise.deliver(frozen_entities::moved(key_in(0)));
-          forwarded->push({granted, name, content});
+          forwarded->push({granted, terms, content});
           return promise;
         }};
   }));
-  world.options.connect = [old_member](const std::string&) { return old_member; };
+  world.options.connect = [peer](const std::string&) { return peer; };
   const auto bob = world.add_member("bob");
   CHECK(world.ask(bob, key_in(1)) == "bob");
   const auto returned = world.begin(bob, key_in(0), "order");
@@ -112,13 +113,13 @@ TEST_CASE("entities: members exchange the frozen messages", "[embed]") {
     return caf::make_message(key_in(partition), std::string{"order"});
   };
   CHECK(std::get<0>(sent) == token);
-  CHECK(std::get<1>(sent) == "carts");
+  CHECK(std::get<1>(sent) % 4 == 0);  // The caller is no entity.
   CHECK(to_string(std::get<2>(sent)) == to_string(request_for(0)));
 
   const auto answer_of_ann = [&](std::uint32_t partition) {
     std::string text;
     caf::scoped_actor self{world.app.system};
-    self->request(ann, caf::infinite, token, std::string{"carts"}, request_for(partition))
+    self->request(ann, caf::infinite, token, std::uint64_t{0}, request_for(partition))
         .receive([&](const std::string& answer) { text = answer; },
                  [&](const caf::error& error) { text = to_string(error); });
     return text;
@@ -146,12 +147,29 @@ TEST_CASE("entities: a partition moves after its actors have ended", "[embed]") 
   CHECK(exit_reason_of(first.worker) == caf::exit_reason::kill);
   CHECK(world.started->pop().job.token > first.job.token);
   CHECK(world.ask(bob, key_in(0)) == "ann");
-  CHECK_THAT(world.ask(ann, key_in(1)), Catch::Matches("connect_failed.*tcp://bob.*no route.*"));
 
   caf::anon_send_exit(ann, caf::exit_reason::user_shutdown);
   CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
   world.ask(bob, key_in(0));  // This one may still go to the ended member.
   CHECK(world.ask(bob, key_in(0)) == "tcp://bob");
+}
+
+TEST_CASE("entities: a request says why it has not reached its owner", "[embed]") {
+  entity_world world;
+  CHECK(world.ask(world.add_member("ann"), key_in(0)) == "ann");
+  std::string cause = "ann: it has thrown: no route";
+  if (GENERATE(false, true)) {
+    cause = "ann: it belongs to another group";
+    const auto stranger = world.keep(world.app.system.spawn(
+        [] { return caf::behavior{[](std::uint64_t, const std::string&) { return false; }}; }));
+    world.options.connect = [stranger](const std::string&) { return stranger; };
+  }
+  world.options.request_timeout = milliseconds{200};
+  const auto bob = world.add_member("bob");
+  world.call_until(groups::list{}, [&](const auto&) {
+    const auto answer = world.ask(bob, key_in(0));
+    return answer.starts_with("connect_failed") && answer.find(cause) != std::string::npos;
+  });
 }
 
 TEST_CASE("entities: the next request replaces an ended actor", "[embed]") {

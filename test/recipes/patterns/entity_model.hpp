@@ -81,16 +81,14 @@ struct process final : effects {
     finish(id, reason);
   }
 
-  void forward(request_id id, member_id owner, std::uint64_t token,
-               std::optional<forward_terms> terms) override {
+  void forward(request_id id, member_id owner, std::uint64_t token, forward_terms terms) override {
     auto* const source = requests.at(id).source;
     expect(requests.at(id).origin == nullptr, "a request is forwarded twice");
     expect(std::exchange(source->token, token) < token, "a request circles");
     auto& target = *all.members.at(owner);
     send(target, [=, this, &target] {
       target.requests[++target.last_id] = {source, this, id};
-      target.core.on_forwarded(target.last_id, source->keys.front(), token,
-                               terms.value_or(forward_terms{}));
+      target.core.on_forwarded(target.last_id, source->keys.front(), token, terms);
     });
   }
 
@@ -145,8 +143,7 @@ struct process final : effects {
     const auto handed = requests.at(id);
     const auto& options = all.options;
     expect(!receiver.must_stop, "a request follows the exit message");
-    expect(++receiver.unanswered <= options.max_unanswered + options.max_per_key() ||
-               !options.policy.bounds_mailboxes,
+    expect(++receiver.unanswered <= options.max_unanswered + options.max_per_key(),
            "a mailbox exceeds its bound");
     const auto answer = [this, id, &receiver, alarm = handed.alarm](bool is_success) {
       if (all.fault(60)) return;
@@ -324,8 +321,7 @@ struct process final : effects {
 
   void release_partition(partition_grant released) override {
     for (const auto* running : actors)
-      expect(running->grant.partition != released.partition ||
-                 (all.options.policy.abandons_stuck_actors && running->is_killed),
+      expect(running->grant.partition != released.partition || running->is_killed,
              "a partition is released before its actors have ended");
     seen_revoked.erase(released.partition);
     released_tokens.insert(released.token);
@@ -397,8 +393,7 @@ struct process final : effects {
   void tick() {
     if (core.needs_ticks()) core.on_tick();
     const auto is_overdue = [&](duration since) {
-      return all.options.policy.abandons_stuck_actors &&
-             all.now - since >= all.options.stop_timeout;
+      return all.now - since >= all.options.stop_timeout;
     };
     const char* const violation = "a partition stays beyond stop_timeout";
     if (stopping_since) return expect(!is_overdue(*stopping_since) || core.is_drained(), violation);

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::uint64_t key_count = 10;
 
-enum class mode : std::uint8_t { unbounded, bounded, durable };
+enum class mode : std::uint8_t { transient, durable };
 
 limits limits_for(mode kind, std::size_t max_buffered, duration stop_timeout) {
   return {.partitions = 4,
@@ -16,7 +16,6 @@ limits limits_for(mode kind, std::size_t max_buffered, duration stop_timeout) {
           .idle_timeout = duration{800},
           .request_timeout = stop_timeout + duration{2'000},
           .stop_timeout = stop_timeout,
-          .policy = kind == mode::unbounded ? unbounded_policy : bounded_policy,
           .is_durable = kind == mode::durable,
           .max_unanswered = 4};
 }
@@ -146,7 +145,7 @@ void run_rolling_restart(mode kind, std::uint64_t seed) {
 }  // namespace
 
 TEST_CASE("entities: routers keep their guarantees through random faults") {
-  const auto kind = GENERATE(mode::unbounded, mode::bounded, mode::durable);
+  const auto kind = GENERATE(mode::transient, mode::durable);
   std::set<failure> failures;
   for (std::uint64_t seed = 1; seed <= 10 + testing::seed_count(5); ++seed)
     failures.merge(run_faults(kind, seed));
@@ -155,7 +154,7 @@ TEST_CASE("entities: routers keep their guarantees through random faults") {
 }
 
 TEST_CASE("entities: a rolling restart fails only requests that enter at a stopping member") {
-  const auto kind = GENERATE(mode::unbounded, mode::bounded, mode::durable);
+  const auto kind = GENERATE(mode::transient, mode::durable);
   for (std::uint64_t seed = 1; seed <= 10 + testing::seed_count(5); ++seed)
     run_rolling_restart(kind, seed);
 }

@@ -75,11 +75,11 @@ struct host final : effects {
   }
   void finish_save(request_id, const std::string&) override {}
   void take_alarms(const std::vector<partition_grant>&) override {}
-  void forward(request_id, member_id, std::uint64_t, std::optional<forward_terms>) override {}
+  void forward(request_id, member_id, std::uint64_t, forward_terms) override {}
   void connect(member_id, const std::string&) override {}
   void probe(member_id) override {}
 
-  router core{{1, 10'000, 120s, 30s, 10s, bounded_policy, true, 32}, *this};
+  router core{{1, 10'000, 120s, 30s, 10s, true, 32}, *this};
   duration now{0};
   request_id last_id = 0, last_wake = 0;
   operation_id stored_operation = 0, probe_operation = 0;

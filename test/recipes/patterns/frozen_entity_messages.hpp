@@ -1,4 +1,4 @@
-/// What the members of a group of entities send each other since release 0.6.0. Never change it.
+/// What the members of a group of entities send each other. Never change it.
 /// The samples are typed values, because their bytes depend on the version of CAF.
 #pragma once
 
@@ -12,16 +12,13 @@
 
 namespace troupe::test::frozen_entities {
 
-/// The partition's token, the group, and the request, which begins with the key.
-using forwarded_request = std::tuple<std::uint64_t, std::string, caf::message>;
-
-/// Since release 0.7.0, a member that answers probes gets no group. Instead, it gets four times the
-/// request's deadline on its own clock, plus the kind of the caller.
+/// The partition's token, the terms, and the request, which begins with the key. The terms are four
+/// times the request's deadline on the receiver's clock, plus the kind of the caller.
 using forwarded_with_terms = std::tuple<std::uint64_t, std::uint64_t, caf::message>;
-/// Since release 0.7.0: the sender's incarnation and the group. The answer is the receiver's clock
+/// The sender's incarnation and the group. The answer is the receiver's clock
 /// in milliseconds, as a `std::int64_t`.
 using probe = std::tuple<std::uint64_t, std::string>;
-/// Since release 0.7.0: the same, and whether it is the second farewell. The answer is a `bool`.
+/// The same, and whether it is the second farewell. The answer is a `bool`.
 using farewell = std::tuple<std::uint64_t, std::string, bool>;
 
 /// The answer of the member `ann` for a key that it does not own.

@@ -17,38 +17,15 @@ using operation_id = std::uint64_t;  ///< Names a load, a write or a probe. Neve
 using member_id = std::uint64_t;     ///< A member's incarnation. Zero is no member.
 using actor_ref = void*;             ///< Opaque. Valid from `spawn_actor` until `on_actor_end`.
 
-/// The policy selects how a member treats a stalled actor or member. Two policies exist.
-struct stall_policy {
-  /// If set, `max_unanswered` bounds each mailbox, and `max_per_key` the requests outside of it.
-  /// Otherwise a running actor gets every request at once.
-  bool bounds_mailboxes;
-  /// If set, a stopping actor has all of `stop_timeout` for its answers. It is then killed, and
-  /// neither its partition nor its member waits for its end. Otherwise it gets an exit message
-  /// after half of that time, and both wait.
-  bool abandons_stuck_actors;
-  /// If set, requests wait for an owner that is silent or unreachable. Otherwise they are sent to a
-  /// silent owner, and fail with the first failed `connect`.
-  bool holds_requests_for_owner;
-};
-/// The policy of a member with `network` or `durable`.
-inline constexpr stall_policy bounded_policy{true, true, true};
-/// The policy of any other member, as in release 0.6.
-inline constexpr stall_policy unbounded_policy{false, false, false};
-
 struct limits {
   std::uint32_t partitions;
   std::size_t max_buffered;
   duration idle_timeout, request_timeout, stop_timeout;
-  stall_policy policy = unbounded_policy;
   bool is_durable = false;
   std::uint32_t max_unanswered = 0;
 
   [[nodiscard]] std::size_t max_per_key() const noexcept {
     return std::max<std::size_t>(max_buffered / 10, 1);
-  }
-  /// The time that a stopping actor or a draining partition has for its answers.
-  [[nodiscard]] duration drain_time() const noexcept {
-    return policy.abandons_stuck_actors ? stop_timeout : stop_timeout / 2;
   }
 };
 
@@ -75,7 +52,7 @@ enum class caller_kind : std::uint8_t {
   draining_entity = 2,  ///< Its partition moves only after this request has ended.
 };
 
-/// What a forwarded request carries since release 0.7.
+/// What a forwarded request carries beside its token.
 struct forward_terms {
   caller_kind caller = caller_kind::outside;
   duration deadline{0};  ///< On the receiver's clock. Zero if unknown.
@@ -110,9 +87,8 @@ public:
   virtual void deliver(request_id id, actor_ref actor) = 0;
   /// Puts a probe into the mailbox. The actor answers it in turn, and its handlers never see it.
   virtual void probe_mailbox(operation_id operation, const std::string& key, actor_ref actor) = 0;
-  /// A member of release 0.6 gets no `terms`.
   virtual void forward(request_id id, member_id owner, std::uint64_t token,
-                       std::optional<forward_terms> terms) = 0;
+                       forward_terms terms) = 0;
   virtual void reject(request_id id, failure reason, const std::string& detail) = 0;
 
   virtual void connect(member_id peer, const std::string& address) = 0;

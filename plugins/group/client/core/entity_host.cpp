@@ -106,8 +106,7 @@ void entity_host::admit(request_id id) {
   if (!entity.details) entity.details = std::make_unique<entity_details>();
   if (is_wake && !make_way_for_wake(entity, added.alarm))
     return requests_.reject(id, failure::returned);
-  const bool is_key_full = !is_wake && options.policy.bounds_mailboxes &&
-                           entity.details->waiting.size() >= options.max_per_key();
+  const bool is_key_full = !is_wake && entity.details->waiting.size() >= options.max_per_key();
   entity.details->waiting.emplace(rank_of(added), id);
   requests_.move(added, place::key);
   advance(*found);
@@ -125,7 +124,6 @@ bool entity_host::takes(const partition_state& partition, const entity_state& en
       entity.phase == entity_phase::draining && next.is_call() &&
       (partition.draining_since || shared_.now - entity.since < options.stop_timeout / 2);
   if (entity.phase != entity_phase::running && !takes_call) return false;
-  if (!options.policy.bounds_mailboxes) return true;
   // Two entities with full mailboxes must still be able to call each other.
   const auto reserve = rank_of(next) == rank::outside ? 0 : options.max_per_key();
   return entity.unanswered + entity.overdue < options.max_unanswered + reserve;
@@ -203,20 +201,19 @@ void entity_host::expire(request_id id) {
   auto& entity = target.second;
   const bool was_delivered = expired.where == place::entity;
   withdraw(entity, id);
-  if (was_delivered && shared_.options.policy.bounds_mailboxes) {
+  if (was_delivered) {
     overdue_.emplace(id, entity.actor);
     ++entity.overdue;
     partition.next_sweep = shared_.now;
-  }
-  if (was_delivered)
     requests_.reject(id, failure::unanswered);
-  else if (entity.actor == nullptr)
+  } else if (entity.actor == nullptr) {
     requests_.reject(id, failure::spawn_failed,
                      "the key's state has not been loaded within request_timeout");
-  else if (entity.phase == entity_phase::running)
+  } else if (entity.phase == entity_phase::running) {
     requests_.reject(id, failure::overloaded);
-  else
+  } else {
     requests_.reject(id, failure::no_owner, "its last actor has not ended");
+  }
   advance(target);
 }
 
@@ -398,14 +395,11 @@ void entity_host::sweep(partition_state& partition) {
     if (entity.has_waiting() || entity.is_waking()) advance(target);
     const auto age = shared_.now - entity.since;
     // An entity that never answers its expired requests would block its key for ever.
-    const bool is_clogged =
-        options.policy.bounds_mailboxes && entity.overdue >= options.max_unanswered;
+    const bool is_clogged = entity.overdue >= options.max_unanswered;
     if (entity.phase == entity_phase::running) {
       if (!entity.is_busy(shared_.now) &&
           age >= (is_clogged ? options.request_timeout : options.idle_timeout))
         send_exit(partition, entity);
-    } else if (entity.phase == entity_phase::draining && !options.policy.abandons_stuck_actors) {
-      if (age >= options.drain_time()) send_exit(partition, entity);
     } else if (age >= options.stop_timeout) {
       kill(target);
     }

@@ -55,17 +55,15 @@ bool link_table::prepare(member_id peer) {
   if (state->phase != link_phase::open) return false;
   const auto silence = shared_.now - state->since;
   if (silence >= probe_period && !state->probed_at) probe(peer, *state);
-  return !shared_.options.policy.holds_requests_for_owner || silence < max_silence;
+  return silence < max_silence;
 }
 
 duration link_table::current_offset(const link& state) const {
   return state.offset.value() - (shared_.now - state.since) / drift_divisor;
 }
 
-std::optional<forward_terms> link_table::terms_for(member_id peer, caller_kind caller,
-                                                   duration deadline) const {
+forward_terms link_table::terms_for(member_id peer, caller_kind caller, duration deadline) const {
   const auto& state = links_.at(peer);
-  if (!state.offset) return std::nullopt;
   if (shared_.now - state.since > max_offset_age) return forward_terms{caller};
   return forward_terms{caller, std::max(deadline + current_offset(state), duration{1})};
 }
@@ -93,31 +91,27 @@ bool link_table::on_connected(member_id peer) {
   return true;
 }
 
-bool link_table::on_failed(member_id peer, const std::string& reason) {
+void link_table::on_failed(member_id peer, const std::string& reason) {
   auto* const state = find_active(peer);
-  if (state == nullptr) return false;
+  if (state == nullptr) return;
   state->phase = link_phase::failed;
   state->since = shared_.now;
   state->probed_at.reset();
   state->error = reason;
-  return true;
 }
 
-void link_table::on_probe_answer(member_id peer, std::optional<duration> clock) {
+void link_table::on_probe_answer(member_id peer, duration clock) {
   auto* const state = find_active(peer);
   if (state == nullptr || !state->probed_at) return;
   const auto sent = *std::exchange(state->probed_at, std::nullopt);
-  std::optional<duration> offset;
-  if (clock) {
-    // The peer has read its clock between the probe and now, and both clocks are rounded down.
-    const auto upper = *clock - sent;
-    offset = *clock - shared_.now - duration{1};
-    if (state->offset && current_offset(*state) <= upper)
-      offset = std::max(*offset, current_offset(*state));
-    // A delayed answer alone would shorten all deadlines by its delay.
-    if (upper - *offset > probe_period && !std::exchange(state->has_repeated_probe, true))
-      return probe(peer, *state);
-  }
+  // The peer has read its clock between the probe and now, and both clocks are rounded down.
+  const auto upper = clock - sent;
+  auto offset = clock - shared_.now - duration{1};
+  if (state->offset && current_offset(*state) <= upper)
+    offset = std::max(offset, current_offset(*state));
+  // A delayed answer alone would shorten all deadlines by its delay.
+  if (upper - offset > probe_period && !std::exchange(state->has_repeated_probe, true))
+    return probe(peer, *state);
   *state = {.address = std::move(state->address),
             .phase = link_phase::open,
             .since = shared_.now,
@@ -127,11 +121,6 @@ void link_table::on_probe_answer(member_id peer, std::optional<duration> clock) 
 void link_table::on_farewell(member_id peer) {
   if (auto* const state = find_active(peer))
     *state = {.address = std::move(state->address), .phase = link_phase::retired};
-}
-
-bool link_table::is_open(member_id peer) const {
-  const auto found = links_.find(peer);
-  return found != links_.end() && found->second.phase == link_phase::open;
 }
 
 std::string link_table::address_of(member_id peer) const {

@@ -20,19 +20,17 @@ public:
   /// Whether a request can go to `peer` now. Starts a connection or a probe if one is due.
   [[nodiscard]] bool prepare(member_id peer);
   /// `prepare` must have returned true.
-  [[nodiscard]] std::optional<forward_terms> terms_for(member_id peer, caller_kind caller,
-                                                       duration deadline) const;
+  [[nodiscard]] forward_terms terms_for(member_id peer, caller_kind caller,
+                                        duration deadline) const;
   /// Returns the members whose pause after a failure has ended.
   [[nodiscard]] std::vector<member_id> on_tick();
 
-  /// The events ignore a member that has departed or said farewell. These two then return false.
+  /// The events ignore a member that has departed or said farewell. The first then returns false.
   bool on_connected(member_id peer);
-  bool on_failed(member_id peer, const std::string& reason);
-  /// A member of release 0.6 answers without a clock.
-  void on_probe_answer(member_id peer, std::optional<duration> clock);
+  void on_failed(member_id peer, const std::string& reason);
+  void on_probe_answer(member_id peer, duration clock);
   void on_farewell(member_id peer);
 
-  [[nodiscard]] bool is_open(member_id peer) const;
   /// Empty for an unknown member.
   [[nodiscard]] std::string address_of(member_id peer) const;
   /// Returns why `peer` takes no requests. Empty unless an attempt to reach it is unanswered.
@@ -55,7 +53,7 @@ private:
     duration since{0};  ///< Of the last answer while it is open, and otherwise of the last failure.
     std::optional<duration> probed_at = {};      ///< Set while a probe is unanswered.
     std::optional<duration> waiting_since = {};  ///< Of the first attempt after the last answer.
-    /// The peer's clock was at least this much ahead at `since`. Unset for release 0.6.
+    /// The peer's clock was at least this much ahead at `since`. Unset until a probe is answered.
     std::optional<duration> offset = {};
     bool has_repeated_probe = false;
     std::string error = {};  ///< Of the last failure after the last answer.

@@ -17,8 +17,6 @@ constexpr int turn_divisor = 100;
 router::router(const limits& options, effects& out)
     : shared_{options, out}, partitions_(options.partitions) {
   TROUPE_CHECK(options.partitions > 0, "a router has no partitions");
-  TROUPE_CHECK(options.policy.bounds_mailboxes || !options.is_durable,
-               "durable entities need bounds");
 }
 
 // ---------------------------------------------------------------- requests
@@ -302,9 +300,9 @@ void router::check_deadlines(std::uint32_t number) {
     return;
   const auto& options = shared_.options;
   const auto age = shared_.now - partition.since;
-  if (age >= options.drain_time()) {
+  if (age >= options.stop_timeout) {
     close(number);
-    if (options.policy.abandons_stuck_actors) host_.abandon(number);
+    host_.abandon(number);
   } else if (partition.turn_end <= shared_.now) {
     const auto units = ++partition.turn % 2 == 0 ? 1 + partition.turn / 2 : 1;
     partition.turn_end = shared_.now + options.stop_timeout / turn_divisor * units;
@@ -365,27 +363,13 @@ void router::flush_owned_by(member_id peer) {
     if (partition.grant.owner == peer) flush(partition);
 }
 
-void router::on_probe_answer(member_id peer, std::optional<duration> clock) {
+void router::on_probe_answer(member_id peer, duration clock) {
   links_.on_probe_answer(peer, clock);
   flush_owned_by(peer);
 }
 
-void router::on_connect_failed(member_id peer, const std::string& reason) {
-  if (!links_.on_failed(peer, reason) || shared_.options.policy.holds_requests_for_owner) return;
-  for (const auto id : requests_.select([&](const request& open) {
-         const auto& grant = partitions_[open.partition].grant;
-         return open.where == place::partition && grant.owner == peer && !grant.is_revoked &&
-                open.token < grant.token;
-       }))
-    reject_buffered(id, failure::connect_failed, links_.address_of(peer) + ": " + reason);
-}
-
 void router::on_disconnected(member_id peer) {
-  const std::string reason = "the connection has ended";
-  if (links_.is_open(peer))
-    links_.on_failed(peer, reason);
-  else
-    on_connect_failed(peer, reason);
+  links_.on_failed(peer, "the connection has ended");
   reject_forwarded(peer, links_.address_of(peer));
 }
 

@@ -80,9 +80,11 @@ public:
 
   /// These ignore a member that has departed. The first then returns false.
   bool on_connected(member_id peer) { return links_.on_connected(peer); }
-  void on_connect_failed(member_id peer, const std::string& reason);
+  void on_connect_failed(member_id peer, const std::string& reason) {
+    links_.on_failed(peer, reason);
+  }
   void on_disconnected(member_id peer);
-  void on_probe_answer(member_id peer, std::optional<duration> clock);
+  void on_probe_answer(member_id peer, duration clock);
   /// The peer serves no further request.
   void on_farewell(member_id peer) { links_.on_farewell(peer); }
 

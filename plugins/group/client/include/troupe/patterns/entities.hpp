@@ -49,15 +49,14 @@ struct entities_options {
   std::size_t max_buffered = 10'000;     ///< Bounds the requests that wait in this process.
   /// Bounds the time until partitions leave a dead process. Default: that of the endpoint.
   std::optional<milliseconds> session_timeout = {};
-  /// An entity that must stop has half of this time to answer its requests. It then gets an exit
-  /// message, and is killed after the other half. With `network` or `durable`, it has all of this
-  /// time to answer, and its partition then moves even if the actor has not ended.
+  /// An entity that must stop has this time to answer its requests. It is then killed, and its
+  /// partition moves even if the actor has not ended.
   milliseconds stop_timeout{10'000};
   std::string mount = {};                         ///< Default: the client finds the recipe.
   std::shared_ptr<groups::network> network = {};  ///< Replaces `connect`, and publishes the actor.
-  bool durable = false;  ///< Troupe keeps each entity's state and alarm. Needs feature level 7.
-  /// With `network` or `durable`, an entity has at most this many unanswered requests. Others wait
-  /// outside its mailbox, where one key can take a tenth of `max_buffered`.
+  bool durable = false;                           ///< Troupe keeps each entity's state and alarm.
+  /// An entity has at most this many unanswered requests. Others wait outside its mailbox, where
+  /// one key can take a tenth of `max_buffered`.
   std::uint32_t max_unanswered = 32;
 };
 
