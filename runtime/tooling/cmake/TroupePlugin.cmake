@@ -257,7 +257,9 @@ function(_troupe_add_schemas target scope)
       DEPENDS "${schema}"
       COMMENT "Compiling schema ${file}"
       VERBATIM)
-    set_source_files_properties("${stem}.c++" PROPERTIES LANGUAGE CXX COMPILE_OPTIONS -w)
+    # Such a source compiles in less time than a precompiled header costs.
+    set_source_files_properties("${stem}.c++" PROPERTIES LANGUAGE CXX COMPILE_OPTIONS -w
+                                                         SKIP_PRECOMPILE_HEADERS ON)
     target_sources(${target} PRIVATE "${stem}.c++" "${stem}.h")
     list(APPEND headers "${stem}.h")
     # Headers of imported schemas are included by their bare names.

@@ -2,6 +2,9 @@
 
 // The headers that most modules include. A source must still include all that it uses:
 // TROUPE_PCH=OFF compiles without this file.
+//
+// GCC instantiates the templates that these headers' inline functions use again in every module.
+// nlohmann/json.hpp is left out for that reason: one of its functions uses the whole parser.
 
 #include <algorithm>
 #include <array>
@@ -16,6 +19,7 @@
 #include <cstring>
 #include <deque>
 #include <filesystem>
+#include <format>
 #include <fstream>
 #include <functional>
 #include <future>
@@ -60,7 +64,6 @@
 #include <capnp/serialize.h>
 #include <kj/async-io.h>
 #include <kj/debug.h>
-#include <nlohmann/json.hpp>
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
@@ -85,3 +88,15 @@
 #include <troupe/sdk/ports.hpp>
 #include <troupe/sdk/recipe.hpp>
 #include <troupe/sdk/txn.hpp>
+
+// <chrono> and <ostream> include <format>, whose inline functions use the whole formatter. These
+// declarations select the instances in libstdc++, as <format> itself does only for C++20. They lack
+// the specifier `?`, so a source that needs it must be compiled without this file.
+#if _GLIBCXX_RELEASE == 16
+namespace std::__format {
+extern template _Sink_iter<char> __do_vformat_to<char, 1>(_Sink_iter<char>, string_view,
+                                                          format_context&);
+extern template _Sink_iter<wchar_t> __do_vformat_to<wchar_t, 1>(_Sink_iter<wchar_t>, wstring_view,
+                                                                wformat_context&);
+}  // namespace std::__format
+#endif

@@ -1,0 +1,7 @@
+#pragma once
+
+// What the modules of tests precompile in addition to pch.hpp.
+
+// Catch2 then puts no `try` around each assertion. An unexpected exception still fails its test.
+#define CATCH_CONFIG_FAST_COMPILE
+#include <catch2/catch.hpp>
