@@ -1,7 +1,8 @@
 """Runs clang-tidy with flags derived from the compile_commands.json of a build.
 
 Most of clang-tidy's time goes into parsing library headers. Sources that the build compiles as one
-unit are therefore checked in one run, through a temporary file that includes them.
+unit are therefore checked in one run, through a temporary file that includes them. The headers that
+the build precompiles are precompiled for clang too, and are checked in a run of their own.
 """
 
 import ctypes.util
@@ -19,6 +20,10 @@ from pathlib import Path
 from lint_files import LintError
 
 PROGRAM = "clang-tidy-22"
+COMPILER = "clang++-22"
+# Precompiling a header and checking it separately pays from this number of units on.
+MIN_PRECOMPILED_UNITS = 6
+PRECOMPILED = "runtime/tooling/cmake/pch.hpp"
 FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-include"}
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
@@ -37,6 +42,7 @@ class Unit:
     file: Path
     directory: Path  # The working directory of the compiler.
     flags: tuple[str, ...]  # Already translated for clang.
+    precompiled: Path | None = None  # The header that the build precompiles for this unit.
 
 
 @dataclass(frozen=True)
@@ -63,6 +69,10 @@ def clang_flags(arguments: list[str], directory: Path) -> tuple[str, ...]:
     return tuple(flags)
 
 
+def _precompiled_header(arguments: list[str]) -> Path | None:
+    return next((Path(word) for word in arguments if word.endswith("/cmake_pch.hxx")), None)
+
+
 def _includes(file: Path) -> list[str]:
     return INCLUDE.findall(file.read_text("utf-8", "replace")) if file.exists() else []
 
@@ -80,7 +90,8 @@ def read_units(build: Path) -> dict[Path, Unit]:
         directory = Path(entry["directory"])
         arguments = entry.get("arguments") or shlex.split(entry["command"])
         file = (directory / entry["file"]).resolve()
-        unit = Unit(file, directory, clang_flags(arguments, directory))
+        unit = Unit(file, directory, clang_flags(arguments, directory),
+                    _precompiled_header(arguments))
         if file.is_relative_to(build):
             grouped.update((Path(name).resolve(), unit) for name in _includes(file)
                            if name.endswith(".cpp") and os.path.isabs(name))
@@ -114,7 +125,26 @@ def _configuration(root: Path, reported: list[Path]) -> str:
     return f"{settings}\nHeaderFilterRegex: {json.dumps(f'^({names})$', ensure_ascii=False)}\n"
 
 
-def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Outcome:
+def _precompile(units: list[Unit], folder: Path) -> tuple[str, ...]:
+    """Precompiles the header that `units` share into `folder`, and returns the flags to use it."""
+    unit = units[0]
+    # Through this wrapper, CMake's pragma makes them system headers, which the checks skip.
+    wrapper, output = folder / "wrapper.hpp", folder / "wrapper.pch"
+    wrapper.write_text(f'#include "{unit.precompiled}"\n', "utf-8")
+    flags = [flag for flag in parser_flags(unit)
+             if not flag.startswith("-D") or all(flag in other.flags for other in units)]
+    done = subprocess.run(
+        [COMPILER, *flags, "-w", "-fpch-instantiate-templates", "-x", "c++-header", str(wrapper),
+         "-o", str(output)],
+        cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
+        check=False)
+    if done.returncode != 0:
+        raise LintError(f"{done.stderr}{COMPILER} cannot precompile {unit.precompiled}")
+    return ("-include-pch", str(output))
+
+
+def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path],
+         extra_flags: tuple[str, ...] = ()) -> Outcome:
     """Checks `files` together with the flags of `unit`, reporting only on `reported`."""
     with tempfile.TemporaryDirectory(prefix="troupe-lint-") as folder:
         configuration = Path(folder, "settings.yaml")
@@ -125,7 +155,7 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path]) -> Out
             main.write_text("".join(f'#include "{file}"  // NOLINT\n' for file in files), "utf-8")
         done = subprocess.run(
             [PROGRAM, "--quiet", f"--config-file={configuration}", "--warnings-as-errors=*",
-             str(main), "--", *parser_flags(unit), "-w", "-H"],
+             str(main), "--", *parser_flags(unit), *extra_flags, "-w", "-H"],
             cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
             check=False)
     system = tuple(f"{value}/" for flag, value in zip(unit.flags, unit.flags[1:])
@@ -151,8 +181,22 @@ def check(root: Path, build: Path, paths: list[str], jobs: int) -> str:
             findings.append(f"{file}: no entry in {build / 'compile_commands.json'}; "
                             "add the file to a target and build again\n")
 
-    with ThreadPoolExecutor(jobs) as pool:
-        outcomes = list(pool.map(lambda unit: _run(root, files, unit, groups[unit]), groups))
+    by_header: dict[Path | None, list[Unit]] = defaultdict(list)
+    for unit in groups:
+        by_header[unit.precompiled].append(unit)
+    shared = [header for header, users in by_header.items()
+              if header and len(users) >= MIN_PRECOMPILED_UNITS]
+
+    with (tempfile.TemporaryDirectory(prefix="troupe-lint-") as folder,
+          ThreadPoolExecutor(jobs) as pool):
+        flags: dict[Path | None, tuple[str, ...]] = dict(zip(shared, pool.map(
+            lambda header: _precompile(by_header[header], Path(tempfile.mkdtemp(dir=folder))),
+            shared)))
+        outcomes = list(pool.map(
+            lambda unit: _run(root, files, unit, groups[unit], flags.get(unit.precompiled, ())),
+            groups))
+        if shared:
+            outcomes.append(_run(root, files, by_header[shared[0]][0], [root / PRECOMPILED]))
         # A header that none of the checked sources includes needs a run of its own.
         covered = {name for outcome in outcomes for name in outcome.covered}
         headers: dict[Unit, list[Path]] = defaultdict(list)
