@@ -23,8 +23,6 @@ configure() {
   # A first build is a quick one. Commands that ship or measure the program turn that off for good.
   if [[ $preset == release && ! -f $root/build/release/CMakeCache.txt ]]; then
     set -- -DTROUPE_QUICK_BUILD=ON "$@"
-  elif [[ $preset == release && -d $root/build/release/groups ]]; then
-    say "build: build/release is from release 0.4.0 or earlier; delete it for a faster build"
   fi
   mkdir -p "$root/build"
   if ! (cd "$root" && cmake --preset "$preset" "$@") >"$log" 2>&1; then

@@ -8,7 +8,7 @@ from source_tree import SourceFile
 ADAPTER = ("runtime/base/adapter/", "runtime/include/troupe/adapter/",
            "plugins/group/client/tcp/broker_adapter.hpp")
 # Sources of earlier releases stay as they were, and the envelope exists only on CAF 0.17.
-EXEMPT = ("test/frozen/", "test/unit/reactor/envelope_test.cpp")
+EXEMPT = ("test/unit/reactor/envelope_test.cpp",)
 
 INTERNALS = re.compile(
     r"\bcaf::(detail|execution_unit|scheduler|resumable|attachable|mailbox_element|message_view"
