@@ -40,7 +40,7 @@ troupe::sdk::znode highest_expiring(troupe::sdk::txn& in, const mount_rules& rul
 std::vector<troupe::sdk::znode> list_implicit_leaves(troupe::sdk::txn& in, const mount_rules& rules,
                                                      std::string& position) {
   constexpr int znodes_per_step = 200;
-  if (position.empty() && in.has_level(troupe::feature_level::v0_5)) position = rules.path + "/";
+  if (position.empty()) position = rules.path + "/";
   std::vector<troupe::sdk::znode> leaves;
   for (int visited = 0; visited < znodes_per_step && !position.empty(); ++visited) {
     const auto parent = position.substr(0, position.rfind('/'));

@@ -9,7 +9,7 @@ namespace troupe::cli {
 
 result<std::string> lock_mount(const std::string& chosen,
                                const std::vector<client::mount>& configured) try {
-  // The server judges a path, because one of release 0.1.0 lists no recipes.
+  // The server judges a path, because a recipe of another type may serve locks.
   if (chosen.starts_with('/')) return chosen;
   return choose_mount(configured, {"locks", "recipe.lock"}, chosen);
 } catch (const recipe_refusal& refusal) {
@@ -22,11 +22,10 @@ result<lock_address> resolve_lock(const std::string& name, const std::string& ch
                                   const std::vector<client::mount>& configured) {
   if (name.empty()) return failure{"the name of the lock is empty; write one such as backup"};
   const bool is_path = name.starts_with('/');
-  if (is_path && chosen.empty()) {
-    const auto mounts = mounts_of_type(configured, "recipe.lock");
+  const auto mounts = mounts_of_type(configured, "recipe.lock");
+  if (is_path && chosen.empty() && !mounts.empty()) {
     for (const auto& mount : mounts)
       if (is_at_or_below(name, mount)) return lock_address{mount, name};
-    if (mounts.empty()) return lock_address{name.substr(0, name.find('/', 1)), name};
     return failure{config::quoted(name) + " is not below a lock mount; the server has " +
                    config::all_of(mounts) + ". Write the path as MOUNT/NAME"};
   }

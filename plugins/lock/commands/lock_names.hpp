@@ -20,7 +20,7 @@ result<std::string> lock_mount(const std::string& chosen,
 
 /// @param name an absolute path, or a name below the mount.
 /// @param chosen the value of `--mount`; may be empty.
-/// @param configured the server's recipes. A server of release 0.1.0 reports none.
+/// @param configured the server's recipes.
 result<lock_address> resolve_lock(const std::string& name, const std::string& chosen,
                                   const std::vector<client::mount>& configured);
 

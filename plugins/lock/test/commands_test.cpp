@@ -23,7 +23,7 @@ TEST_CASE("commands: a lock's name is resolved against the server's mounts", "[c
   CHECK(resolved("/troupe/locks/a", "", {"/k", "/troupe/locks"}) ==
         "/troupe/locks /troupe/locks/a");
   CHECK(resolved("a", "/k", {"/k", "/l"}) == "/k /k/a");
-  CHECK(resolved("/locks/a/b", "", {}) == "/locks /locks/a/b");
+  CHECK_THAT(resolved("/locks/a/b", "", {}), Catch::Contains("no component of type recipe.lock"));
   CHECK_THAT(resolved("a", "", {"/k", "/l"}), Catch::Contains("--mount: k at /k, l at /l"));
   CHECK(resolved("a", "", {"/k", "/m/locks"}) == "/m/locks /m/locks/a");
   CHECK(resolved("a", "l", {"/k", "/l"}) == "/l /l/a");

@@ -55,7 +55,7 @@ kj::Promise<void> loss_listener::taken_away(const std::vector<held_lock>& held) 
   if (!std::exchange(listens_, true))
     listening_ = kj::evalNow([this] { return listen(); })
                      .catch_([](kj::Exception&&) {
-                       // The session is over, or the server that leads is older than this call:
+                       // The session is over, or the call has failed:
                        // leases hear of that by themselves, now or in the next connection.
                      })
                      .then([this] { listens_ = false; })  // another one may lead by the next time
