@@ -125,9 +125,9 @@ TEST_CASE("entities: a state and an alarm move with their partition", "[embed]")
   notebook_world world;
   const auto ann = world.add_member("ann");
   CHECK(world.ask(ann, "eve", "add", "a") == "a");
-  const auto [key, partition, token, path] = world.seen->started.pop().job;
-  CHECK(path.ends_with("/partitions/" + std::to_string(partition)));
-  CHECK(world.ask(ann, key, "alarm", "300") == "a");
+  const auto eve = world.seen->started.pop().job;
+  CHECK(eve.path.ends_with("/partitions/" + std::to_string(eve.partition)));
+  CHECK(world.ask(ann, eve.key, "alarm", "300") == "a");
   stop(ann);
   CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
   // CAF 1.1 reports an actor's end before its `on_exit`, which closes the network.
@@ -138,15 +138,15 @@ TEST_CASE("entities: a state and an alarm move with their partition", "[embed]")
 
   const auto bob = world.add_member("bob");
   CHECK(world.seen->events.pop() == "wake eve");
-  world.call_until(groups::load_state{"notes", key},
+  world.call_until(groups::load_state{"notes", eve.key},
                    [](const auto& got) { return got.alarm == 0; });
-  CHECK(world.ask(bob, key, "add", "b") == "ab");
+  CHECK(world.ask(bob, eve.key, "add", "b") == "ab");
   world.await_member("bob", [](const auto& status) { return status.entities == 1; });
 
-  world.ask(bob, key, "alarm", "3600000");
-  CHECK(world.call(groups::load_state{"notes", key}).alarm != 0);
-  world.ask(bob, key, "cancel");
-  CHECK(world.ask(bob, key, "erase").empty());
+  world.ask(bob, eve.key, "alarm", "3600000");
+  CHECK(world.call(groups::load_state{"notes", eve.key}).alarm != 0);
+  world.ask(bob, eve.key, "cancel");
+  CHECK(world.ask(bob, eve.key, "erase").empty());
   CHECK(world.call(groups::list_states{"notes"}).states.empty());
 }
 

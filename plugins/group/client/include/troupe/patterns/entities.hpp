@@ -9,8 +9,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tuple>
-#include <type_traits>
 #include <utility>
 
 #include <caf/actor.hpp>
@@ -69,16 +67,6 @@ struct entity {
   /// Takes `save` and `passivate` from the entity's own actor, and requests to other entities.
   caf::actor runtime = {};
 };
-
-/// A structured binding of an `entity` has its first four members.
-template <std::size_t Index, class Entity>
-  requires std::is_same_v<std::remove_cvref_t<Entity>, entity>
-constexpr auto&& get(Entity&& id) noexcept {
-  if constexpr (Index == 0) return std::forward<Entity>(id).key;
-  if constexpr (Index == 1) return std::forward<Entity>(id).partition;
-  if constexpr (Index == 2) return std::forward<Entity>(id).token;
-  if constexpr (Index == 3) return std::forward<Entity>(id).path;
-}
 
 /// A durable entity's request to `entity::runtime`. The answer has no value, and comes when the
 /// change is committed. An omitted field stays unchanged. A failed save stops the entity,
@@ -148,13 +136,6 @@ caf::actor spawn_entity_client(caf::actor_system& system, endpoint servers,
                                entities_options options);
 
 }  // namespace troupe::groups
-
-template <>
-struct std::tuple_size<troupe::groups::entity> : std::integral_constant<std::size_t, 4> {};
-template <std::size_t Index>
-struct std::tuple_element<Index, troupe::groups::entity>
-    : std::tuple_element<Index,
-                         std::tuple<std::string, std::uint32_t, std::uint64_t, std::string>> {};
 
 TROUPE_SESSION_MESSAGE(troupe::groups::save);
 TROUPE_SESSION_MESSAGE(troupe::groups::wake);
