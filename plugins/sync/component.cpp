@@ -74,8 +74,8 @@ void define_gauges(sdk::recipe& recipe) {
 /// By the kind of object.
 using orphan_removers = std::map<std::string_view, orphan_remover>;
 
-/// Finds the deletions that were missed during a leader change, or under an older release. A step
-/// ends at the first change, to stay within a transaction's budget.
+/// Finds the deletions that were missed during a leader change. A step ends at the first change,
+/// to stay within a transaction's budget.
 void patrol_orphans(sdk::recipe& recipe, std::string_view kind, const orphan_remover& remove) {
   recipe.patrol(std::chrono::minutes{1}, [kind, remove](sdk::txn& txn, const std::string& after) {
     std::string last;

@@ -2,7 +2,7 @@
 # The tests of one recipe's C++ code are in plugins/NAME/test.
 
 # The typed recipe SDK, on a recipe that uses each of its facilities.
-troupe_small_test_program(sdk_tests sdk sdk/mailbox.cpp sdk/mailbox_test.cpp
+troupe_small_test_program(sdk_tests sdk sdk/cursor_test.cpp sdk/mailbox.cpp sdk/mailbox_test.cpp
                           sdk/outages_test.cpp sdk/permissions_test.cpp sdk/quarantine_policy_test.cpp
                           sdk/quarantine_test.cpp sdk/restore_test.cpp sdk/valid_records_test.cpp
                           sdk/waiting_order_test.cpp unstable/handlers.cpp

@@ -181,8 +181,7 @@ void idle_sweeper::store_ages(txn& in, const pass& ended) {
     const auto own = count(in);
     needs_reading = own.count + (kind_.limit ? 0 : ended.undated) >= own.max - own.max / 10;
   }
-  needs_reading =
-      needs_reading && policy_.period >= reading_interval && in.has_level(feature_level::v0_5);
+  needs_reading = needs_reading && policy_.period >= reading_interval;
   if (!needs_reading && ended.newest_use == zxid{}) return;
   auto names = read_expired_names(in, record(in));
   const auto idle_before =

@@ -67,9 +67,7 @@ private:
 
 bool may_use_reserve(txn& in, const shared_limit& limit, std::uint64_t used) {
   const auto reserve = reserve_of(limit.max);
-  if (used >= reserve || in.policy().mode() != access_mode::on || !in.caller() ||
-      !in.has_level(feature_level::v0_5))
-    return false;
+  if (used >= reserve || in.policy().mode() != access_mode::on || !in.caller()) return false;
   const auto grants = in.policy().grants_of(in.caller());
   if (grants.is_unrestricted) return false;
   const auto share = std::min(limit.max / 2, max_small_holding) * (reserve - used) / reserve;

@@ -212,13 +212,14 @@ void typed_actor::start_tasks() {
 }
 
 void typed_actor::read_data_version(versions::upgrader::on_reading then) {
-  using reading = versions::upgrader::reading;
   transact(
       "read data version",
       [path = versions_->path()](decision_tree& tree) {
-        return reading{versions::read_version(tree, path), tree.levels()};
+        return versions::read_version(tree, path);
       },
-      [next = std::move(then)](const decided<reading>& outcome) { next(outcome.value); });
+      [next = std::move(then)](const decided<versions::stored_version>& outcome) {
+        next(outcome.value);
+      });
 }
 
 void typed_actor::on_change(const recipe_change& change) {

@@ -33,27 +33,26 @@ void upgrader::read() {
   TROUPE_CHECK(!is_deciding_, "an upgrader has one decision in flight");
   is_deciding_ = true;
   next_.reset();
-  read_([this](const reading* found) {
+  read_([this](const stored_version* found) {
     is_deciding_ = false;
     if (found == nullptr) return later(offer_poll_interval, [this] { read(); });
-    if (latest_ && latest_->stored != found->stored) failure_.clear();
+    if (latest_ && *latest_ != *found) failure_.clear();
     latest_ = *found;
-    versions_->publish(found->stored.number);
+    versions_->publish(found->number);
     review();
   });
 }
 
 void upgrader::review() {
-  const auto number = latest_->stored.number;
+  const auto number = latest_->number;
   if (number > versions_->supported()) {
     handover_deadline_ =
         actor_.start_timer(max_handover_wait, [this] { awaits_handover_ = false; });
     return;
   }
-  if (latest_->stored.position)
-    return later(step_retry_delay, [this, number] { run_step(number); });
+  if (latest_->position) return later(step_retry_delay, [this, number] { run_step(number); });
   if (number >= versions_->offered()) return;
-  if (obstacle().empty()) return run_step(number + 1);
+  if (versions_->obstacle(number).empty()) return run_step(number + 1);
   failure_.clear();
   later(offer_poll_interval, [this] { read(); });
 }
@@ -91,16 +90,9 @@ void upgrader::later(nanoseconds delay, std::function<void()> action) {
   });
 }
 
-/// A server below feature level 5 would run its plugin on any data version.
-std::string upgrader::obstacle() const {
-  auto text = versions_->obstacle(latest_->stored.number);
-  if (!text.empty() || latest_->levels.level >= feature_level::v0_5) return text;
-  return level_refusal("a data version", feature_level::v0_5, latest_->levels);
-}
-
 void upgrader::add_facts(recipe::status_facts& facts) const {
   if (!latest_) return;
-  const auto& stored = latest_->stored;
+  const auto& stored = *latest_;
   facts.emplace_back("data_version_stored", std::to_string(stored.number));
   if (stored.number == 1 && versions_->supported() == 1) return;
   if (!failure_.empty()) {
@@ -110,7 +102,7 @@ void upgrader::add_facts(recipe::status_facts& facts) const {
     facts.emplace_back("data_upgrade", "running");
   } else if (stored.number < versions_->supported()) {
     facts.emplace_back("data_upgrade", "waiting");
-    facts.emplace_back("data_upgrade_obstacle", obstacle());
+    facts.emplace_back("data_upgrade_obstacle", versions_->obstacle(stored.number));
   }
   std::string outdated;
   for (const auto member : versions_->outdated_members(stored.number))

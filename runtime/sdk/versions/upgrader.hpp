@@ -16,12 +16,8 @@ namespace troupe::sdk::versions {
 /// one term as leader.
 class upgrader {
 public:
-  struct reading {
-    stored_version stored;
-    level_status levels;
-  };
   /// Gets null after an error.
-  using on_reading = std::function<void(const reading*)>;
+  using on_reading = std::function<void(const stored_version*)>;
 
   /// `read` runs a decision that even an outdated plugin may make.
   upgrader(leader_context& actor, std::shared_ptr<const mount_versions> versions,
@@ -39,12 +35,11 @@ private:
   void run_step(std::uint32_t target);
   void step_failed(std::uint32_t target, const std::string& reason);
   void later(nanoseconds delay, std::function<void()> action);
-  [[nodiscard]] std::string obstacle() const;
 
   leader_context& actor_;
   const std::shared_ptr<const mount_versions> versions_;
   const std::function<void(on_reading)> read_;
-  std::optional<reading> latest_;
+  std::optional<stored_version> latest_;
   bool is_deciding_ = false;  ///< A decision is in flight, and `next_` does not run.
   std::string failure_;       ///< The error of the step at the present position, or empty.
   timer next_;

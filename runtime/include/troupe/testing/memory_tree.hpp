@@ -107,7 +107,7 @@ public:
   void restore(state earlier) { now_ = std::move(earlier); }
 
   statistics stats;
-  level_status ensemble_level = {program_level};  ///< A test of an older layout lowers it.
+  level_status ensemble_level = {program_level};  ///< A test may lower it to `min_level`.
 
 private:
   /// Commits in its destructor, or rolls back if an exception ends its scope.
