@@ -72,9 +72,6 @@ struct patient : ensemble_state {
     cut_link(id);
     set(1, "broadcast", "learner_synced:" + std::to_string(id), "");
   }
-  void downgrade(std::uint32_t id) {
-    members.at(id - 1) = {.id = {id}, .version = "0.2.0", .sends_reports = false};
-  }
   void lose_leader() {
     asked = {{1}, "starting", false, "an election"};
     set(1, "broadcast", "mode", "starting");
@@ -289,17 +286,15 @@ TEST_CASE("doctor never calls ok what it could not check", "[doctor]") {
        "unknown connection; unknown quarantine; unknown report"},
       {"no administrator", 3, [](patient& p) { p.withhold(gap::cause::not_permitted); },
        "unknown quarantine; unknown report"},
-      {"an old server without a leader", 3,
+      {"a server without a leader or reports", 3,
        [](patient& p) {
          p.lose_leader();
-         p.withhold(gap::cause::old_release);
+         p.withhold(gap::cause::failed);
        },
        "critical quorum 1; unknown quarantine; unknown report"},
-      {"an old follower", 3, [](patient& p) { p.downgrade(2); }, "unknown report 2",
-       "release 0.2.0"},
-      {"an old leader", 3,
+      {"a leader that does not report", 3,
        [](patient& p) {
-         p.downgrade(2);
+         p.members[1].report.reset();
          p.asked->mode = "follower";
          p.set(1, "broadcast", "mode", "follower");
        },
@@ -310,16 +305,16 @@ TEST_CASE("doctor never calls ok what it could not check", "[doctor]") {
        "unknown report 2"},
       {"a hung disk", 3, [](patient& p) { p.set(2, "storage", "free_bytes_age_ms", "10001"); },
        "unknown disk 2"},
-      {"an embedded server", 3, [](patient& p) { p.members[1].report->status.clear(); },
-       "unknown memory 2"},
+      {"a member without memory figures", 3,
+       [](patient& p) { p.members[1].report->status.clear(); }, "unknown memory 2"},
   });
 }
 
 TEST_CASE("doctor shows the feature level, and names a member that blocks it", "[doctor][level]") {
   patient state{5};
-  state.set(1, "tree", "feature_level", "3");
+  state.set(1, "tree", "feature_level", "8");
   state.set(1, "tree", "level_obstacle", "member 2 has max_level");
-  CHECK_THAT(diagnose(state).summary, Contains("; feature level 3 (member 2 has max_level)"));
+  CHECK_THAT(diagnose(state).summary, Contains("; feature level 8 (member 2 has max_level)"));
   state.stop(5);
   CHECK_THAT(outline(diagnose(state)), !Contains("level"));
   state.set(1, "tree", "level_awaits", "5");
@@ -340,7 +335,6 @@ TEST_CASE("doctor words a finding of several members in the singular", "[doctor]
   patient state;
   state.members[1].report.reset();
   state.members[2].report.reset();
-  state.members[1].sends_reports = state.members[2].sends_reports = true;
   CHECK_THAT(diagnose(state).summary, StartsWith("members 2, 3 (each): has sent no current"));
 }
 
@@ -360,7 +354,7 @@ TEST_CASE("doctor advises no restart while a voter is missing", "[doctor]") {
 
 TEST_CASE("doctor's status follows the most severe finding that is not ignored", "[doctor]") {
   patient state;
-  state.downgrade(3);
+  state.members[2].report.reset();
   state.set(2, "peer", "open_port", "0.0.0.0:2888");
   state.set(2, "storage", "free_bytes", "0");
   CHECK(exit_code_of(diagnose(state).level) == 2);

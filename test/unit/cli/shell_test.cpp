@@ -109,7 +109,7 @@ private:
     nodes.at(op.path).access = op.acl;
     return {};
   }
-  /// As a server of release 0.2.0 does.
+  /// This tree has no access control, and lists no quotas.
   static write_result apply(const access_op&) { return {error_code::unimplemented, {}, {}}; }
   template <class Op>
   write_result apply(const Op&) {
@@ -395,14 +395,6 @@ TEST_CASE("shell: every command has help with a valid example", "[cli][shell]") 
   CHECK(run.tree.written.empty());
   CHECK(run.sessions.size() == 1);
   CHECK_THAT(run.said("help rm"), Catch::EndsWith("Example:\n  delete /app/mode\n"));
-}
-
-TEST_CASE("shell: access control names the release that it needs", "[cli][shell]") {
-  terminal run;
-  run.tree.reason = "operation 28 is not known to this server";
-  CHECK_THAT(run.said("user list"),
-             Catch::StartsWith("3 troupe: the connected server is too old") &&
-                 Catch::Contains("0.3.0"));
 }
 
 TEST_CASE("shell: it goes on after failures, and ends with the last code", "[cli][shell]") {

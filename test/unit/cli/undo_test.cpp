@@ -217,7 +217,7 @@ TEST_CASE("undo: what cannot be restored is skipped and reported", "[undo]") {
 TEST_CASE("undo: a clock step neither ends nor prolongs a TTL", "[undo]") {
   const milliseconds step{GENERATE(3'600'000, -3'600'000)};
   undo_world world;
-  world.tree_.preparing().level().observe({feature_level::v0_4});
+  world.tree_.preparing().level().observe({min_level});
   world.run_all({create("/app"), with_ttl("/app/long", 60'000), with_ttl("/app/short", 500)});
   world.set_point("/app");
   world.run_all({delete_op{"/app/long"}, delete_op{"/app/short"}});

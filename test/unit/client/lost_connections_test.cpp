@@ -404,7 +404,7 @@ TEST_CASE("client locks: to hear of locks that are taken away is one call, howev
     const auto lost = got->got.lost().eagerlyEvaluate(nullptr);
     world.sim.run_for(10ms);
   };
-  // An older server refuses it, and is asked again: a newer one may lead by then.
+  // After a refusal, the next lease asks again.
   world.server.knows_losses = false;
   hold_one();
   CHECK(world.server.recipe_calls == 2);

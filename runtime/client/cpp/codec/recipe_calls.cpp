@@ -167,8 +167,6 @@ kj::Promise<capnp::Capability::Client> recipe_calls::search(alias& missing) {
     if (connection() != in)
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection is lost"));
     configured_ = std::move(facts.mounts);
-    // A server of release 0.1.0 lists no recipes.
-    if (configured_.empty()) return connection_->recipe(missing.wanted.mount);
     const auto chosen = find_mount(configured_, missing.wanted, "`mount`");
     if (!chosen)
       kj::throwFatalException(

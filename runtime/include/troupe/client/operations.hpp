@@ -177,7 +177,7 @@ struct stream_wish {
   beginning from = beginning::now;
   troupe::zxid zxid = {};
   bool data = true;
-  /// A znode that an ACL closes to the session arrives as `skipped`. Release 0.3.0 ignores this.
+  /// A znode that an ACL closes to the session arrives as `skipped`.
   bool reports_closed = false;
 };
 

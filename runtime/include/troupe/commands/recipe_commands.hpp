@@ -37,8 +37,8 @@ public:
   /// @throws recipe_refusal, which ends the command with its message and `exit_refused`.
   json_value call(const std::string& method, const json_value& params);
   /// Calls a method page by page, with each result's `next` as `after`, and returns all elements of
-  /// the list `name`. Without a `next`, as from release 0.2.0, `after` is the field `key` of the
-  /// last element, and an empty page is the end.
+  /// the list `name`. Without a `next`, `after` is the field `key` of the last element,
+  /// and an empty page is the end.
   json_value call_for_all(const std::string& method, json_value params, const std::string& name,
                           const std::string& key);
 

@@ -102,7 +102,7 @@ public:
   virtual std::vector<std::pair<std::string, std::string>> server_facts() = 0;
   /// Null if there is none.
   virtual std::unique_ptr<change_feed> follow(const feed_wish&) { return nullptr; }
-  /// Returns the recipes that the server has mounted. A server of release 0.1.0 reports none.
+  /// Returns the recipes that the server has mounted.
   virtual std::vector<client::mount> mounts() { return {}; }
   /// Returns the underlying native session, for calls to recipes.
   /// @throws not_connected if the session does not use the native protocol.

@@ -54,14 +54,6 @@ using access_handler = std::function<int(const access_arguments&, workplace&)>;
 /// Sends `op`, and passes the leader's answer to `print`.
 int ask_leader(workplace& at, access_op op, const std::function<void(const std::string&)>& print) {
   const auto result = at.with.write(std::move(op)).at(0);
-  // Releases before 0.3.0 answer "operation 28 is not known to this server".
-  if (result.error == error_code::unimplemented &&
-      at.with.why_refused().starts_with("operation ")) {
-    at.err << "troupe: the connected server is too old for access control, which needs release "
-              "0.3.0 or later on all members; finish the upgrade first ("
-           << to_string(result.error) << ")\n";
-    return exit_refused;
-  }
   if (result.error != error_code::ok) return refused(at, "", result.error);
   print(result.path);
   return exit_ok;
@@ -126,16 +118,12 @@ int grant_to_role(const access_arguments& given, workplace& at) {
   return code;
 }
 
-/// For the actions on documents. A leader of release 0.3.0 answers them with its status.
+/// For the actions on documents.
 int ask_about_document(workplace& at, access_op op, json& answer) {
   const auto keep = [&answer](const std::string& text) {
     answer = text.empty() ? json::object() : json::parse(text);
   };
-  const int code = ask_leader(at, std::move(op), keep);
-  if (code != exit_ok || !answer.contains("mode")) return code;
-  at.err << "troupe: the leader is too old for this command, which needs release 0.4.0 or later "
-            "on all members; finish the upgrade first\n";
-  return exit_refused;
+  return ask_leader(at, std::move(op), keep);
 }
 
 int export_policy(const access_arguments& given, workplace& at) {

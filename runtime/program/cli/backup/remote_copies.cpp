@@ -34,7 +34,7 @@ constexpr std::size_t copy_name_size =
 std::string copy_name(const offline::backup_info& info) {
   const auto& [time, ensemble] = info.source.stamp;
   const auto source = ensemble != 0 && ensemble != trial_ensemble ? ensemble : info.source.instance;
-  // A server of release 0.2.0 sends no time.
+  // An old backup has no time.
   return "troupe-" + file_name_time(std::max<std::int64_t>(time.ms, 1)) + '-' +
          internal::hex_number(source, copy_id_digits) + '-' +
          internal::hex_number(info.last.value, copy_id_digits) + ".backup";

@@ -57,9 +57,6 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
               : "No session can resume.\n";
   if (keeps_sessions)
     text += "They hold the locks again that they have released since; see `troupe locks`.\n";
-  if (report.required_level < feature_level::v0_5)
-    text += "The data is below feature level 5. Run release 0.5.0 or later on all members, because "
-            "an older leader issues lower task fences and holds no fire times.\n";
   if (!report.kept.empty())
     text += "The replaced data is in " + harmless(report.kept) +
             ". Delete it when you no longer need it; until then, `troupe doctor` reports it.\n";

@@ -41,9 +41,8 @@ member_report read_report(const json& from) {
 member_state read_member(const json& from) {
   member_state member{.id = {from.at("id").get<std::uint32_t>()},
                       .connected = from.at("connected"),
-                      .version = from.value("version", ""),
-                      .sends_reports = from.contains("report")};
-  if (member.connected && member.sends_reports &&
+                      .version = from.value("version", "")};
+  if (member.connected && from.contains("report") &&
       from.at("report").at("age_ms").get<std::int64_t>() <= max_report_age_ms)
     member.report = read_report(from.at("report"));
   return member;

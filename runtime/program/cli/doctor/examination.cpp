@@ -23,11 +23,8 @@ constexpr int max_report_rounds = 4;
 constexpr milliseconds measurement_pause{100};
 
 gap gap_of(const client::problem& problem) {
-  using client::fault;
-  return {problem.what == fault::unimplemented ? gap::cause::old_release
-          : problem.what == fault::no_auth     ? gap::cause::not_permitted
-                                               : gap::cause::failed,
-          problem.text};
+  const bool is_refused = problem.what == client::fault::no_auth;
+  return {is_refused ? gap::cause::not_permitted : gap::cause::failed, problem.text};
 }
 
 std::string last_failure_of(const client::blocking_session& session) {
@@ -73,8 +70,8 @@ void ask_without_session(client::settings connection, ensemble_state& state) {
   else if (handshake.empty())
     state.members_gap = {gap::cause::failed, last_failure_of(probe)};
   else
-    state.members_gap = {gap::cause::old_release,
-                         "this server's release does not collect reports from the members"};
+    state.members_gap = {gap::cause::failed,
+                         "the server's handshake has no reports of the members"};
 }
 
 void ask_reports(client::blocking_session& session, ensemble_state& state) {

@@ -15,7 +15,7 @@ namespace troupe::cli {
 /// The completion scripts call the program with this word, followed by the words typed so far.
 inline constexpr const char* completion_request = "__complete";
 /// A script that quotes the candidates sets this variable to 1, and gets the server's names too.
-/// Other users choose those names, and the bash script of release 0.5.0 inserts them unquoted.
+/// Other users choose those names, so a script that inserts them unquoted must get none.
 inline constexpr const char* server_names_variable = "TROUPE_COMPLETE_NAMES";
 
 /// Returns the subcommands, options or arguments that can follow `line` and start with `prefix`.

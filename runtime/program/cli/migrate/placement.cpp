@@ -58,7 +58,7 @@ data_placement choose_data_dir(const std::string& zoo_cfg_data_dir,
   const auto name = std::string{zoo_cfg::sibling_prefix} + outermost.filename().string();
   const auto beside = (outermost.parent_path() / name).string();
   std::error_code ignored;
-  // An earlier migration has chosen it. Up to release 0.4.0, it can be inside the package.
+  // An earlier migration has chosen it. It can be inside the package.
   if (std::filesystem::exists(beside + "/identity", ignored) &&
       !std::filesystem::exists(zoo_cfg_data_dir + "/identity", ignored))
     return {safe_place_for(beside).value_or(beside), beside};

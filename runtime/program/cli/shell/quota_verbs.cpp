@@ -91,19 +91,14 @@ int refuse_unreadable_quota(const std::string& path, workplace& at) {
 struct quota_list {
   error_code error = error_code::ok;
   nlohmann::ordered_json rows = nlohmann::ordered_json::array();
-  bool supports_patterns = false;
 };
 
 quota_list ask_for_quotas(const std::string& path, workplace& at) {
   const auto result =
       at.with.write(access_op{.what = access_op::action::list_quotas, .path = path}).at(0);
   quota_list list{result.error};
-  if (result.error != error_code::ok) return list;
-  // A leader of release 0.3.0 answers with the status of access control.
-  const auto answer = nlohmann::ordered_json::parse(result.path, nullptr, false);
-  if (!answer.contains("quotas")) return {error_code::unimplemented};
-  list.rows = answer.at("quotas");
-  list.supports_patterns = answer.value("feature_level", 0) >= 4;
+  if (result.error == error_code::ok)
+    list.rows = nlohmann::ordered_json::parse(result.path).at("quotas");
   return list;
 }
 
@@ -137,11 +132,7 @@ int print_quotas(const quota_list& list, workplace& at) {
 
 int show_all_quotas(workplace& at) {
   const auto list = ask_for_quotas({}, at);
-  if (list.error == error_code::ok) return print_quotas(list, at);
-  const int code = refused(at, "", list.error);
-  at.err << "troupe: the list of quotas needs release 0.4.0 on this server and on the leader; "
-            "`quota PATH` shows one quota of any release\n";
-  return code;
+  return list.error == error_code::ok ? print_quotas(list, at) : refused(at, "", list.error);
 }
 
 int show_quota(const std::string& path, workplace& at) {
@@ -191,16 +182,11 @@ error_code change_limits(const std::string& path, const read_result& old, const 
 }
 
 int set_quota(const quota_wish& wish, workplace& at) {
-  const bool has_star = wish.path.ends_with('*') && is_valid_path(wish.path);
   limits fresh;
-  if (has_star && ask_for_quotas(wish.path, at).supports_patterns) {
+  if (wish.path.ends_with('*') && is_valid_path(wish.path))
     fresh.extensions = pattern_key;
-  } else if (const auto node = at.with.read(exists_op{wish.path}); node.error != error_code::ok) {
-    const int code = refused(at, wish.path, node.error);
-    if (has_star && node.error == error_code::no_node)
-      at.err << "troupe: a pattern needs feature level 4; finish the upgrade to release 0.4.0\n";
-    return code;
-  }
+  else if (const auto node = at.with.read(exists_op{wish.path}); node.error != error_code::ok)
+    return refused(at, wish.path, node.error);
   if (const auto error = create_place(wish.path, at); error != error_code::ok)
     return refused(at, wish.path, error);
   const auto old = at.with.read(get_data_op{limits_of(wish.path)});

@@ -28,7 +28,7 @@ int status(workplace& at) {
 
 using session_rows = std::vector<std::vector<std::string>>;
 
-/// Returns the exit code, or nothing if the server or the protocol cannot report the clients.
+/// Returns the exit code, or nothing if the protocol cannot report the clients.
 std::optional<int> list_with_clients(workplace& at, session_rows& rows) {
   client::blocking_session* native = nullptr;
   try {
@@ -39,7 +39,6 @@ std::optional<int> list_with_clients(workplace& at, session_rows& rows) {
   for (session_id last;;) {
     const auto answer =
         native->call([last](client::session& inner) { return inner.list_sessions(last); });
-    if (answer.why.what == client::fault::unimplemented && rows.empty()) return std::nullopt;
     if (!answer.ok()) return backup::report_problem(at, "sessions", answer.why);
     const auto page = backup::json::parse(answer.read.data.view());
     for (const auto& entry : page.at("sessions")) {
@@ -122,7 +121,7 @@ int sync(const std::string& path, workplace& at) {
   return exit_ok;
 }
 
-/// The znode is empty on a single server, and on earlier releases without the option `reconfig`.
+/// The znode is empty on a single server.
 int config(bool stat, workplace& at) {
   constexpr const char* place = "/zookeeper/config";
   const auto answer = at.with.read(get_data_op{place});

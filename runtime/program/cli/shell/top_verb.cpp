@@ -117,8 +117,6 @@ void print_top_table(std::ostream& text, const backup::json& reports, const top_
 
 const char* absence_text(const std::string& reason) {
   if (reason == "not_connected") return "is not connected; run `troupe doctor`";
-  if (reason == "older_release")
-    return "runs a release before 0.7.0; run `troupe top` with its address as --server";
   return "did not answer in time; try again";
 }
 
@@ -159,11 +157,7 @@ std::string top_tables(const backup::json& reports, const backup::json& missing,
   return text.str();
 }
 
-int refuse_paths(const backup::json& report, workplace& at) {
-  if (report.value("privileged", false)) {
-    return refused(at, "top", error_code::unimplemented,
-                   "this server's release does not support `top --paths`; upgrade it");
-  }
+int refuse_paths(workplace& at) {
   return refused(at, "top", error_code::no_auth,
                  "listing paths needs an administrator; log in as one with --auth or --token-file. "
                  "See docs/operate/access-control.md#administrators");
@@ -178,7 +172,7 @@ int show_top(const top_options& options, text_printer* screen, workplace& at) {
   auto document = backup::json::parse(answer.read.data.view());
   auto reports = options.all ? document.at("members") : backup::json::array({document});
   for (auto& report : reports) {
-    if (options.paths && !report.contains("paths")) return refuse_paths(report, at);
+    if (options.paths && !report.contains("paths")) return refuse_paths(at);
     select_rows(report, options);
   }
   if (options.all)

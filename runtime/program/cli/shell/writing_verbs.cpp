@@ -37,9 +37,8 @@ int write_refused(workplace& at, const std::string& path, error_code error) {
   if (error != error_code::quota_exceeded) return code;
   const auto result =
       at.with.write(access_op{.what = access_op::action::list_quotas, .path = path}).at(0);
-  // A leader of release 0.3.0 lists no quotas.
-  const auto answer = nlohmann::ordered_json::parse(result.path, nullptr, false);
-  if (result.error != error_code::ok || !answer.contains("quotas")) return code;
+  if (result.error != error_code::ok) return code;
+  const auto answer = nlohmann::ordered_json::parse(result.path);
   for (const auto& quota : answer.at("quotas")) {
     for (const std::string unit : {"nodes", "bytes"}) {
       const auto& limit = quota.at("hard_" + unit);

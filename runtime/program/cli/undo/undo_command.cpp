@@ -194,11 +194,6 @@ int run_undo(const undo_options& options, workplace& at) {
     const auto answer =
         at.with.native().run(options.missing ? missing_sender::begin(options.path)
                                              : write_op{revert_op{options.path, {}, {}, excluded}});
-    if (answer.why.what == client::fault::unimplemented) {
-      return refused(at, options.path, error_code::unimplemented,
-                     "undo needs release 0.3.0 or later on all members, each started without "
-                     "allow_downgrade; finish the upgrade first");
-    }
     if (!answer.ok()) return report_refusal(at, options.path, answer.why);
   }
 

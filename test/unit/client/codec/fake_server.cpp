@@ -95,7 +95,12 @@ public:
   explicit fake_coordination(fake_server& of) : of_(of) {}
 
   kj::Promise<void> hello(HelloContext context) override {
-    auto limits = context.getResults().initServer().initLimits();
+    auto facts = context.getResults().initServer();
+    auto locks = facts.initMounts(1)[0];
+    locks.setPath("/locks");
+    locks.setComponent("locks");
+    locks.setType("recipe.lock");
+    auto limits = facts.initLimits();
     limits.setMessageBytes(1 << 20);
     limits.setOperations(100);
     return kj::READY_NOW;

@@ -54,7 +54,7 @@ struct fake_server {
   int recipe_calls = 0;
   bool answers_recipes = true;                              ///< else none is answered
   api::ErrorCode refuses_recipe = api::ErrorCode::UNKNOWN;  ///< the next call
-  bool knows_losses = true;    ///< else it refuses to tell what is taken away, as older ones do
+  bool knows_losses = true;    ///< else it refuses to tell what is taken away
   bool is_newer = false;       ///< its answers have one more field, which is empty
   int asked_for_releases = 0;  ///< how often a client wanted to know that all is given back
   api::ErrorCode refuses_close = api::ErrorCode::UNKNOWN;

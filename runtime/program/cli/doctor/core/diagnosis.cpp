@@ -21,7 +21,6 @@ constexpr const char* credentials_advice =
 
 finding unchecked(check source, const std::string& subject, const gap& missing) {
   constexpr std::array advice_by_cause{
-      "ask a member of release 0.3.0 or newer with --server, or read this member's /health",
       credentials_advice, "run `troupe doctor` again when the server serves clients",
       "run `troupe doctor` again, or ask another member with --server"};
   return {severity::unknown,
@@ -68,19 +67,12 @@ finding no_session(const gap& missing, bool has_answered) {
 }
 
 finding missing_report(const member_state& member) {
-  const auto subject = std::string{", so its "} + report_contents + " were not checked";
-  if (member.sends_reports || member.version.empty()) {
-    return {severity::unknown,
-            check::report,
-            {member.id},
-            "has sent no current report" + subject,
-            "run `troupe doctor` again. If this persists, read the member's /health and its log"};
-  }
   return {severity::unknown,
           check::report,
           {member.id},
-          "runs release " + member.version + ", which sends no reports" + subject,
-          "read its /health until it is upgraded"};
+          std::string{"has sent no current report, so its "} + report_contents +
+              " were not checked",
+          "run `troupe doctor` again. If this persists, read the member's /health and its log"};
 }
 
 finding quarantine_finding(const quarantine& entry) {
@@ -102,7 +94,7 @@ finding quarantine_finding(const quarantine& entry) {
           advice + ". See docs/extend/plugin-faults.md"};
 }
 
-/// A leader of an older release reports no level, but its newer followers do.
+/// Takes the leader's level, or another member's if the leader's report is missing.
 void add_level(const ensemble_state& state, diagnosis& result) {
   const auto* const leader = state.leader();
   for (const auto& member : state.members) {

@@ -27,7 +27,6 @@ struct member_state {
   std::string version = {};  ///< Empty if unknown.
   /// Empty unless the member has sent a report within the last seconds.
   std::optional<member_report> report = {};
-  bool sends_reports = true;  ///< False if the asked server has never had a report from it.
 
   /// Returns the first component with this role, or null if it has not reported its status.
   [[nodiscard]] const member_report::component* component(std::string_view role) const;
@@ -59,7 +58,7 @@ struct quarantine {
 
 /// The reason why the server has not given a part of the state.
 struct gap {
-  enum class cause : std::uint8_t { old_release, not_permitted, no_session, failed };
+  enum class cause : std::uint8_t { not_permitted, no_session, failed };
   cause why = cause::failed;
   std::string reason = {};
 };

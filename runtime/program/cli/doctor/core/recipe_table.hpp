@@ -34,7 +34,7 @@ struct recipe_row {
 /// @param known the rows that the handshake has given, which need no permission.
 std::vector<recipe_row> recipe_rows(const ensemble_state& state, std::vector<recipe_row> known);
 
-/// Returns `0.3.0` if all members agree, else a text such as `0.3.0 (1, 2), unknown (3)`.
+/// Returns `0.9.0` if all members agree, else a text such as `0.9.0 (1, 2), unknown (3)`.
 std::string versions_text(const recipe_row& row);
 /// Returns a line such as `/shows: data version 1; offered: 1 (3), 2 (1, 2); upgrade waiting: ...`.
 /// Empty if the recipe has only version 1.

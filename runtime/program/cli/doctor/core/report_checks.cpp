@@ -67,7 +67,7 @@ void add_gaps(const member_state& member, std::vector<finding>& findings) {
   }
   if (number_in(report.status, "memory_resident_bytes").value_or(0) <= 0 ||
       number_in(report.status, "memory_limit_bytes").value_or(0) <= 0) {
-    add(check::memory, "does not report its memory, as in an embedded server before 0.5.0",
+    add(check::memory, "does not report its memory",
         "monitor the process's memory in another way, and pass --ignore memory");
   }
 }
