@@ -571,7 +571,7 @@ struct Access {
     revoke @12;
     removeRole @13;
     setMode @14;
-    exportDocument @15;          # since release 0.4.0, as are the following
+    exportDocument @15;
     plan @16;
     apply @17;
     listQuotas @18;

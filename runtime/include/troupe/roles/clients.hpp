@@ -14,7 +14,7 @@ struct listing {
   std::uint64_t number = 0;
   /// At most one for each session: the client that was active last.
   std::vector<client_info> clients = {};
-  /// The members that are not connected, are too old for the question, or have not answered.
+  /// The members that are not connected, or have not answered.
   std::vector<server_id> unanswered = {};
 };
 using asker = handle<listing>;

@@ -179,7 +179,7 @@ private:
 
   const ensemble_state& state_;
   std::vector<finding>& findings_;
-  const member_state* const leader_;  ///< Null also if the leader's release sends no reports.
+  const member_state* const leader_;  ///< Null also if the leader has sent no report.
   member_report::values view_;  ///< The broadcast's status on `leader_`, else on the asked member.
 };
 
