@@ -105,17 +105,19 @@ class JobFailures(MessagingCase):
         self.assertIn(f"{handler} -> {self.name} -> {handler}",
                       self.refusal(handler, job=self.name))
 
-    def test_only_the_job_file_has_the_whole_url(self):
+    def test_only_the_json_of_the_job_has_the_whole_url(self):
         masked = f"http://{self.receiver.host}/***"
         self.receiver.answer = lambda event: 500
         self.fail_once(webhook=self.receiver.url)
         wait_until(self.rules, "the undelivered event")
-        file = self.home / "shown.yaml"
-        file.write_text(self.troupe("tasks", "show", self.name).stdout.replace("secret", "secret2"))
+        file = self.home / "shown.json"
+        whole = self.troupe("tasks", "show", self.name, "--json").stdout
+        file.write_text(whole.replace("secret", "secret2"))
         self.assertIn(f"{self.receiver.url}2", file.read_text())
         described = self.client.recipe("tasks").describe_job(job=self.name)
         for shown in (self.troupe("trigger", "list").stdout, json.dumps(described),
                       self.troupe("trigger", "show", f"on_failure:tasks:{self.name}").stdout,
+                      self.troupe("tasks", "show", self.name).stdout,
                       self.troupe("tasks", "apply", file).stdout):
             self.assertIn(masked, shown)
             self.assertNotIn("key=secret", shown)
