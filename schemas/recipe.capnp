@@ -42,7 +42,7 @@ annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;
 annotation sessionless @0xc81d5e2f7a4b9307 (method) :Void;
 # The handler accepts session zero, so a caller without a session does not cost a temporary one.
 
-# The following annotations shape only the C++ request structs (docs/use/cpp-requests.md).
+# The following annotations shape only the C++ request structs (docs/reference/cpp.md).
 
 annotation timestamp @0xc81d5e2f7a4b9309 (field, param) :Void;
 # This integer is a time in milliseconds since the Unix epoch, and not a duration.

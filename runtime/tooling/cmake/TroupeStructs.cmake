@@ -1,7 +1,7 @@
 # troupe_add_structs(TARGET NAME NAME SCHEMAS ... [NAMESPACE NAMESPACE] [MOUNT PATH
 #                    [COMPONENT NAME TYPE TYPE]])
 #
-# Makes the static library TARGET with the request structs (docs/use/cpp-requests.md) for the
+# Makes the static library TARGET with the request structs (docs/reference/cpp.md) for the
 # interfaces in the Cap'n Proto SCHEMAS. A program that links it includes <troupe/recipes/NAME.hpp>.
 # NAMESPACE defaults to troupe::recipes::NAME. MOUNT is the mount of a request that names none.
 # If no recipe is mounted there, the request goes to COMPONENT, else to the only component of TYPE.

@@ -11,7 +11,7 @@ if(NOT CAF_VERSION MATCHES "^(0\\.17\\.[6-9]$|1\\.)")
                       "holds a supported version.")
 elseif(NOT CAF_VERSION MATCHES "^(0|1\\.1)\\.")
   message(WARNING "Troupe is not tested with CAF ${CAF_VERSION}. If the build or your tests fail, "
-                  "use CAF 1.1 or 0.17.6; see docs/use/caf-versions.md.")
+                  "use CAF 1.1 or 0.17.6; see docs/reference/cpp.md.")
 endif()
 
 get_target_property(_caf_type CAF::core TYPE)

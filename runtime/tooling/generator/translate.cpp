@@ -1,5 +1,5 @@
 /// Decides the C++ type of every field, and the statements that encode and decode it.
-/// docs/use/cpp-requests.md describes the rules.
+/// docs/reference/cpp.md describes the rules.
 
 #include <algorithm>
 #include <map>

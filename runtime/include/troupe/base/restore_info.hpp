@@ -1,4 +1,4 @@
-/// The restores that the tree has been through (docs/extend/restores.md).
+/// The restores that the tree has been through (docs/extend/handlers.md).
 #pragma once
 
 #include <cstddef>

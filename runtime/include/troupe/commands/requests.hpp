@@ -1,4 +1,4 @@
-/// Request structs (docs/use/cpp-requests.md) in commands, which send them through
+/// Request structs (docs/reference/cpp.md) in commands, which send them through
 /// `workplace::with.native()`.
 #pragma once
 

@@ -1,4 +1,4 @@
-/// What an embedded server reports to its application (docs/use/embedded-operation.md).
+/// What an embedded server reports to its application (docs/use/embedding.md).
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-/// A Troupe session as a CAF actor (docs/use/actors.md).
+/// A Troupe session as a CAF actor (docs/use/cpp-client.md).
 ///
 ///     auto session = troupe::spawn_session(self, deployment);
 ///     self->request(session, caf::infinite, queues::take{.queue = "orders", .wait = 5s})

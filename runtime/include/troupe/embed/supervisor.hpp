@@ -1,4 +1,4 @@
-/// The base of the ready-made actor patterns (docs/use/actor-patterns.md).
+/// The base of the ready-made actor patterns (docs/use/cpp-client.md).
 /// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 

@@ -1,4 +1,4 @@
-/// The base of the ready-made actor pools (docs/use/actor-patterns.md).
+/// The base of the ready-made actor pools (docs/use/cpp-client.md).
 /// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 

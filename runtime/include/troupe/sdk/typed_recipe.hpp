@@ -208,7 +208,7 @@ public:
       std::function<std::set<std::string>(txn&)> subtrees,
       std::function<std::size_t(txn&, std::span<const change>)> handler,
       std::function<void(txn&, zxid after, std::span<const role::tree::lost_changes>)> gap);
-  /// Adapts the recipe's state after a restore has lost writes (docs/extend/restores.md). Each step
+  /// Adapts the recipe's state after a restore has lost writes (docs/extend/handlers.md). Each step
   /// is a transaction, and the last one commits before any call, timer, change or message is
   /// handled. `step` gets the empty position first, and returns the next one, or the empty one.
   void on_restore(

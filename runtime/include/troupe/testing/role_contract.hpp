@@ -1,4 +1,4 @@
-/// Checks for components that replace a core role (docs/extend/role-contracts.md).
+/// Checks for components that replace a core role (docs/extend/core-roles.md).
 #pragma once
 
 #include <chrono>

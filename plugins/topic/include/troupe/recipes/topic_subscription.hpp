@@ -1,4 +1,4 @@
-/// The messages of a topic as messages to an actor (docs/use/actors.md).
+/// The messages of a topic as messages to an actor (docs/use/cpp-client.md).
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-/// Entities: one actor for each key, spread over the processes of a group (docs/use/entities.md).
+/// Entities: one actor for each key, spread over the processes of a group (docs/use/embedding.md).
 /// Link `Troupe::entities`.
 #pragma once
 

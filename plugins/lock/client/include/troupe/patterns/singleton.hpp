@@ -1,4 +1,4 @@
-/// A cluster singleton: an actor that runs in one of many processes (docs/use/actor-patterns.md).
+/// A cluster singleton: an actor that runs in one of many processes (docs/use/cpp-client.md).
 /// Link `Troupe::singleton`.
 #pragma once
 

@@ -1,4 +1,4 @@
-/// The loss of a lock as a message to an actor (docs/use/actors.md).
+/// The loss of a lock as a message to an actor (docs/use/cpp-client.md).
 #pragma once
 
 #include <algorithm>

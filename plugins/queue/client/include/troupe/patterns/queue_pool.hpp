@@ -1,4 +1,4 @@
-/// A pool of actors that consumes a queue (docs/use/actor-patterns.md). Link `Troupe::queue_pool`.
+/// A pool of actors that consumes a queue (docs/use/cpp-client.md). Link `Troupe::queue_pool`.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-/// A pool of actors that runs the scheduler's tasks (docs/use/actor-patterns.md). Link
+/// A pool of actors that runs the scheduler's tasks (docs/use/cpp-client.md). Link
 /// `Troupe::task_pool`.
 #pragma once
 
