@@ -82,7 +82,7 @@ command_thread_test() {
     build_tests tsan unit_tests actor_tests pattern_tests io_thread_tests program_and_plugins; then
     # These kinds of unit tests use Troupe's real threads. Only a real worker has the thread that
     # writes task logs.
-    local units='.*embed|adapter|byte stream|client actors|fault |handler scopes|hung calls|locale'
+    local units='.*embed|adapter|byte stream|a destroyed blocking|fault |handler scopes|locale'
     units+='|log lines|peers on loopback|pinned actor|reactor|run queue|sockets|workers'
     units+='|plugin crashes|stall meter'
     local others='actors:|patterns:|recipes:task_logs|io_threads:|server:(io_threads|tls)$'
