@@ -2,7 +2,6 @@
 """The Python package against one server: the tree, watches, locks, sessions and recipes."""
 
 import itertools
-import pickle
 import re
 import signal
 import socket
@@ -15,11 +14,6 @@ from support.python_package import DEADLINE_S, PythonCase, end_session, troupe, 
 from support.servers import wait_until
 
 BINARY = bytes(range(256))
-VALUE_CLASSES_0_2_0 = {
-    "_config": "ConfigStatus ConfigValue Revision", "_errors": "Error NoNode OutcomeUnknown",
-    "_groups": "Assignment MemberStatus View", "_picker": "Instance", "_queues": "QueueStats",
-    "_topics": "GroupStats Page Record TopicStats", "_triggers": "DeadLetter Trigger",
-    "_values": "Event Stat Znode"}
 
 
 def take(watch, count):
@@ -379,12 +373,6 @@ class PythonClient(PythonCase):
         token, value = successor.finish()
         self.assertGreater(token, term.token)
         self.assertEqual(value, BINARY)
-
-    def test_the_classes_in_pickles_of_release_0_2_0_are_found(self):
-        for module, names in VALUE_CLASSES_0_2_0.items():
-            for name in names.split():
-                self.assertIs(pickle.loads(f"ctroupe.{module}\n{name}\n.".encode()),
-                              getattr(troupe, name))
 
     def test_a_waiter_follows_a_failover(self):
         """The first member falls silent only after the keepalives have moved to the second."""

@@ -224,23 +224,25 @@ class PythonWorker(PythonCase):
         self.assertLess(b"".join(proxy.requests).count(b'"state": "running"'), 20)
 
     def test_a_task_whose_reply_a_poll_has_overtaken_runs_once(self):
-        names, started, call = [], [], troupe._core.worker_reports.Reports._report
+        registration = troupe._core.worker_registration.Registration
+        names, started, call = [], [], registration.call
 
-        async def delayed(reports, batch, start_next):
-            reply = await call(reports, batch, start_next)
-            if batch[0].get("items"):  # Such a report has a call of its own.
+        async def delayed(caller, method, /, **fields):
+            reply = await call(caller, method, **fields)
+            if method == "report" and fields["reports"][0].get("items"):  # It shares no call.
+                attempts, = (each for each in gc.get_objects()
+                             if isinstance(each, troupe._core.worker._Attempts)
+                             and each._registration is caller)
                 started.append(reply["next"][0]["started"])
                 wait_until(lambda: self.task("second")["state"] == "succeeded", "the poll",
                            DEADLINE_S)
-                wait_until(lambda: not reports._receiver.__self__._attempts, "the reply",
-                           DEADLINE_S)
+                wait_until(lambda: not attempts._attempts, "the reply", DEADLINE_S)
             return reply
 
         def work(task):
             names.append(task.name)
             task.items = ["item"] if task.name == "first" else []
-        self.enterContext(unittest.mock.patch.object(troupe._core.worker_reports.Reports, "_report",
-                                                     delayed))
+        self.enterContext(unittest.mock.patch.object(registration, "call", delayed))
         self.start(work, [{"name": "first"},
                           {"name": "second", "depends_on": ["first"], "for_each": "first"}])
         self.assertEqual(self.outcome(), "succeeded")

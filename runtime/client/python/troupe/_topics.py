@@ -87,7 +87,8 @@ class TopicStats:
 def _page_from(fields: Json) -> Page:
     return Page([Record(message["offset"], bytes_in(message, "data"), message["time_ms"])
                  for message in fields["messages"]], fields["next_offset"], fields["missed"],
-                int(fields["generation"]), fields["restored"], fields["lost"], fields["reused"])
+                int(fields.get("generation", 0)), fields.get("restored", False),
+                fields.get("lost", 0), fields.get("reused", 0))
 
 
 class Consumer:
