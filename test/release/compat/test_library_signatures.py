@@ -10,10 +10,12 @@ import unittest
 
 from support import servers
 from support.case import main
+from support.release import PREVIOUS_RELEASE
 
 LISTERS = pathlib.Path(__file__).resolve().with_name("signatures")
 JACKSON = [f"/usr/share/java/jackson-{name}.jar" for name in ("core", "databind", "annotations")]
-PREVIOUS_COMMIT = "611a61af1"  # Release 0.8.0.
+COMMITS = dict(re.findall(r"\[(\d+\.\d+\.\d+)\]=(\w+)",
+                          (servers.ROOT / "runtime/tooling/dev/upgrade.sh").read_text("utf-8")))
 # The signatures that a release may remove on purpose. The manual shows none of them.
 REMOVED = {
     "java": [
@@ -40,10 +42,11 @@ class LibrarySignatures(unittest.TestCase):
         scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(servers.ROOT / "runtime/client" / language, scratch / "current")
         archive = subprocess.run(
-            ["git", "-C", servers.ROOT, "archive", f"{PREVIOUS_COMMIT}:runtime/client/{language}"],
+            ["git", "-C", servers.ROOT, "archive",
+             f"{COMMITS[PREVIOUS_RELEASE]}:runtime/client/{language}"],
             capture_output=True, check=False)
         if archive.returncode != 0:
-            self.skipTest("the git history lacks the previous release")
+            self.skipTest(f"the git history lacks release {PREVIOUS_RELEASE}")
         (scratch / "previous").mkdir()
         subprocess.run(["tar", "-xC", scratch / "previous"], input=archive.stdout, check=True)
         subprocess.run([*lister, *scratch.iterdir()], cwd=scratch, check=True)
