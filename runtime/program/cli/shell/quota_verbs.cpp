@@ -182,8 +182,9 @@ error_code change_limits(const std::string& path, const read_result& old, const 
 }
 
 int set_quota(const quota_wish& wish, workplace& at) {
+  const bool has_star = wish.path.ends_with('*') && is_valid_path(wish.path);
   limits fresh;
-  if (wish.path.ends_with('*') && is_valid_path(wish.path))
+  if (has_star)
     fresh.extensions = pattern_key;
   else if (const auto node = at.with.read(exists_op{wish.path}); node.error != error_code::ok)
     return refused(at, wish.path, node.error);
