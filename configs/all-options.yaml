@@ -178,9 +178,9 @@ components:
     # The server starts in this epoch or a later one. If that skips epochs, the start restores the
     # data directory from itself, as `troupe backup restore` does. (number, from 1 to 2000000000)
     min_epoch: 1
-    # Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the data and
-    # join. It does not lower a level that has been reached. Without this option, the level rises
-    # as soon as all members are upgraded. (number, from 8 to 9)
+    # Holds the feature level during an upgrade: at its lowest value, the previous release can
+    # still open the data and join. It does not lower a level that has been reached. Without this
+    # option, the level rises as soon as all members are upgraded. (number, from 8 to 9)
     # max_level: 8
 
   # Ordered TCP links to the other members, with optional authentication.
@@ -324,9 +324,9 @@ components:
 #    # Meanwhile the member serves, but does not count towards the quorum. Above this limit plus
 #    # keep_bytes, the member stops. (size, from 1KiB to 64GiB)
 #    max_unlogged_bytes: 256MiB
-#    # Holds the feature level during an upgrade: with 8, release 0.8.0 can still open the data and
-#    # join. It does not lower a level that has been reached. Without this option, the level rises
-#    # as soon as all members are upgraded. (number, from 8 to 9)
+#    # Holds the feature level during an upgrade: at its lowest value, the previous release can
+#    # still open the data and join. It does not lower a level that has been reached. Without this
+#    # option, the level rises as soon as all members are upgraded. (number, from 8 to 9)
 #    # max_level: 8
 
 #  # Follows a running ZooKeeper ensemble as an observer, verifies each transaction, and forwards

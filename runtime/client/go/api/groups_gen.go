@@ -31,7 +31,7 @@ func (c Groups) Assignment(ctx context.Context, p GroupsAssignmentParams) (Group
 
 // Configure: Sets the number of partitions, and for how long changes of the members are collected
 // into one view. An omitted value stays as it is. It creates a missing group. Fixed partitions can
-// change only while the group has no members, from feature level 7 on.
+// change only while the group has no members.
 func (c Groups) Configure(ctx context.Context, p GroupsConfigureParams) error {
 	return Do(ctx, c.Caller, c.route("configure", false), p)
 }
@@ -58,9 +58,9 @@ func (c Groups) Describe(ctx context.Context, p GroupsDescribeParams) (GroupsDes
 // group. It waits while the name `member` is taken; `joined` is false if the wait is over first.
 // The first `fixedPartitions` fixes the number of partitions, and each later member with a weight
 // must pass the same. `guardPrefix` and a partition's number form the path for a guard. A `durable`
-// group stores the states of entities, and needs feature level 7. All members with a weight must
-// agree on `durable`. `takeover_key` is a random secret of the member's process. With the same key,
-// a new session takes the name from a lost one at once, from feature level 7 on.
+// group stores the states of entities. All members with a weight must agree on `durable`.
+// `takeover_key` is a random secret of the member's process. With the same key, a new session takes
+// the name from a lost one at once.
 func (c Groups) Join(ctx context.Context, p GroupsJoinParams) (GroupsJoinResult, error) {
 	return Send[GroupsJoinResult](ctx, c.Caller, c.route("join", true), p)
 }
@@ -91,8 +91,7 @@ func (c Groups) LoadState(ctx context.Context, p GroupsLoadStateParams) (GroupsL
 }
 
 // MarkLeaving: Revokes the caller's partitions at once, grants it no others, and ends a settle
-// period. The caller stays a member until `leave`. This method and the following ones need feature
-// level 7.
+// period. The caller stays a member until `leave`.
 func (c Groups) MarkLeaving(ctx context.Context, p GroupsMarkLeavingParams) error {
 	return Do(ctx, c.Caller, c.route("mark_leaving", true), p)
 }

@@ -36,7 +36,7 @@ func (c Queues) Activity(ctx context.Context, p QueuesActivityParams) (QueuesAct
 }
 
 // AwaitPurge: Waits until the memory of the queue's purged messages is free. `done` is false if the
-// wait is over before that. Below feature level 8, it does not wait.
+// wait is over before that.
 func (c Queues) AwaitPurge(ctx context.Context, p QueuesAwaitPurgeParams) (QueuesAwaitPurgeResult, error) {
 	return Send[QueuesAwaitPurgeResult](ctx, c.Caller, c.route("await_purge", false), p)
 }
@@ -72,7 +72,7 @@ func (c Queues) List(ctx context.Context, p QueuesListParams) (QueuesListResult,
 }
 
 // Nack: Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
-// with `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
+// with `permanent`, the message becomes a dead letter instead.
 func (c Queues) Nack(ctx context.Context, p QueuesNackParams) (QueuesNackResult, error) {
 	return Send[QueuesNackResult](ctx, c.Caller, c.route("nack", false), p)
 }
@@ -85,8 +85,7 @@ func (c Queues) Peek(ctx context.Context, p QueuesPeekParams) (QueuesPeekResult,
 
 // Purge: Deletes the ready, delayed and blocked messages, or the dead letters, and returns their
 // number. Later messages and those in flight are kept. The memory of a long queue is freed in the
-// background. Until then, ZooKeeper clients can get purged messages, and below feature level 8 all
-// consumers can.
+// background. Until then, ZooKeeper clients can get purged messages.
 func (c Queues) Purge(ctx context.Context, p QueuesPurgeParams) (QueuesPurgeResult, error) {
 	return Send[QueuesPurgeResult](ctx, c.Caller, c.route("purge", false), p)
 }
@@ -117,7 +116,7 @@ func (c Queues) Stats(ctx context.Context, p QueuesStatsParams) (QueuesStatsResu
 // unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
 // `release_with_session`, the end of the caller's session ends that time early. The call first
 // acknowledges the receipts in `acks`, and returns the stale ones. A call with `acks` does not
-// wait, and needs feature level 4.
+// wait.
 func (c Queues) Take(ctx context.Context, p QueuesTakeParams) (QueuesTakeResult, error) {
 	return Send[QueuesTakeResult](ctx, c.Caller, c.route("take", false), p)
 }
@@ -218,7 +217,7 @@ type QueuesDelivery struct {
 	Consumer string `json:"consumer"`
 	// Empty if `data_hidden` is set.
 	Data []byte `json:"data"`
-	// The message had an ACL of its own, or a leader of release 0.2.0 delivered it.
+	// The message had an ACL of its own, or its delivery has no record of that.
 	DataHidden bool `json:"data_hidden"`
 	// The end of the visibility timeout.
 	DeadlineMs int64  `json:"deadline_ms"`

@@ -38,7 +38,7 @@ func (c Services) Drain(ctx context.Context, p ServicesDrainParams) error {
 	return Do(ctx, c.Caller, c.route("drain", false), p)
 }
 
-// Get: Returns one instance. `token` identifies its registration, and is 0 below feature level 6.
+// Get: Returns one instance. `token` identifies its registration.
 func (c Services) Get(ctx context.Context, p ServicesGetParams) (ServicesGetResult, error) {
 	return Send[ServicesGetResult](ctx, c.Caller, c.route("get", false), p)
 }
@@ -71,7 +71,7 @@ func (c Services) Pick(ctx context.Context, p ServicesPickParams) (ServicesPickR
 // `deregister` ends that, and a healthy instance stays healthy if its address, port and check are
 // unchanged. To register again, pass the last token as `resumes`. The call then replaces no other
 // registration: while one has the id, it changes nothing and returns `resumes` as the token. It
-// fails with `no_node` after a recent `deregister` without a token. Needs feature level 6.
+// fails with `no_node` after a recent `deregister` without a token.
 func (c Services) Register(ctx context.Context, p ServicesRegisterParams) (ServicesRegisterResult, error) {
 	return Send[ServicesRegisterResult](ctx, c.Caller, c.route("register", false), p)
 }

@@ -73,11 +73,8 @@ func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlR
 }
 
 // DefineJob: Creates a job, or replaces its definition for later runs. An identical one changes
-// nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as
-// false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
-// `unique_keys`. A first or another definition needs the grant `admin`, and an identical one only
-// `read`. With `by_program`, the call replaces only a definition that such a call has stored. That
-// needs feature level 7.
+// nothing. A first or another definition needs the grant `admin`, and an identical one only `read`.
+// With `by_program`, the call replaces only a definition that such a call has stored.
 func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefineJobResult, error) {
 	return Send[TasksDefineJobResult](ctx, c.Caller, c.route("define_job", false), p)
 }
@@ -85,8 +82,7 @@ func (c Tasks) DefineJob(ctx context.Context, p TasksDefineJobParams) (TasksDefi
 // DeleteBacklog: Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog,
 // or with `all_tenants` all of them, and returns their number. An empty `tenant` stands for the
 // runs without one. Their keys are free at once, and later runs are kept. The memory of a long
-// backlog is freed in the background, while `describe_job` shows `deleting`. It needs feature level
-// 8.
+// backlog is freed in the background, while `describe_job` shows `deleting`.
 func (c Tasks) DeleteBacklog(ctx context.Context, p TasksDeleteBacklogParams) (TasksDeleteBacklogResult, error) {
 	return Send[TasksDeleteBacklogResult](ctx, c.Caller, c.route("delete_backlog", false), p)
 }
@@ -128,11 +124,10 @@ func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJo
 
 // ListRuns: Lists the runs whose fire time is in a range: first the recent ones, then the history
 // from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as
-// `after` to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a
-// leader of release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists
-// the runs in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
-// `tenant` or `without_tenant` selects some of the backlog's runs; a page can then be empty
-// although it is not the last. These two need release 0.8.0.
+// `after` to continue. `skip_history` leaves out the archived runs, which cannot be repaired.
+// `newest_first` orders one job's runs by time. `backlog` lists the runs in one job's backlog
+// instead, which are otherwise omitted. `tenant` or `without_tenant` selects some of the backlog's
+// runs; a page can then be empty although it is not the last.
 func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRunsResult, error) {
 	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
@@ -189,8 +184,8 @@ func (c Tasks) Rerun(ctx context.Context, p TasksRerunParams) (TasksRerunResult,
 }
 
 // RerunFailed: Repairs every failed run of a job that still has its tasks, as `rerun` does, within
-// the job's `max_active`. Returns their number. It needs feature level 7. `evicted` counts the
-// failed runs that cannot be repaired, because they moved to the history early for lack of room.
+// the job's `max_active`. Returns their number. `evicted` counts the failed runs that cannot be
+// repaired, because they moved to the history early for lack of room.
 func (c Tasks) RerunFailed(ctx context.Context, p TasksRerunFailedParams) (TasksRerunFailedResult, error) {
 	return Send[TasksRerunFailedResult](ctx, c.Caller, c.route("rerun_failed", false), p)
 }
@@ -206,17 +201,16 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 	return Do(ctx, c.Caller, c.route("set_pool", false), p)
 }
 
-// StartRun: Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7,
-// 1 to 64 of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name.
-// The same key starts no second run until its run is deleted or has been over for `keep_runs`.
-// `started` reports that this call, or an earlier attempt of it, has created the run, and
-// `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its turn under
-// the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which means `now`
-// unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first, replaces the
-// priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
-// reports that. `allow_empty` keeps them empty. The run starts no earlier than after `delay_ms`, or
-// at `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
-// These four need feature level 7.
+// StartRun: Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts
+// `k-KEY` as the run's name. The same key starts no second run until its run is deleted or has been
+// over for `keep_runs`. `started` reports that this call, or an earlier attempt of it, has created
+// the run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its
+// turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which
+// means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first,
+// replaces the priorities of the run's tasks. The job's `parameters` replace empty ones, and
+// `used_default` reports that. `allow_empty` keeps them empty. The run starts no earlier than after
+// `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs of each
+// `tenant` take turns.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -224,7 +218,7 @@ func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartR
 // StartRuns: Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and
 // parameters may have 1 MiB together. The call handles the first `accepted` runs, at least one, and
 // each result list has that many entries. Send the others in a new call. If the first run is
-// refused, the call fails with its error, and changes nothing. It needs feature level 8.
+// refused, the call fails with its error, and changes nothing.
 func (c Tasks) StartRuns(ctx context.Context, p TasksStartRunsParams) (TasksStartRunsResult, error) {
 	return Send[TasksStartRunsResult](ctx, c.Caller, c.route("start_runs", false), p)
 }
@@ -292,7 +286,7 @@ type TasksTaskDetails struct {
 	Error string `json:"error"`
 	// The classes that the task's `errors` name.
 	ErrorClasses []string `json:"error_classes"`
-	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+	// The task has shards or `for_each`, so only its items have results.
 	FannedOut bool `json:"fanned_out"`
 	// The input item, if the task is part of a fan-out.
 	Item []byte `json:"item"`
@@ -300,7 +294,7 @@ type TasksTaskDetails struct {
 	Items int64 `json:"items"`
 	// The key that the run was started with, if any.
 	Key string `json:"key"`
-	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+	// How far the masking of secrets may change the result: any, words or none.
 	Masking string `json:"masking"`
 	// The parameters of the run.
 	Parameters []byte `json:"parameters"`
@@ -311,9 +305,7 @@ type TasksTaskDetails struct {
 	Result []byte `json:"result"`
 	// The result has *** in place of a secret's value.
 	ResultMasked bool `json:"result_masked"`
-	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
-	// is empty before release 0.8.0 and below level 5, where `stdout_masking`, `wait_for_children`,
-	// `cron_environment` and `started` are unset too.
+	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`.
 	ResultUse string `json:"result_use"`
 	// A worker has reported the start of the last attempt.
 	Started bool `json:"started"`
@@ -325,7 +317,7 @@ type TasksTaskDetails struct {
 	WaitForChildren bool   `json:"wait_for_children"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
-	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+	// The kind of worker that the task needs: shell, handler or any.
 	WorkerKind string `json:"worker_kind"`
 }
 
@@ -712,7 +704,7 @@ type TasksDescribeTaskResult struct {
 	Error string `json:"error"`
 	// The classes that the task's `errors` name.
 	ErrorClasses []string `json:"error_classes"`
-	// The task has shards or `for_each`, so only its items have results. False before release 0.7.0.
+	// The task has shards or `for_each`, so only its items have results.
 	FannedOut bool `json:"fanned_out"`
 	// The input item, if the task is part of a fan-out.
 	Item []byte `json:"item"`
@@ -720,7 +712,7 @@ type TasksDescribeTaskResult struct {
 	Items int64 `json:"items"`
 	// The key that the run was started with, if any.
 	Key string `json:"key"`
-	// How far the masking of secrets may change the result: any, words or none. Empty below level 5.
+	// How far the masking of secrets may change the result: any, words or none.
 	Masking string `json:"masking"`
 	// The parameters of the run.
 	Parameters []byte `json:"parameters"`
@@ -731,9 +723,7 @@ type TasksDescribeTaskResult struct {
 	Result []byte `json:"result"`
 	// The result has *** in place of a secret's value.
 	ResultMasked bool `json:"result_masked"`
-	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`. It
-	// is empty before release 0.8.0 and below level 5, where `stdout_masking`, `wait_for_children`,
-	// `cron_environment` and `started` are unset too.
+	// `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`.
 	ResultUse string `json:"result_use"`
 	// A worker has reported the start of the last attempt.
 	Started bool `json:"started"`
@@ -745,7 +735,7 @@ type TasksDescribeTaskResult struct {
 	WaitForChildren bool   `json:"wait_for_children"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
-	// The kind of worker that the task needs: shell, handler or any. Empty before release 0.6.0.
+	// The kind of worker that the task needs: shell, handler or any.
 	WorkerKind string `json:"worker_kind"`
 }
 
@@ -960,7 +950,7 @@ type TasksReport struct {
 	// False makes a failure permanent. Default: true.
 	Retry *bool `json:"retry,omitempty"`
 	// With the state `failed`, a value from 0 on repeats the task after this time, and uses no
-	// attempt. Below feature level 7, the report is an ordinary failure. Default: -1.
+	// attempt. Default: -1.
 	RetryAfterMs *int64 `json:"retry_after_ms,omitempty"`
 	// Default: running.
 	State TasksReportState `json:"state,omitempty"`

@@ -302,7 +302,7 @@ class StageResult:
 class StatusResult:
     label: str
     lagging: int
-    left_unconfirmed: list[str] = _api.empty_list()
+    left_unconfirmed: list[str]
     percent: int
     reverted_write: str
     revision: int

@@ -35,7 +35,7 @@ class Groups(_api.Calls[_api.CallerT]):
                   wait_ms: int | None = None) -> _api.Request[None]:
         """Sets the number of partitions, and for how long changes of the members are collected into
         one view. An omitted value stays as it is. It creates a missing group. Fixed partitions can
-        change only while the group has no members, from feature level 7 on.
+        change only while the group has no members.
 
         partitions: Default: -1.
         settle_ms: Default: -1.
@@ -81,10 +81,9 @@ class Groups(_api.Calls[_api.CallerT]):
         group. It waits while the name `member` is taken; `joined` is false if the wait is over
         first. The first `fixedPartitions` fixes the number of partitions, and each later member
         with a weight must pass the same. `guardPrefix` and a partition's number form the path for a
-        guard. A `durable` group stores the states of entities, and needs feature level 7. All
-        members with a weight must agree on `durable`. `takeover_key` is a random secret of the
-        member's process. With the same key, a new session takes the name from a lost one at once,
-        from feature level 7 on.
+        guard. A `durable` group stores the states of entities. All members with a weight must agree
+        on `durable`. `takeover_key` is a random secret of the member's process. With the same key,
+        a new session takes the name from a lost one at once.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         weight: Default: 1.
@@ -131,8 +130,7 @@ class Groups(_api.Calls[_api.CallerT]):
     @_api.method
     def mark_leaving(self, *, group: str, incarnation: int, member: str) -> _api.Request[None]:
         """Revokes the caller's partitions at once, grants it no others, and ends a settle period.
-        The caller stays a member until `leave`. This method and the following ones need feature
-        level 7.
+        The caller stays a member until `leave`.
         """
         return _api.recipe(self, "mark_leaving", None, {
             "group": group, "incarnation": incarnation, "member": member}, needs_session=True)
@@ -233,7 +231,7 @@ class AssignmentResult:
     revoked: The partitions that the member still owns, but must stop working on and then `release`.
     """
     etag: str
-    members: list[MemberStatus] = _api.empty_list()
+    members: list[MemberStatus]
     owned: list[Grant]
     revoked: list[Grant]
 
@@ -252,15 +250,15 @@ class MemberStatus:
     """
     data: bytes
     data_bytes: int
-    entities: int = 0
+    entities: int
     incarnation: int
-    leaving: bool = False
+    leaving: bool
     member: str
     owned: list[Grant]
     revoked: list[Grant]
     state: MemberStatusState
-    stuck_keys: list[str] = _api.empty_list()
-    unreachable: list[str] = _api.empty_list()
+    stuck_keys: list[str]
+    unreachable: list[str]
     weight: int
 
 
@@ -283,7 +281,7 @@ class DescribeResult:
     states: The keys that have a state or an alarm.
     view: The number of the current view; zero if there is none yet.
     """
-    durable: bool = False
+    durable: bool
     excluded: int
     group: str
     members: list[MemberStatus]
@@ -291,15 +289,15 @@ class DescribeResult:
     revoked: int
     settle_ms: int
     size: int
-    states: int = 0
+    states: int
     unowned: int
     view: int
 
 
 @dataclass(frozen=True, kw_only=True)
 class JoinResult:
-    durable: bool = False
-    guard_prefix: str = ""
+    durable: bool
+    guard_prefix: str
     incarnation: int
     joined: bool
 
@@ -320,14 +318,14 @@ class Summary:
     states: The keys that have a state or an alarm.
     view: The number of the current view; zero if there is none yet.
     """
-    durable: bool = False
+    durable: bool
     excluded: int
     group: str
     partitions: int
     revoked: int
     settle_ms: int
     size: int
-    states: int = 0
+    states: int
     unowned: int
     view: int
 
@@ -386,7 +384,7 @@ class Alarm:
 @dataclass(frozen=True, kw_only=True)
 class ViewsResult:
     missed: int
-    restored: bool = False
+    restored: bool
     views: list[View]
 
 
@@ -401,7 +399,7 @@ class View:
     number: From 1. Only a restore leaves a gap.
     """
     departed: list[Departure]
-    gap: int = 0
+    gap: int
     joined: list[str]
     members: list[Member]
     number: int

@@ -38,7 +38,7 @@ class Queues(_api.Calls[_api.CallerT]):
     def await_purge(self, *, queue: str,
                     wait_ms: int | None = None) -> _api.Request[AwaitPurgeResult]:
         """Waits until the memory of the queue's purged messages is free. `done` is false if the
-        wait is over before that. Below feature level 8, it does not wait.
+        wait is over before that.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -100,7 +100,7 @@ class Queues(_api.Calls[_api.CallerT]):
              reason: str | None = None, receipt: str,
              wait_ms: int | None = None) -> _api.Request[NackResult]:
         """Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
-        with `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
+        with `permanent`, the message becomes a dead letter instead.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -124,8 +124,7 @@ class Queues(_api.Calls[_api.CallerT]):
               wait_ms: int | None = None) -> _api.Request[PurgeResult]:
         """Deletes the ready, delayed and blocked messages, or the dead letters, and returns their
         number. Later messages and those in flight are kept. The memory of a long queue is freed in
-        the background. Until then, ZooKeeper clients can get purged messages, and below feature
-        level 8 all consumers can.
+        the background. Until then, ZooKeeper clients can get purged messages.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -187,7 +186,7 @@ class Queues(_api.Calls[_api.CallerT]):
         unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
         `release_with_session`, the end of the caller's session ends that time early. The call first
         acknowledges the receipts in `acks`, and returns the stale ones. A call with `acks` does not
-        wait, and needs feature level 4.
+        wait.
 
         max: Default: 1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -257,7 +256,7 @@ class Delivery:
     """
     consumer: The caller of `take`, such as `user ann at 10.0.0.7` or `anonymous client 10.0.0.7`.
     data: Empty if `data_hidden` is set.
-    data_hidden: The message had an ACL of its own, or a leader of release 0.2.0 delivered it.
+    data_hidden: The message had an ACL of its own, or its delivery has no record of that.
     deadline_ms: The end of the visibility timeout.
     reason: Why the previous delivery has failed.
     session: The session of that caller; zero if it had none.
@@ -319,7 +318,7 @@ class Message:
     reason: Why the last delivery has failed.
     receipt: Identifies this delivery for `ack`, `nack` and `extend`. Only `take` sets it.
     """
-    alone: bool = False
+    alone: bool
     data: bytes
     deliveries: int
     group: str
@@ -382,4 +381,4 @@ class StatsResult:
 @dataclass(frozen=True, kw_only=True)
 class TakeResult:
     messages: list[Message]
-    stale: list[str] = _api.empty_list()
+    stale: list[str]

@@ -329,7 +329,7 @@ class OtherChildren:
 @dataclass(frozen=True, kw_only=True)
 class CallerType:
     admin: bool
-    grants: list[Grant] = _api.empty_list()
+    grants: list[Grant]
     has_admins: bool
     identities: list[Identity]
 
@@ -428,7 +428,7 @@ class Top:
     clients: list[TopClient]
     member: int
     mounts: list[TopMount]
-    paths: list[TopPath] = _api.empty_list()
+    paths: list[TopPath]
     privileged: bool
     unresponsive: list[str]
     window_ms: int
@@ -563,7 +563,7 @@ class EndedSession:
     cause: str
     id: str
     time_ms: int
-    user: str = ""
+    user: str
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -46,9 +46,7 @@ class Services(_api.Calls[_api.CallerT]):
 
     @_api.method
     def get(self, *, id: str, service: str) -> _api.Request[GetResult]:
-        """Returns one instance. `token` identifies its registration, and is 0 below feature level
-        6.
-        """
+        """Returns one instance. `token` identifies its registration."""
         return _api.recipe(self, "get", GetResult, {"id": id, "service": service})
 
     @_api.method
@@ -97,8 +95,7 @@ class Services(_api.Calls[_api.CallerT]):
         `deregister` ends that, and a healthy instance stays healthy if its address, port and check
         are unchanged. To register again, pass the last token as `resumes`. The call then replaces
         no other registration: while one has the id, it changes nothing and returns `resumes` as the
-        token. It fails with `no_node` after a recent `deregister` without a token. Needs feature
-        level 6.
+        token. It fails with `no_node` after a recent `deregister` without a token.
 
         interval_ms: Default: 5000.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -169,7 +166,7 @@ class GetResult:
     reason: str
     state: GetResultState
     tags: list[str]
-    token: int = 0
+    token: int
     weight: int
     zone: str
 

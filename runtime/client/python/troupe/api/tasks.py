@@ -102,11 +102,8 @@ class Tasks(_api.Calls[_api.CallerT]):
     def define_job(self, *, by_program: bool | None = None, job: Job,
                    wait_ms: int | None = None) -> _api.Request[DefineJobResult]:
         """Creates a job, or replaces its definition for later runs. An identical one changes
-        nothing. A leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands`
-        as false. A leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops
-        `unique_keys`. A first or another definition needs the grant `admin`, and an identical one
-        only `read`. With `by_program`, the call replaces only a definition that such a call has
-        stored. That needs feature level 7.
+        nothing. A first or another definition needs the grant `admin`, and an identical one only
+        `read`. With `by_program`, the call replaces only a definition that such a call has stored.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -120,8 +117,7 @@ class Tasks(_api.Calls[_api.CallerT]):
         """Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog, or with
         `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
         without one. Their keys are free at once, and later runs are kept. The memory of a long
-        backlog is freed in the background, while `describe_job` shows `deleting`. It needs feature
-        level 8.
+        backlog is freed in the background, while `describe_job` shows `deleting`.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -183,10 +179,9 @@ class Tasks(_api.Calls[_api.CallerT]):
         """Lists the runs whose fire time is in a range: first the recent ones, then the history
         from the newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it
         as `after` to continue. `skip_history` leaves out the archived runs, which cannot be
-        repaired; a leader of release 0.5.0 ignores it. `newest_first` orders one job's runs by
-        time. `backlog` lists the runs in one job's backlog instead, which are otherwise omitted.
-        Both need feature level 7. `tenant` or `without_tenant` selects some of the backlog's runs;
-        a page can then be empty although it is not the last. These two need release 0.8.0.
+        repaired. `newest_first` orders one job's runs by time. `backlog` lists the runs in one
+        job's backlog instead, which are otherwise omitted. `tenant` or `without_tenant` selects
+        some of the backlog's runs; a page can then be empty although it is not the last.
 
         limit: Default: 100.
         until_ms: Default: 9223372036854775807.
@@ -291,9 +286,8 @@ class Tasks(_api.Calls[_api.CallerT]):
     def rerun_failed(self, *, job: str, latest: bool | None = None,
                      wait_ms: int | None = None) -> _api.Request[RerunFailedResult]:
         """Repairs every failed run of a job that still has its tasks, as `rerun` does, within the
-        job's `max_active`. Returns their number. It needs feature level 7. `evicted` counts the
-        failed runs that cannot be repaired, because they moved to the history early for lack of
-        room.
+        job's `max_active`. Returns their number. `evicted` counts the failed runs that cannot be
+        repaired, because they moved to the history early for lack of room.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -328,17 +322,16 @@ class Tasks(_api.Calls[_api.CallerT]):
                   priority: int | None = None, start_at_ms: int | None = None,
                   tenant: str | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
-        """Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1
-        to 64 of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's
-        name. The same key starts no second run until its run is deleted or has been over for
-        `keep_runs`. `started` reports that this call, or an earlier attempt of it, has created the
-        run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits
-        its turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`,
-        which means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest
-        first, replaces the priorities of the run's tasks. The job's `parameters` replace empty
-        ones, and `used_default` reports that. `allow_empty` keeps them empty. The run starts no
-        earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog,
-        the runs of each `tenant` take turns. These four need feature level 7.
+        """Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts
+        `k-KEY` as the run's name. The same key starts no second run until its run is deleted or has
+        been over for `keep_runs`. `started` reports that this call, or an earlier attempt of it,
+        has created the run, and `reused_key` that an earlier run had the key. Unless `now` is set,
+        the run waits its turn under the job's `overlap`; `waiting` says why. A task of the job sets
+        `from_task`, which means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to
+        9, highest first, replaces the priorities of the run's tasks. The job's `parameters` replace
+        empty ones, and `used_default` reports that. `allow_empty` keeps them empty. The run starts
+        no earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's
+        backlog, the runs of each `tenant` take turns.
 
         priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -355,8 +348,7 @@ class Tasks(_api.Calls[_api.CallerT]):
         """Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and
         parameters may have 1 MiB together. The call handles the first `accepted` runs, at least
         one, and each result list has that many entries. Send the others in a new call. If the first
-        run is refused, the call fails with its error, and changes nothing. It needs feature level
-        8.
+        run is refused, the call fails with its error, and changes nothing.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -431,49 +423,45 @@ class TaskDetails:
     attempt: The attempt's number; 0 before the first attempt.
     error: The error message of the last attempt.
     error_classes: The classes that the task's `errors` name.
-    fanned_out: The task has shards or `for_each`, so only its items have results. False before
-        release 0.7.0.
+    fanned_out: The task has shards or `for_each`, so only its items have results.
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
     key: The key that the run was started with, if any.
-    masking: How far the masking of secrets may change the result: any, words or none. Empty below
-        level 5.
+    masking: How far the masking of secrets may change the result: any, words or none.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     result_masked: The result has *** in place of a secret's value.
     result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
-        else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
-        `wait_for_children`, `cron_environment` and `started` are unset too.
+        else `cut`.
     started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
     stdout_masking: As `masking`, for a command's standard output.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
-    worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
-        0.6.0.
+    worker_kind: The kind of worker that the task needs: shell, handler or any.
     """
     attempt: int
     command: str
-    cron_environment: bool = False
+    cron_environment: bool
     depends_on: list[str]
     error: str
-    error_classes: list[str] = _api.empty_list()
-    fanned_out: bool = False
+    error_classes: list[str]
+    fanned_out: bool
     item: bytes
     items: int
-    key: str = ""
+    key: str
     masking: str
     parameters: bytes
     payload: bytes
     progress: bytes
     reason: str
     result: bytes
-    result_masked: bool = False
-    result_use: str = ""
-    started: bool = False
+    result_masked: bool
+    result_use: str
+    started: bool
     state: str
-    stdout_masking: str = ""
-    tenant: str = ""
-    wait_for_children: bool = False
+    stdout_masking: str
+    tenant: str
+    wait_for_children: bool
     worker_grace_ms: int
     worker_kind: str
 
@@ -494,32 +482,32 @@ class RunFacts:
     started_by: The user who requested the run, if any.
     waiting: Why an active run has to wait its turn, if it does.
     """
-    archived: bool = False
+    archived: bool
     due_ms: int
     ended_ms: int
-    evicted: bool = False
-    in_backlog: bool = False
+    evicted: bool
+    in_backlog: bool
     job: str
-    key: str = ""
+    key: str
     overdue: bool
-    priority: int = 0
-    repaired_by: str = ""
+    priority: int
+    repaired_by: str
     revision: int
     run: str
-    started_by: str = ""
+    started_by: str
     started_ms: int
     state: RunFactsState
     tasks: int
-    tenant: str = ""
-    waiting: str = ""
+    tenant: str
+    waiting: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class CheckBackfillResult:
     existing: list[RunFacts]
     fire_times: int
-    left_out: int = 0
-    left_out_until_ms: int = 0
+    left_out: int
+    left_out_until_ms: int
     more: bool
 
 
@@ -693,9 +681,9 @@ class ErrorRule:
 
 @dataclass(frozen=True, kw_only=True)
 class ControlResult:
-    followers: list[str] = _api.empty_list()
+    followers: list[str]
     tasks: int
-    waiting: str = ""
+    waiting: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -734,19 +722,19 @@ class JobFacts:
     runs: The job's runs, newest first.
     """
     active_runs: int
-    backlog: BacklogFacts | None = None
-    by_program: bool = False
-    failing: bool = False
-    held_fire_times: int = 0
+    backlog: BacklogFacts | None
+    by_program: bool
+    failing: bool
+    held_fire_times: int
     job: str
-    job_set: str = ""
-    last_success_ms: int = 0
+    job_set: str
+    last_success_ms: int
     next_ms: int
     paused: bool
     quarantined: bool
-    recently_failed: int = 0
-    recently_succeeded: int = 0
-    repairable_runs: int = 0
+    recently_failed: int
+    recently_succeeded: int
+    repairable_runs: int
     revision: int
     runs: list[RunFacts]
     schedule: str
@@ -764,9 +752,9 @@ class BacklogFacts:
     scheduled: Those whose start time has not come.
     tenants: The largest tenants, with their waiting and postponed runs.
     """
-    deleting: int = 0
+    deleting: int
     oldest_ms: int
-    postponed: int = 0
+    postponed: int
     runs: int
     scheduled: int
     tenants: list[Amount]
@@ -774,12 +762,12 @@ class BacklogFacts:
 
 @dataclass(frozen=True, kw_only=True)
 class DescribeRunResult:
-    parameters: bytes = b""
-    progress: bytes = b""
+    parameters: bytes
+    progress: bytes
     summary: RunFacts | None
     tasks: list[TaskFacts]
     text: str
-    waiting: str = ""
+    waiting: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -822,51 +810,47 @@ class DescribeTaskResult:
     attempt: The attempt's number; 0 before the first attempt.
     error: The error message of the last attempt.
     error_classes: The classes that the task's `errors` name.
-    fanned_out: The task has shards or `for_each`, so only its items have results. False before
-        release 0.7.0.
+    fanned_out: The task has shards or `for_each`, so only its items have results.
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
     key: The key that the run was started with, if any.
-    masking: How far the masking of secrets may change the result: any, words or none. Empty below
-        level 5.
+    masking: How far the masking of secrets may change the result: any, words or none.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     result_masked: The result has *** in place of a secret's value.
     result_use: `whole` if other tasks depend on this one, `none` if its result is discarded, and
-        else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
-        `wait_for_children`, `cron_environment` and `started` are unset too.
+        else `cut`.
     started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
     stdout_masking: As `masking`, for a command's standard output.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
-    worker_kind: The kind of worker that the task needs: shell, handler or any. Empty before release
-        0.6.0.
+    worker_kind: The kind of worker that the task needs: shell, handler or any.
     """
     attempt: int
     command: str
-    cron_environment: bool = False
+    cron_environment: bool
     depends_on: list[str]
     error: str
-    error_classes: list[str] = _api.empty_list()
-    fanned_out: bool = False
+    error_classes: list[str]
+    fanned_out: bool
     item: bytes
     items: int
-    key: str = ""
-    masking: str = ""
+    key: str
+    masking: str
     parameters: bytes
     payload: bytes
     progress: bytes
     reason: str
     result: bytes
-    result_masked: bool = False
-    result_use: str = ""
-    started: bool = False
+    result_masked: bool
+    result_use: str
+    started: bool
     state: str
-    stdout_masking: str = ""
-    tenant: str = ""
-    wait_for_children: bool = False
+    stdout_masking: str
+    tenant: str
+    wait_for_children: bool
     worker_grace_ms: int
-    worker_kind: str = ""
+    worker_kind: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -928,9 +912,9 @@ class WorkerFacts:
     """
     assignments: list[str]
     draining: bool
-    features: list[str] = _api.empty_list()
-    hung: list[str] = _api.empty_list()
-    hung_slots: int = 0
+    features: list[str]
+    hung: list[str]
+    hung_slots: int
     jobs: list[str]
     labels: list[str]
     load: int
@@ -938,7 +922,7 @@ class WorkerFacts:
     session: int
     since_ms: int
     slots: int
-    stalled: bool = False
+    stalled: bool
     tasks: int
     worker: str
 
@@ -969,20 +953,20 @@ class Assignment:
     timeout_ms: The time limit of this attempt.
     """
     attempt: int
-    brief: bool = False
+    brief: bool
     cancelled: bool
-    date: str = ""
-    details: TaskDetails | None = None
-    env: list[Variable] = _api.empty_list()
+    date: str
+    details: TaskDetails | None
+    env: list[Variable]
     fence: int
-    fire_time: str = ""
+    fire_time: str
     heartbeat_timeout_ms: int
     item: bytes
     job: str
     name: str
     payload: bytes
     run: str
-    secrets: list[str] = _api.empty_list()
+    secrets: list[str]
     task: str
     text: bytes
     timeout_ms: int
@@ -1017,7 +1001,7 @@ class Report:
     output: The progress, the result or the error message.
     retry: False makes a failure permanent. Default: true.
     retry_after_ms: With the state `failed`, a value from 0 on repeats the task after this time, and
-        uses no attempt. Below feature level 7, the report is an ordinary failure. Default: -1.
+        uses no attempt. Default: -1.
     state: Default: running.
     text: The report in its text form. If set, the other fields are ignored.
     """
@@ -1037,7 +1021,7 @@ class Report:
 
 @dataclass(frozen=True, kw_only=True)
 class ReportResult:
-    next: list[NextTask] = _api.empty_list()
+    next: list[NextTask]
     replies: list[ReportResultReplies]
 
 
@@ -1050,21 +1034,21 @@ class NextTask:
     """
     assignment: Assignment | None
     details: TaskDetails | None
-    started: bool = False
+    started: bool
 
 
 @dataclass(frozen=True, kw_only=True)
 class RerunResult:
-    followers: list[str] = _api.empty_list()
+    followers: list[str]
     newest_revision: int
     revision: int
     tasks: int
-    waiting: str = ""
+    waiting: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class RerunFailedResult:
-    evicted: int = 0
+    evicted: int
     runs: int
 
 
@@ -1076,11 +1060,11 @@ class RunOnceResult:
 
 @dataclass(frozen=True, kw_only=True)
 class StartRunResult:
-    reused_key: bool = False
+    reused_key: bool
     run: str
     started: bool
-    used_default: bool = False
-    waiting: str = ""
+    used_default: bool
+    waiting: str
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -228,12 +228,12 @@ class ReadResult:
     next_offset: The offset after these messages: read from there next, or commit it.
     """
     generation: int
-    lost: int = 0
+    lost: int
     messages: list[Message]
     missed: int
     next_offset: int
-    restored: bool = False
-    reused: int = 0
+    restored: bool
+    reused: int
 
 
 @dataclass(frozen=True, kw_only=True)

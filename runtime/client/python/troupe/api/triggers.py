@@ -181,7 +181,7 @@ class DescribeResult:
     paused: str
     pending: int
     queue: str
-    receiver: str = ""
+    receiver: str
     topic: str
     webhook: str
 
@@ -227,7 +227,7 @@ class Status:
     paused: str
     pending: int
     queue: str
-    receiver: str = ""
+    receiver: str
     topic: str
     webhook: str
 

@@ -360,14 +360,7 @@ public final class Config {
 
   public record StatusResult(String label, long lagging, List<String> leftUnconfirmed, long percent,
       String revertedWrite, long revision, String schema, long stagedRevision,
-      List<Subscriber> subscribers) {
-    /** Leaves the components of later releases empty. */
-    public StatusResult(String label, long lagging, long percent, String revertedWrite,
-        long revision, String schema, long stagedRevision, List<Subscriber> subscribers) {
-      this(label, lagging, List.of(), percent, revertedWrite, revision, schema, stagedRevision,
-          subscribers);
-    }
-  }
+      List<Subscriber> subscribers) {}
 
   /** @param wanted The revision that `get` returns to this subscriber. */
   public record Subscriber(long applied, String subscriber, long wanted) {}

@@ -33,7 +33,7 @@ public final class Groups {
   /**
    * Sets the number of partitions, and for how long changes of the members are collected into one
    * view. An omitted value stays as it is. It creates a missing group. Fixed partitions can change
-   * only while the group has no members, from feature level 7 on.
+   * only while the group has no members.
    */
   public void configure(ConfigureParams params) {
     route("configure", false).send(caller, params, Empty.class);
@@ -64,9 +64,9 @@ public final class Groups {
    * It waits while the name `member` is taken; `joined` is false if the wait is over first. The
    * first `fixedPartitions` fixes the number of partitions, and each later member with a weight
    * must pass the same. `guardPrefix` and a partition's number form the path for a guard. A
-   * `durable` group stores the states of entities, and needs feature level 7. All members with a
-   * weight must agree on `durable`. `takeover_key` is a random secret of the member's process. With
-   * the same key, a new session takes the name from a lost one at once, from feature level 7 on.
+   * `durable` group stores the states of entities. All members with a weight must agree on
+   * `durable`. `takeover_key` is a random secret of the member's process. With the same key, a new
+   * session takes the name from a lost one at once.
    */
   public JoinResult join(JoinParams params) {
     return route("join", true).send(caller, params, JoinResult.class);
@@ -103,7 +103,7 @@ public final class Groups {
 
   /**
    * Revokes the caller's partitions at once, grants it no others, and ends a settle period. The
-   * caller stays a member until `leave`. This method and the following ones need feature level 7.
+   * caller stays a member until `leave`.
    */
   public void markLeaving(MarkLeavingParams params) {
     route("mark_leaving", true).send(caller, params, Empty.class);
@@ -190,12 +190,7 @@ public final class Groups {
    *   `release`.
    */
   public record AssignmentResult(String etag, List<MemberStatus> members, List<Grant> owned,
-      List<Grant> revoked) {
-    /** Leaves the components of later releases empty. */
-    public AssignmentResult(String etag, List<Grant> owned, List<Grant> revoked) {
-      this(etag, List.of(), owned, revoked);
-    }
-  }
+      List<Grant> revoked) {}
 
   /**
    * @param data The data of the member's znode. Empty if that exceeds 1 KiB, or if the caller may
@@ -212,14 +207,7 @@ public final class Groups {
   public record MemberStatus(byte[] data, long dataBytes, long entities,
       @Json(unsigned = true) long incarnation, boolean leaving, String member, List<Grant> owned,
       List<Grant> revoked, MemberStatusState state, List<String> stuckKeys,
-      List<String> unreachable, long weight) {
-    /** Leaves the components of later releases empty. */
-    public MemberStatus(byte[] data, long dataBytes, long incarnation, String member,
-        List<Grant> owned, List<Grant> revoked, MemberStatusState state, long weight) {
-      this(data, dataBytes, 0L, incarnation, false, member, owned, revoked, state, List.of(),
-          List.of(), weight);
-    }
-  }
+      List<String> unreachable, long weight) {}
 
   public static final class Grant {
     private Long partition;
@@ -285,13 +273,7 @@ public final class Groups {
    */
   public record DescribeResult(boolean durable, long excluded, String group,
       List<MemberStatus> members, long partitions, long revoked, long settleMs, long size,
-      long states, long unowned, long view) {
-    /** Leaves the components of later releases empty. */
-    public DescribeResult(long excluded, String group, List<MemberStatus> members, long partitions,
-        long revoked, long settleMs, long size, long unowned, long view) {
-      this(false, excluded, group, members, partitions, revoked, settleMs, size, 0L, unowned, view);
-    }
-  }
+      long states, long unowned, long view) {}
 
   public static final class JoinParams {
     private byte[] data;
@@ -317,16 +299,7 @@ public final class Groups {
   }
 
   public record JoinResult(boolean durable, String guardPrefix,
-      @Json(unsigned = true) long incarnation, boolean joined) {
-    /** Leaves the components of later releases empty. */
-    public JoinResult(long incarnation, boolean joined) {
-      this(false, "", incarnation, joined);
-    }
-    /** Leaves the components of later releases empty. */
-    public JoinResult(String guardPrefix, long incarnation, boolean joined) {
-      this(false, guardPrefix, incarnation, joined);
-    }
-  }
+      @Json(unsigned = true) long incarnation, boolean joined) {}
 
   public static final class LeaveParams {
     private String group;
@@ -355,13 +328,7 @@ public final class Groups {
    * @param view The number of the current view; zero if there is none yet.
    */
   public record Summary(boolean durable, long excluded, String group, long partitions, long revoked,
-      long settleMs, long size, long states, long unowned, long view) {
-    /** Leaves the components of later releases empty. */
-    public Summary(long excluded, String group, long partitions, long revoked, long settleMs,
-        long size, long unowned, long view) {
-      this(false, excluded, group, partitions, revoked, settleMs, size, 0L, unowned, view);
-    }
-  }
+      long settleMs, long size, long states, long unowned, long view) {}
 
   public static final class ListStatesParams {
     private String after;
@@ -522,12 +489,7 @@ public final class Groups {
     public ViewsParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record ViewsResult(long missed, boolean restored, List<View> views) {
-    /** Leaves the components of later releases empty. */
-    public ViewsResult(long missed, List<View> views) {
-      this(missed, false, views);
-    }
-  }
+  public record ViewsResult(long missed, boolean restored, List<View> views) {}
 
   /**
    * @param gap The count of numbers before this view that are left out, because lost views may have
@@ -538,13 +500,7 @@ public final class Groups {
    * @param number From 1. Only a restore leaves a gap.
    */
   public record View(List<Departure> departed, long gap, List<String> joined, List<Member> members,
-      long number, long partitions, long timeMs) {
-    /** Leaves the components of later releases empty. */
-    public View(List<Departure> departed, List<String> joined, List<Member> members, long number,
-        long partitions, long timeMs) {
-      this(departed, 0L, joined, members, number, partitions, timeMs);
-    }
-  }
+      long number, long partitions, long timeMs) {}
 
   /** @param reason `left`, `failed`, `removed` or `gone`. */
   public record Departure(String member, DepartureReason reason) {}

@@ -39,7 +39,7 @@ public final class Queues {
 
   /**
    * Waits until the memory of the queue's purged messages is free. `done` is false if the wait is
-   * over before that. Below feature level 8, it does not wait.
+   * over before that.
    */
   public AwaitPurgeResult awaitPurge(AwaitPurgeParams params) {
     return route("await_purge", false).send(caller, params, AwaitPurgeResult.class);
@@ -83,7 +83,7 @@ public final class Queues {
 
   /**
    * Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
-   * `permanent`, the message becomes a dead letter instead. That field needs release 0.8.0.
+   * `permanent`, the message becomes a dead letter instead.
    */
   public NackResult nack(NackParams params) {
     return route("nack", false).send(caller, params, NackResult.class);
@@ -100,8 +100,7 @@ public final class Queues {
   /**
    * Deletes the ready, delayed and blocked messages, or the dead letters, and returns their number.
    * Later messages and those in flight are kept. The memory of a long queue is freed in the
-   * background. Until then, ZooKeeper clients can get purged messages, and below feature level 8
-   * all consumers can.
+   * background. Until then, ZooKeeper clients can get purged messages.
    */
   public PurgeResult purge(PurgeParams params) {
     return route("purge", false).send(caller, params, PurgeResult.class);
@@ -138,7 +137,7 @@ public final class Queues {
    * unless it is acknowledged within `visibility_ms` (default: the mount's `visibility`). With
    * `release_with_session`, the end of the caller's session ends that time early. The call first
    * acknowledges the receipts in `acks`, and returns the stale ones. A call with `acks` does not
-   * wait, and needs feature level 4.
+   * wait.
    */
   public TakeResult take(TakeParams params) {
     return route("take", false).send(caller, params, TakeResult.class);
@@ -247,7 +246,7 @@ public final class Queues {
    * @param consumer The caller of `take`, such as `user ann at 10.0.0.7` or `anonymous client
    *   10.0.0.7`.
    * @param data Empty if `data_hidden` is set.
-   * @param dataHidden The message had an ACL of its own, or a leader of release 0.2.0 delivered it.
+   * @param dataHidden The message had an ACL of its own, or its delivery has no record of that.
    * @param deadlineMs The end of the visibility timeout.
    * @param reason Why the previous delivery has failed.
    * @param session The session of that caller; zero if it had none.
@@ -317,13 +316,7 @@ public final class Queues {
    * @param receipt Identifies this delivery for `ack`, `nack` and `extend`. Only `take` sets it.
    */
   public record Message(boolean alone, byte[] data, long deliveries, String group, String id,
-      long putAtMs, String reason, String receipt) {
-    /** Leaves the components of later releases empty. */
-    public Message(byte[] data, long deliveries, String group, String id, long putAtMs,
-        String reason, String receipt) {
-      this(false, data, deliveries, group, id, putAtMs, reason, receipt);
-    }
-  }
+      long putAtMs, String reason, String receipt) {}
 
   public static final class PurgeParams {
     private Boolean dead;
@@ -452,10 +445,5 @@ public final class Queues {
     public TakeParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record TakeResult(List<Message> messages, List<String> stale) {
-    /** Leaves the components of later releases empty. */
-    public TakeResult(List<Message> messages) {
-      this(messages, List.of());
-    }
-  }
+  public record TakeResult(List<Message> messages, List<String> stale) {}
 }

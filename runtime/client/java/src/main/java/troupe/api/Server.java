@@ -233,12 +233,7 @@ public final class Server {
   public record OtherChildren(long bytes, long children, long watches, long znodes) {}
 
   public record CallerType(boolean admin, List<Grant> grants, boolean hasAdmins,
-      List<Identity> identities) {
-    /** Leaves the components of later releases empty. */
-    public CallerType(boolean admin, boolean hasAdmins, List<Identity> identities) {
-      this(admin, List.of(), hasAdmins, identities);
-    }
-  }
+      List<Identity> identities) {}
 
   public record Grant(String path, List<String> permissions) {}
 
@@ -269,13 +264,7 @@ public final class Server {
   public record TopOfMembers(long member, List<Top> members, List<MissingMember> missing) {}
 
   public record Top(List<TopClient> clients, long member, List<TopMount> mounts,
-      List<TopPath> paths, boolean privileged, List<String> unresponsive, long windowMs) {
-    /** Leaves the components of later releases empty. */
-    public Top(List<TopClient> clients, long member, List<TopMount> mounts, boolean privileged,
-        List<String> unresponsive, long windowMs) {
-      this(clients, member, mounts, List.of(), privileged, unresponsive, windowMs);
-    }
-  }
+      List<TopPath> paths, boolean privileged, List<String> unresponsive, long windowMs) {}
 
   public record TopClient(String address, long bytesInPerSecond, long bytesOutPerSecond,
       String protocol, double requestsPerSecond, String session, String user) {}
@@ -368,12 +357,7 @@ public final class Server {
 
   public record EndedSessions(List<EndedSession> sessions) {}
 
-  public record EndedSession(String cause, String id, long timeMs, String user) {
-    /** Leaves the components of later releases empty. */
-    public EndedSession(String cause, String id, long timeMs) {
-      this(cause, id, timeMs, "");
-    }
-  }
+  public record EndedSession(String cause, String id, long timeMs, String user) {}
 
   public static final class CloseOtherSessionParams {
     private String id;

@@ -39,7 +39,7 @@ public final class Services {
     route("drain", false).send(caller, params, Empty.class);
   }
 
-  /** Returns one instance. `token` identifies its registration, and is 0 below feature level 6. */
+  /** Returns one instance. `token` identifies its registration. */
   public GetResult get(GetParams params) {
     return route("get", false).send(caller, params, GetResult.class);
   }
@@ -78,7 +78,7 @@ public final class Services {
    * ends that, and a healthy instance stays healthy if its address, port and check are unchanged.
    * To register again, pass the last token as `resumes`. The call then replaces no other
    * registration: while one has the id, it changes nothing and returns `resumes` as the token. It
-   * fails with `no_node` after a recent `deregister` without a token. Needs feature level 6.
+   * fails with `no_node` after a recent `deregister` without a token.
    */
   public RegisterResult register(RegisterParams params) {
     return route("register", false).send(caller, params, RegisterResult.class);
@@ -159,13 +159,7 @@ public final class Services {
    */
   public record GetResult(String address, long failingSinceMs, String id, long load, long port,
       String reason, GetResultState state, List<String> tags, @Json(unsigned = true) long token,
-      long weight, String zone) {
-    /** Leaves the components of later releases empty. */
-    public GetResult(String address, long failingSinceMs, String id, long load, long port,
-        String reason, GetResultState state, List<String> tags, long weight, String zone) {
-      this(address, failingSinceMs, id, load, port, reason, state, tags, 0L, weight, zone);
-    }
-  }
+      long weight, String zone) {}
 
   public static final class HeartbeatParams {
     private String id;

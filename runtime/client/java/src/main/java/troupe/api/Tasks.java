@@ -85,11 +85,8 @@ public final class Tasks {
 
   /**
    * Creates a job, or replaces its definition for later runs. An identical one changes nothing. A
-   * leader of release 0.1.0 drops each task's `command`, and returns `keeps_commands` as false. A
-   * leader of release 0.2.0 drops each task's `result`, and one of 0.4.0 drops `unique_keys`. A
    * first or another definition needs the grant `admin`, and an identical one only `read`. With
-   * `by_program`, the call replaces only a definition that such a call has stored. That needs
-   * feature level 7.
+   * `by_program`, the call replaces only a definition that such a call has stored.
    */
   public DefineJobResult defineJob(DefineJobParams params) {
     return route("define_job", false).send(caller, params, DefineJobResult.class);
@@ -99,7 +96,7 @@ public final class Tasks {
    * Deletes one tenant's waiting, booked, postponed and held runs in a job's backlog, or with
    * `all_tenants` all of them, and returns their number. An empty `tenant` stands for the runs
    * without one. Their keys are free at once, and later runs are kept. The memory of a long backlog
-   * is freed in the background, while `describe_job` shows `deleting`. It needs feature level 8.
+   * is freed in the background, while `describe_job` shows `deleting`.
    */
   public DeleteBacklogResult deleteBacklog(DeleteBacklogParams params) {
     return route("delete_backlog", false).send(caller, params, DeleteBacklogResult.class);
@@ -146,11 +143,10 @@ public final class Tasks {
   /**
    * Lists the runs whose fire time is in a range: first the recent ones, then the history from the
    * newest day. `job` and `state` are optional filters. Unless `next` is empty, pass it as `after`
-   * to continue. `skip_history` leaves out the archived runs, which cannot be repaired; a leader of
-   * release 0.5.0 ignores it. `newest_first` orders one job's runs by time. `backlog` lists the
-   * runs in one job's backlog instead, which are otherwise omitted. Both need feature level 7.
-   * `tenant` or `without_tenant` selects some of the backlog's runs; a page can then be empty
-   * although it is not the last. These two need release 0.8.0.
+   * to continue. `skip_history` leaves out the archived runs, which cannot be repaired.
+   * `newest_first` orders one job's runs by time. `backlog` lists the runs in one job's backlog
+   * instead, which are otherwise omitted. `tenant` or `without_tenant` selects some of the
+   * backlog's runs; a page can then be empty although it is not the last.
    */
   public ListRunsResult listRuns(ListRunsParams params) {
     return route("list_runs", false).send(caller, params, ListRunsResult.class);
@@ -222,8 +218,8 @@ public final class Tasks {
 
   /**
    * Repairs every failed run of a job that still has its tasks, as `rerun` does, within the job's
-   * `max_active`. Returns their number. It needs feature level 7. `evicted` counts the failed runs
-   * that cannot be repaired, because they moved to the history early for lack of room.
+   * `max_active`. Returns their number. `evicted` counts the failed runs that cannot be repaired,
+   * because they moved to the history early for lack of room.
    */
   public RerunFailedResult rerunFailed(RerunFailedParams params) {
     return route("rerun_failed", false).send(caller, params, RerunFailedResult.class);
@@ -243,17 +239,16 @@ public final class Tasks {
   }
 
   /**
-   * Starts a run. `key` is required: any text of up to 256 bytes, or below feature level 7, 1 to 64
-   * of the characters a-z, A-Z, 0-9, _ and -. Every method accepts `k-KEY` as the run's name. The
-   * same key starts no second run until its run is deleted or has been over for `keep_runs`.
-   * `started` reports that this call, or an earlier attempt of it, has created the run, and
-   * `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its turn under
-   * the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which means `now`
-   * unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first, replaces the
-   * priorities of the run's tasks. The job's `parameters` replace empty ones, and `used_default`
-   * reports that. `allow_empty` keeps them empty. The run starts no earlier than after `delay_ms`,
-   * or at `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take
-   * turns. These four need feature level 7.
+   * Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts `k-KEY` as
+   * the run's name. The same key starts no second run until its run is deleted or has been over for
+   * `keep_runs`. `started` reports that this call, or an earlier attempt of it, has created the
+   * run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its
+   * turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which
+   * means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first,
+   * replaces the priorities of the run's tasks. The job's `parameters` replace empty ones, and
+   * `used_default` reports that. `allow_empty` keeps them empty. The run starts no earlier than
+   * after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs of each
+   * `tenant` take turns.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -263,7 +258,7 @@ public final class Tasks {
    * Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and parameters
    * may have 1 MiB together. The call handles the first `accepted` runs, at least one, and each
    * result list has that many entries. Send the others in a new call. If the first run is refused,
-   * the call fails with its error, and changes nothing. It needs feature level 8.
+   * the call fails with its error, and changes nothing.
    */
   public StartRunsResult startRuns(StartRunsParams params) {
     return route("start_runs", false).send(caller, params, StartRunsResult.class);
@@ -347,50 +342,28 @@ public final class Tasks {
    * @param attempt The attempt's number; 0 before the first attempt.
    * @param error The error message of the last attempt.
    * @param errorClasses The classes that the task's `errors` name.
-   * @param fannedOut The task has shards or `for_each`, so only its items have results. False
-   *   before release 0.7.0.
+   * @param fannedOut The task has shards or `for_each`, so only its items have results.
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
    * @param key The key that the run was started with, if any.
-   * @param masking How far the masking of secrets may change the result: any, words or none. Empty
-   *   below level 5.
+   * @param masking How far the masking of secrets may change the result: any, words or none.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param resultMasked The result has *** in place of a secret's value.
    * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
-   *   and else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
-   *   `wait_for_children`, `cron_environment` and `started` are unset too.
+   *   and else `cut`.
    * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
    * @param stdoutMasking As `masking`, for a command's standard output.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
-   * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
-   *   release 0.6.0.
+   * @param workerKind The kind of worker that the task needs: shell, handler or any.
    */
   public record TaskDetails(long attempt, String command, boolean cronEnvironment,
       List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
       byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
       byte[] progress, String reason, byte[] result, boolean resultMasked, String resultUse,
       boolean started, String state, String stdoutMasking, String tenant, boolean waitForChildren,
-      long workerGraceMs, String workerKind) {
-    /** Leaves the components of later releases empty. */
-    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
-          workerGraceMs, workerKind);
-    }
-    /** Leaves the components of later releases empty. */
-    public TaskDetails(long attempt, String command, List<String> dependsOn, String error,
-        List<String> errorClasses, boolean fannedOut, byte[] item, long items, String key,
-        String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
-        byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
-      this(attempt, command, false, dependsOn, error, errorClasses, fannedOut, item, items, key,
-          masking, parameters, payload, progress, reason, result, false, "", false, state, "",
-          tenant, false, workerGraceMs, workerKind);
-    }
-  }
+      long workerGraceMs, String workerKind) {}
 
   /**
    * @param archived Only the run's summary is left, so it cannot be repaired.
@@ -409,27 +382,7 @@ public final class Tasks {
   public record RunFacts(boolean archived, long dueMs, long endedMs, boolean evicted,
       boolean inBacklog, String job, String key, boolean overdue, long priority, String repairedBy,
       long revision, String run, String startedBy, long startedMs, RunFactsState state, long tasks,
-      String tenant, String waiting) {
-    /** Leaves the components of later releases empty. */
-    public RunFacts(long dueMs, long endedMs, String job, boolean overdue, long revision,
-        String run, long startedMs, RunFactsState state, long tasks) {
-      this(false, dueMs, endedMs, false, false, job, "", overdue, 0L, "", revision, run, "",
-          startedMs, state, tasks, "", "");
-    }
-    /** Leaves the components of later releases empty. */
-    public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
-        long revision, String run, long startedMs, RunFactsState state, long tasks) {
-      this(archived, dueMs, endedMs, false, false, job, "", overdue, 0L, "", revision, run, "",
-          startedMs, state, tasks, "", "");
-    }
-    /** Leaves the components of later releases empty. */
-    public RunFacts(boolean archived, long dueMs, long endedMs, String job, boolean overdue,
-        String repairedBy, long revision, String run, String startedBy, long startedMs,
-        RunFactsState state, long tasks, String waiting) {
-      this(archived, dueMs, endedMs, false, false, job, "", overdue, 0L, repairedBy, revision, run,
-          startedBy, startedMs, state, tasks, "", waiting);
-    }
-  }
+      String tenant, String waiting) {}
 
   public static final class BackfillParams {
     private Boolean force;
@@ -463,12 +416,7 @@ public final class Tasks {
   }
 
   public record CheckBackfillResult(List<RunFacts> existing, long fireTimes, long leftOut,
-      long leftOutUntilMs, boolean more) {
-    /** Leaves the components of later releases empty. */
-    public CheckBackfillResult(List<RunFacts> existing, long fireTimes, boolean more) {
-      this(existing, fireTimes, 0L, 0L, more);
-    }
-  }
+      long leftOutUntilMs, boolean more) {}
 
   public static final class CheckJobParams {
     private Job job;
@@ -802,12 +750,7 @@ public final class Tasks {
     public ControlParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record ControlResult(List<String> followers, long tasks, String waiting) {
-    /** Leaves the components of later releases empty. */
-    public ControlResult(long tasks) {
-      this(List.of(), tasks, "");
-    }
-  }
+  public record ControlResult(List<String> followers, long tasks, String waiting) {}
 
   public static final class DefineJobParams {
     private Boolean byProgram;
@@ -875,28 +818,7 @@ public final class Tasks {
       long heldFireTimes, String job, String jobSet, long lastSuccessMs, long nextMs,
       boolean paused, boolean quarantined, long recentlyFailed, long recentlySucceeded,
       long repairableRuns, long revision, List<RunFacts> runs, String schedule, long tasks,
-      String timezone) {
-    /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, String job, long nextMs, boolean paused, boolean quarantined,
-        long revision, List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, null, false, false, 0L, job, "", 0L, nextMs, paused, quarantined, 0L, 0L, 0L,
-          revision, runs, schedule, tasks, timezone);
-    }
-    /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, boolean failing, String job, String jobSet, long lastSuccessMs,
-        long nextMs, boolean paused, boolean quarantined, long revision, List<RunFacts> runs,
-        String schedule, long tasks, String timezone) {
-      this(activeRuns, null, false, failing, 0L, job, jobSet, lastSuccessMs, nextMs, paused,
-          quarantined, 0L, 0L, 0L, revision, runs, schedule, tasks, timezone);
-    }
-    /** Leaves the components of later releases empty. */
-    public JobFacts(long activeRuns, boolean failing, long heldFireTimes, String job, String jobSet,
-        long lastSuccessMs, long nextMs, boolean paused, boolean quarantined, long revision,
-        List<RunFacts> runs, String schedule, long tasks, String timezone) {
-      this(activeRuns, null, false, failing, heldFireTimes, job, jobSet, lastSuccessMs, nextMs,
-          paused, quarantined, 0L, 0L, 0L, revision, runs, schedule, tasks, timezone);
-    }
-  }
+      String timezone) {}
 
   /**
    * @param deleting Deleted runs that still take memory.
@@ -907,12 +829,7 @@ public final class Tasks {
    * @param tenants The largest tenants, with their waiting and postponed runs.
    */
   public record BacklogFacts(long deleting, long oldestMs, long postponed, long runs,
-      long scheduled, List<Amount> tenants) {
-    /** Leaves the components of later releases empty. */
-    public BacklogFacts(long oldestMs, long runs, long scheduled, List<Amount> tenants) {
-      this(0L, oldestMs, 0L, runs, scheduled, tenants);
-    }
-  }
+      long scheduled, List<Amount> tenants) {}
 
   public static final class DescribeRunParams {
     private String job;
@@ -923,12 +840,7 @@ public final class Tasks {
   }
 
   public record DescribeRunResult(byte[] parameters, byte[] progress, RunFacts summary,
-      List<TaskFacts> tasks, String text, String waiting) {
-    /** Leaves the components of later releases empty. */
-    public DescribeRunResult(RunFacts summary, List<TaskFacts> tasks, String text) {
-      this(new byte[0], new byte[0], summary, tasks, text, "");
-    }
-  }
+      List<TaskFacts> tasks, String text, String waiting) {}
 
   /**
    * @param attempts The last ten attempts, oldest first.
@@ -964,66 +876,28 @@ public final class Tasks {
    * @param attempt The attempt's number; 0 before the first attempt.
    * @param error The error message of the last attempt.
    * @param errorClasses The classes that the task's `errors` name.
-   * @param fannedOut The task has shards or `for_each`, so only its items have results. False
-   *   before release 0.7.0.
+   * @param fannedOut The task has shards or `for_each`, so only its items have results.
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
    * @param key The key that the run was started with, if any.
-   * @param masking How far the masking of secrets may change the result: any, words or none. Empty
-   *   below level 5.
+   * @param masking How far the masking of secrets may change the result: any, words or none.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param resultMasked The result has *** in place of a secret's value.
    * @param resultUse `whole` if other tasks depend on this one, `none` if its result is discarded,
-   *   and else `cut`. It is empty before release 0.8.0 and below level 5, where `stdout_masking`,
-   *   `wait_for_children`, `cron_environment` and `started` are unset too.
+   *   and else `cut`.
    * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
    * @param stdoutMasking As `masking`, for a command's standard output.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
-   * @param workerKind The kind of worker that the task needs: shell, handler or any. Empty before
-   *   release 0.6.0.
+   * @param workerKind The kind of worker that the task needs: shell, handler or any.
    */
   public record DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
       List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
       byte[] item, long items, String key, String masking, byte[] parameters, byte[] payload,
       byte[] progress, String reason, byte[] result, boolean resultMasked, String resultUse,
       boolean started, String state, String stdoutMasking, String tenant, boolean waitForChildren,
-      long workerGraceMs, String workerKind) {
-    /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, byte[] parameters, byte[] payload, byte[] progress, String reason,
-        byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", "",
-          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
-          workerGraceMs, "");
-    }
-    /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs) {
-      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
-          workerGraceMs, "");
-    }
-    /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        byte[] item, long items, String masking, byte[] parameters, byte[] payload, byte[] progress,
-        String reason, byte[] result, String state, long workerGraceMs, String workerKind) {
-      this(attempt, command, false, dependsOn, error, List.of(), false, item, items, "", masking,
-          parameters, payload, progress, reason, result, false, "", false, state, "", "", false,
-          workerGraceMs, workerKind);
-    }
-    /** Leaves the components of later releases empty. */
-    public DescribeTaskResult(long attempt, String command, List<String> dependsOn, String error,
-        List<String> errorClasses, boolean fannedOut, byte[] item, long items, String key,
-        String masking, byte[] parameters, byte[] payload, byte[] progress, String reason,
-        byte[] result, String state, String tenant, long workerGraceMs, String workerKind) {
-      this(attempt, command, false, dependsOn, error, errorClasses, fannedOut, item, items, key,
-          masking, parameters, payload, progress, reason, result, false, "", false, state, "",
-          tenant, false, workerGraceMs, workerKind);
-    }
-  }
+      long workerGraceMs, String workerKind) {}
 
   public static final class ListJobsParams {
     private String after;
@@ -1105,22 +979,7 @@ public final class Tasks {
   public record WorkerFacts(List<String> assignments, boolean draining, List<String> features,
       List<String> hung, long hungSlots, List<String> jobs, List<String> labels, long load,
       List<Amount> resources, @Json(unsigned = true) long session, long sinceMs, long slots,
-      boolean stalled, long tasks, String worker) {
-    /** Leaves the components of later releases empty. */
-    public WorkerFacts(List<String> assignments, boolean draining, List<String> jobs,
-        List<String> labels, long load, List<Amount> resources, long session, long sinceMs,
-        long slots, long tasks, String worker) {
-      this(assignments, draining, List.of(), List.of(), 0L, jobs, labels, load, resources, session,
-          sinceMs, slots, false, tasks, worker);
-    }
-    /** Leaves the components of later releases empty. */
-    public WorkerFacts(List<String> assignments, boolean draining, List<String> features,
-        List<String> jobs, List<String> labels, long load, List<Amount> resources, long session,
-        long sinceMs, long slots, long tasks, String worker) {
-      this(assignments, draining, features, List.of(), 0L, jobs, labels, load, resources, session,
-          sinceMs, slots, false, tasks, worker);
-    }
-  }
+      boolean stalled, long tasks, String worker) {}
 
   public static final class PollParams {
     private List<String> known;
@@ -1156,31 +1015,7 @@ public final class Tasks {
   public record Assignment(long attempt, boolean brief, boolean cancelled, String date,
       TaskDetails details, List<Variable> env, @Json(unsigned = true) long fence, String fireTime,
       long heartbeatTimeoutMs, byte[] item, String job, String name, byte[] payload, String run,
-      List<String> secrets, String task, byte[] text, long timeoutMs) {
-    /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean cancelled, long fence, long heartbeatTimeoutMs,
-        byte[] item, String job, String name, byte[] payload, String run, String task, byte[] text,
-        long timeoutMs) {
-      this(attempt, false, cancelled, "", null, List.of(), fence, "", heartbeatTimeoutMs, item, job,
-          name, payload, run, List.of(), task, text, timeoutMs);
-    }
-    /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean cancelled, String date, List<Variable> env, long fence,
-        String fireTime, long heartbeatTimeoutMs, byte[] item, String job, String name,
-        byte[] payload, String run, List<String> secrets, String task, byte[] text,
-        long timeoutMs) {
-      this(attempt, false, cancelled, date, null, env, fence, fireTime, heartbeatTimeoutMs, item,
-          job, name, payload, run, secrets, task, text, timeoutMs);
-    }
-    /** Leaves the components of later releases empty. */
-    public Assignment(long attempt, boolean cancelled, String date, TaskDetails details,
-        List<Variable> env, long fence, String fireTime, long heartbeatTimeoutMs, byte[] item,
-        String job, String name, byte[] payload, String run, List<String> secrets, String task,
-        byte[] text, long timeoutMs) {
-      this(attempt, false, cancelled, date, details, env, fence, fireTime, heartbeatTimeoutMs, item,
-          job, name, payload, run, secrets, task, text, timeoutMs);
-    }
-  }
+      List<String> secrets, String task, byte[] text, long timeoutMs) {}
 
   public static final class ReadLogParams {
     private Long attempt;
@@ -1299,7 +1134,7 @@ public final class Tasks {
     public Boolean retry() { return retry; }
     /**
      * With the state `failed`, a value from 0 on repeats the task after this time, and uses no
-     * attempt. Below feature level 7, the report is an ordinary failure. Default: -1.
+     * attempt. Default: -1.
      */
     public Report retryAfterMs(long value) { retryAfterMs = value; return this; }
     public Long retryAfterMs() { return retryAfterMs; }
@@ -1311,24 +1146,14 @@ public final class Tasks {
     public byte[] text() { return text; }
   }
 
-  public record ReportResult(List<NextTask> next, List<ReportResultReplies> replies) {
-    /** Leaves the components of later releases empty. */
-    public ReportResult(List<ReportResultReplies> replies) {
-      this(List.of(), replies);
-    }
-  }
+  public record ReportResult(List<NextTask> next, List<ReportResultReplies> replies) {}
 
   /**
    * @param details What `describe_task` returns, without `payload` and `item`. If this is absent,
    *   call that method.
    * @param started The task is running, and needs no report `running`.
    */
-  public record NextTask(Assignment assignment, TaskDetails details, boolean started) {
-    /** Leaves the components of later releases empty. */
-    public NextTask(Assignment assignment, TaskDetails details) {
-      this(assignment, details, false);
-    }
-  }
+  public record NextTask(Assignment assignment, TaskDetails details, boolean started) {}
 
   public static final class RerunParams {
     private String job;
@@ -1349,12 +1174,7 @@ public final class Tasks {
   }
 
   public record RerunResult(List<String> followers, long newestRevision, long revision, long tasks,
-      String waiting) {
-    /** Leaves the components of later releases empty. */
-    public RerunResult(long newestRevision, long revision, long tasks) {
-      this(List.of(), newestRevision, revision, tasks, "");
-    }
-  }
+      String waiting) {}
 
   public static final class RerunFailedParams {
     private String job;
@@ -1367,12 +1187,7 @@ public final class Tasks {
     public RerunFailedParams waitMs(long value) { waitMs = value; return this; }
   }
 
-  public record RerunFailedResult(long evicted, long runs) {
-    /** Leaves the components of later releases empty. */
-    public RerunFailedResult(long runs) {
-      this(0L, runs);
-    }
-  }
+  public record RerunFailedResult(long evicted, long runs) {}
 
   public static final class RunOnceParams {
     private String name;
@@ -1428,16 +1243,7 @@ public final class Tasks {
   }
 
   public record StartRunResult(boolean reusedKey, String run, boolean started, boolean usedDefault,
-      String waiting) {
-    /** Leaves the components of later releases empty. */
-    public StartRunResult(String run, boolean started) {
-      this(false, run, started, false, "");
-    }
-    /** Leaves the components of later releases empty. */
-    public StartRunResult(boolean reusedKey, String run, boolean started, String waiting) {
-      this(reusedKey, run, started, false, waiting);
-    }
-  }
+      String waiting) {}
 
   public static final class StartRunsParams {
     private Boolean fromTask;

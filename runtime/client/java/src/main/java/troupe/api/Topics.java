@@ -284,12 +284,7 @@ public final class Topics {
    * @param nextOffset The offset after these messages: read from there next, or commit it.
    */
   public record ReadResult(@Json(unsigned = true) long generation, long lost,
-      List<Message> messages, long missed, long nextOffset, boolean restored, long reused) {
-    /** Leaves the components of later releases empty. */
-    public ReadResult(long generation, List<Message> messages, long missed, long nextOffset) {
-      this(generation, 0L, messages, missed, nextOffset, false, 0L);
-    }
-  }
+      List<Message> messages, long missed, long nextOffset, boolean restored, long reused) {}
 
   public static final class SeekParams {
     private String group;

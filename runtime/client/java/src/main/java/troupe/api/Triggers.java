@@ -182,16 +182,7 @@ public final class Triggers {
   public record DescribeResult(long dead, long done, long dropped, long gaps, String job,
       String lastError, long maxAttempts, long maxPerMinute, String name, List<DescribeResultOn> on,
       String owner, String path, String paused, long pending, String queue, String receiver,
-      String topic, String webhook) {
-    /** Leaves the components of later releases empty. */
-    public DescribeResult(long dead, long done, long dropped, long gaps, String job,
-        String lastError, long maxAttempts, long maxPerMinute, String name,
-        List<DescribeResultOn> on, String owner, String path, String paused, long pending,
-        String queue, String topic, String webhook) {
-      this(dead, done, dropped, gaps, job, lastError, maxAttempts, maxPerMinute, name, on, owner,
-          path, paused, pending, queue, "", topic, webhook);
-    }
-  }
+      String topic, String webhook) {}
 
   public static final class ListParams {
     private String after;
@@ -223,15 +214,7 @@ public final class Triggers {
   public record Status(long dead, long done, long dropped, long gaps, String job, String lastError,
       long maxAttempts, long maxPerMinute, String name, List<StatusOn> on, String owner,
       String path, String paused, long pending, String queue, String receiver, String topic,
-      String webhook) {
-    /** Leaves the components of later releases empty. */
-    public Status(long dead, long done, long dropped, long gaps, String job, String lastError,
-        long maxAttempts, long maxPerMinute, String name, List<StatusOn> on, String owner,
-        String path, String paused, long pending, String queue, String topic, String webhook) {
-      this(dead, done, dropped, gaps, job, lastError, maxAttempts, maxPerMinute, name, on, owner,
-          path, paused, pending, queue, "", topic, webhook);
-    }
-  }
+      String webhook) {}
 
   public static final class PauseParams {
     private String name;
