@@ -38,6 +38,8 @@ run_ctest() {
   rm -f "$junit"
   say "test: running preset $preset"
   : >"$skips"
+  # Otherwise each of the tests' many Python processes would compile these modules again.
+  /usr/bin/python3 -m compileall -q "$root"/{runtime/client/python/troupe,test/support} || true
   # The launcher is for tests that build a project of their own. Each job has two slots: a busy test
   # takes both, and a suite that mostly waits takes one.
   CMAKE_CXX_COMPILER_LAUNCHER="env;$huge_pages" \
