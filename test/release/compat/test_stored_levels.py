@@ -18,6 +18,8 @@ from support.servers import troupe_program, wait_until
 WAIT_MS = 20_000
 # Each leader counts its own rates, and the other fields name a remaining time.
 VARYING = MESSAGES | AGES | {"recently_succeeded", "recently_failed", "waiting", "wake_in_ms"}
+# The fields that the answers of level 5 left empty, and a higher level fills.
+EMPTY_AT_LEVEL_5 = {"token", "repairable_runs"}
 
 
 def without(value: Any, fields: Set[str]) -> Any:
@@ -30,8 +32,7 @@ class Level5(FrozenCase):
     """Runs wait in line and have no indexes, and a purge has no cut-offs."""
 
     level = 5
-    # The fields that the answers of this level left empty, and a higher level fills.
-    empty_fields = {"token", "repairable_runs"}
+    empty_fields = EMPTY_AT_LEVEL_5
 
     def open(self, at: str = "time") -> None:
         self.context = expected_of(FROZEN_0_8, f"level-{self.level}")
@@ -160,8 +161,8 @@ class TwoOfThreeMembers(HistoryCase):
         self.await_level(ensemble, MIN_LEVEL)
         for request, frozen in context["reads"]:
             with self.subTest(request):
-                actual = http_answer(api, request)
-                self.assertEqual(comparable(actual, frozen, VARYING), frozen)
+                kept = without(frozen, EMPTY_AT_LEVEL_5)
+                self.assertEqual(comparable(http_answer(api, request), kept, VARYING), kept)
         api.call("queues", "ack", queue="mail", receipt=context["receipt"]).ok()
 
         ensemble.start_all()
