@@ -255,7 +255,7 @@ TEST_CASE("entities: a stuck actor holds up neither its partition nor its member
   CHECK(exit_reason_of(ann) == caf::exit_reason::user_shutdown);
 }
 
-TEST_CASE("entities: without bounds, a report names the stuck key", "[embed]") {
+TEST_CASE("entities: a report names the stuck key, and its partition moves", "[embed]") {
   notebook_world world;
   const auto key = key_of(1, 'b');
   const auto ann = world.keep(groups::spawn_entities(
@@ -274,7 +274,7 @@ TEST_CASE("entities: without bounds, a report names the stuck key", "[embed]") {
   world.options.durable = false;
   world.add_member("bob");
   world.await_member("ann", [&](const auto& status) {
-    return status.stuck_keys == std::vector{key} && status.revoked.size() == 1;
+    return status.stuck_keys == std::vector{key} && status.revoked.empty();
   });
 }
 

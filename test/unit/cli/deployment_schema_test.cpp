@@ -99,8 +99,9 @@ TEST_CASE("the JSON Schema accepts every shipped deployment file", "[cli][schema
       text << '\n' << std::ifstream{entry.path()}.rdbuf();
       if (text.str().find("\ntroupe: 1") == std::string::npos) continue;
       CAPTURE(entry.path());
-      // The server still accepts this retired option in older files, but an editor should mark it.
-      const auto current = absl::StrReplaceAll(text.str(), {{", inherit_acl: true", ""}});
+      // The server still accepts these retired options, but an editor should mark them.
+      const auto current = absl::StrReplaceAll(
+          text.str(), {{", inherit_acl: true", ""}, {", remembered_bytes: 8MiB", ""}});
       CHECK(validator.accepts(parse_yaml(current)));
       ++count;
     }
