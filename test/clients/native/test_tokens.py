@@ -211,7 +211,7 @@ class Python(TokenCase):
             client.set("/troupe/python", b"second")
             self.assertEqual(next(watch).data, b"second")
 
-    def test_a_call_with_a_replaced_token_is_in_doubt(self):
+    def test_a_call_that_a_replaced_token_has_not_begun_is_not_in_doubt(self):
         proxy = CuttingProxy(self.http_port)
         self.addCleanup(proxy.close)
         client = self.enterContext(
@@ -222,9 +222,10 @@ class Python(TokenCase):
         replacement = self.new_token()
         self.revoke()
         with mock.patch.object(client._core._transport, "timeout", 2):
-            with self.assertRaises(troupe.OutcomeUnknown):
+            with self.assertRaises(troupe.Unavailable):
                 client.queue("doubt").put("once")
-        # A revocation does not end other writes, so the client repeats them, also without a key.
+        self.assertNotIn("doubt", client.children("/troupe/queues"))
+        # The client therefore repeats a write with the new token, also without a key.
         self.file.write_text(self.access.admin)
         self.access.troupe("token", "revoke", replacement)
         Server(client).add_user(user="after-rotation")
