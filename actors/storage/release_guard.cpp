@@ -26,9 +26,10 @@ sdk::io_status release_guard::store(feature_level level) {
   if (auto bad = write_identity(disk_, next)) return bad;
   // A directory without a history had no way back to close.
   if (stored_.exchange(level) < level && has_history_) {
-    sdk::log::info("downgrade_blocked",
-                   {{"reason", "the data directory now has the format of feature level " +
-                                   to_string(level) + ", which earlier releases cannot read"}});
+    sdk::log::info(
+        "downgrade_blocked",
+        {{"reason", "the data directory now has the format of feature level " + to_string(level) +
+                        ", which releases before 0." + to_string(level) + ".0 cannot read"}});
   }
   return {};
 }

@@ -76,8 +76,9 @@ bool holds_retired_level(const sdk::component_type& type, const config::located_
 
 sdk::option_problem retired_level_problem(const std::string& level) {
   return {"max_level", "max_level is " + level + ", but the lowest feature level is 8",
-          "set it to 8 or delete it; the data then rises to level 8, which no release before 0.8.0 "
-          "opens. To keep that way back, run 0.8.0 instead. See docs/operate/upgrade.md"};
+          "set it to 8 or delete it. With 8, the whole ensemble rises to level 8, and can return "
+          "only to 0.8.0. Without it, the level rises to 9 once all members are upgraded, and "
+          "there is no way back. See docs/operate/upgrade.md"};
 }
 
 }  // namespace

@@ -79,7 +79,8 @@ class Floor(LevelCase):
         """The server has the data of a lower level, which a start would mark."""
         before = contents(server.data_dir)
         for option, error in (
-                ("max_level=7", f"the lowest feature level is {MIN_LEVEL}.*set it to 8 or delete"),
+                ("max_level=7", f"the lowest feature level is {MIN_LEVEL}.*set it to 8 or delete"
+                                ".*Without it, the level rises to 9"),
                 ("allow_downgrade=true", "no longer has the option allow_downgrade.*delete the")):
             with self.subTest(option):
                 server.arguments = ["--set", f"broadcast.{option}"]
