@@ -133,7 +133,7 @@ def main() -> None:
 
     def execvpe(program: str, words: list[str], environment: Mapping[str, str]) -> None:
         """A script that runs itself again, in a namespace, must do so through this one."""
-        if words[-len(sys.argv):] == sys.argv:
+        if words[-len(sys.argv):] == sys.argv and __file__ not in words:
             words = [*words[:-len(sys.argv)], *sys.orig_argv[1:]]
         original_execvpe(program, words, environment)
 
