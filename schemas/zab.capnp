@@ -48,10 +48,10 @@ struct ZabMessage {
   excludesOlderReleases @30 :Bool;  # requiredLevel is not 0. Only the previous release reads it.
   # The lowest feature level that may get the sender's history, or 0.
   requiredLevel @31 :UInt8;
-  clock @32 :ClockReading;     # Of join, newLeader, ping and pong.
+  clock @32 :ClockReading;     # Join, newLeader, ping and pong have it.
   loading @35 :Bool;           # Of pong: the sender has loaded more of a snapshot since its last one.
   declinesLead @36 :Bool;      # Of pong: the sender has recently been unable to lead.
-  proof @39 :QuorumProof;      # Of leaderAccepted, ping and pong.
+  proof @39 :QuorumProof;      # LeaderAccepted, ping and pong have it.
 }
 
 # A learner sets only learnerTime. The leader returns the newest one in its pings.

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the modules of tests precompile in addition to pch.hpp.
+// The modules of tests precompile this header in addition to pch.hpp.
 
 // Catch2 then puts no `try` around each assertion. An unexpected exception still fails its test.
 #define CATCH_CONFIG_FAST_COMPILE

@@ -1,4 +1,4 @@
-/// What the members of a group of entities send each other. Never change it.
+/// The members of a group of entities send each other these messages. Never change them.
 /// The samples are typed values, because their bytes depend on the version of CAF.
 #pragma once
 

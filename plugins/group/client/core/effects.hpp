@@ -52,7 +52,7 @@ enum class caller_kind : std::uint8_t {
   draining_entity = 2,  ///< Its partition moves only after this request has ended.
 };
 
-/// What a forwarded request carries beside its token.
+/// A forwarded request carries these terms beside its token.
 struct forward_terms {
   caller_kind caller = caller_kind::outside;
   duration deadline{0};  ///< On the receiver's clock. Zero if unknown.
