@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/audit/audit_line.hpp"
@@ -118,8 +119,9 @@ void file_actor::on(const write_job& job) {
   job_running_ = false;
   if (!opened_) {
     if (job.error) {
-      return fail("cannot open the audit log: " + job.error->message +
-                  ", or choose another file with the option `path`");
+      return fail(
+          formatted("cannot open the audit log: {}, or choose another file with the option `path`",
+                    job.error->message));
     }
     opened_ = true;
     report_ready();

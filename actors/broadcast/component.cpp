@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/election.hpp>
 #include <troupe/roles/peer.hpp>
@@ -221,9 +222,8 @@ std::vector<sdk::option_problem> check_zab(const sdk::option_values& options) {
   for (const auto* const limit : {"sync_limit", "init_limit"}) {
     if (lease > zab::usable(options.duration(limit)))
       problems.push_back(
-          {"lease",
-           std::string{"the lease is longer than "} + limit + " minus a tenth for clock drift",
-           std::string{"make it at most nine tenths of "} + limit + ", or 0s for none"});
+          {"lease", formatted("the lease is longer than {} minus a tenth for clock drift", limit),
+           formatted("make it at most nine tenths of {}, or 0s for none", limit)});
   }
   return problems;
 }

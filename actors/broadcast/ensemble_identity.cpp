@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/history_verdict.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
@@ -89,7 +90,8 @@ bool ensemble_identity::store(const zab::ensemble_tag& next) {
     if (bad->may_pass()) return false;
     // With storage.memory the data directory may be missing or read-only.
     if (bad->code != ENOENT && bad->code != EROFS && bad->code != EACCES) {
-      error_ = "the ensemble id cannot be stored: " + bad->message + ", then restart the server";
+      error_ =
+          formatted("the ensemble id cannot be stored: {}, then restart the server", bad->message);
       return false;
     }
   }

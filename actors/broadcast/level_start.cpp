@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::broadcast {
@@ -17,11 +18,12 @@ feature_level recover_required_level(const role::storage::recovery::end& stored,
                                      feature_level loaded, const level_offer& own) {
   const auto required = std::max(stored.required_level, loaded);
   if (own.max_level != feature_level::none && own.max_level < required) {
-    sdk::log::warning("downgrade_impossible",
-                      {{"reason", "the data has reached feature level " + to_string(required) +
-                                      ", which no option takes back"},
-                       {"do", "restart without max_level; for an older release, restore a backup "
-                              "from before the upgrade"}});
+    sdk::log::warning(
+        "downgrade_impossible",
+        {{"reason", formatted("the data has reached feature level {}, which no option takes back",
+                              to_string(required))},
+         {"do", "restart without max_level; for an older release, restore a backup "
+                "from before the upgrade"}});
   }
   return required;
 }

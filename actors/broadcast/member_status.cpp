@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/member_links.hpp"
@@ -27,9 +28,8 @@ milliseconds whole_ms(nanoseconds time) { return std::chrono::duration_cast<mill
 std::string learners_text(const role::broadcast::inspection& view) {
   std::string text;
   for (const auto& learner : view.learners) {
-    text += (text.empty() ? "" : "; ") + std::to_string(learner.server.value) + " " +
-            learner.stage + (learner.votes ? "" : " observer") + ", lag " +
-            std::to_string(learner.lag);
+    text += formatted("{}{} {}{}, lag {}", text.empty() ? "" : "; ", learner.server.value,
+                      learner.stage, learner.votes ? "" : " observer", learner.lag);
   }
   return text;
 }
@@ -67,7 +67,7 @@ std::string member_status::waiting_for(const zab::overview& overview) const {
   if (!overview.leader) return obstacle_.empty() ? "an election" : "an election: " + obstacle_;
   if (overview.leader == self_)
     return "its followers to join and synchronise (the event leading_given_up names any obstacle)";
-  return "the synchronisation with server " + std::to_string(overview.leader->value);
+  return formatted("the synchronisation with server {}", overview.leader->value);
 }
 
 role::broadcast::inspection member_status::inspect(std::uint64_t token, const zab::member* core,

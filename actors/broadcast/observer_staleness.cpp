@@ -5,6 +5,7 @@
 #include <span>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "runtime/base/internal/c_locale.hpp"
@@ -70,8 +71,8 @@ void observer_staleness::tick(const zab::member& core) {
   next_store_ = ports_.clock.now() + store_interval;
   *is_storing_ = true;
   if (!lane_) lane_ = ports_.workers.new_lane("last_current", sdk::priority::normal);
-  const auto text = std::to_string((ports_.clock.wall() - time_since(*current_at)).ms) + " " +
-                    std::to_string(core.log().durable().value) + "\n";
+  const auto text = formatted("{} {}\n", (ports_.clock.wall() - time_since(*current_at)).ms,
+                              core.log().durable().value);
   ports_.workers.run(
       *lane_,
       [&disk = ports_.disk, text] {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::broadcast {
@@ -56,15 +57,15 @@ bool serving_deadline::prove(monotonic_time until, const sdk::clock& clock) {
 
 std::string serving_deadline::awaited_proof(const zab::member& core) const {
   const auto text = [](nanoseconds time) {
-    return std::to_string(std::chrono::duration_cast<milliseconds>(time).count()) + " ms";
+    return formatted("{} ms", std::chrono::duration_cast<milliseconds>(time).count());
   };
   const auto view = core.look_around();
-  const auto leader =
-      "the leader, server " + std::to_string(view.leader.value_or(server_id{}).value);
-  const auto delay = ", because the links are slow or down: a round trip takes " +
-                     text(view.round_trip) + ", and sync_limit is " + text(sync_limit_);
+  const auto leader = formatted("the leader, server {}", view.leader.value_or(server_id{}).value);
+  const auto delay =
+      formatted(", because the links are slow or down: a round trip takes {}, and sync_limit is {}",
+                text(view.round_trip), text(sync_limit_));
   if (core.leads()) return "a timely answer from a quorum" + delay;
-  if (view.round_trip > sync_limit_) return "a timely answer from " + leader + delay;
+  if (view.round_trip > sync_limit_) return formatted("a timely answer from {}{}", leader, delay);
   return leader + ", whose links are slow or down, to get a timely answer from a quorum";
 }
 

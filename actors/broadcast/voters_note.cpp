@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
@@ -54,7 +55,7 @@ std::string content_of(sdk::disk& disk) {
 }  // namespace
 
 std::string note_of(const quorum_system& voters) {
-  return way_to_count(voters) + " " + list_of(voters.voters()) + "\n";
+  return formatted("{} {}\n", way_to_count(voters), list_of(voters.voters()));
 }
 
 std::optional<std::string> objection_to(const std::string& note, const quorum_system& now) {
@@ -70,8 +71,9 @@ std::optional<std::string> objection_to(const std::string& note, const quorum_sy
                                 now.voters().end(), std::back_inserter(changed));
   const bool each_has_one = how == one_vote_each && now == quorum_system::majority(now.voters());
   if (each_has_one && changed.size() <= 1) return {};
-  return "its voters were " + list_of(before) + ", and now they are " + list_of(now.voters()) +
-         (each_has_one ? "" : ", and the quorums differ when weights and groups are counted");
+  return formatted(
+      "its voters were {}, and now they are {}{}", list_of(before), list_of(now.voters()),
+      each_has_one ? "" : ", and the quorums differ when weights and groups are counted");
 }
 
 std::optional<std::string> objection_to_voters(sdk::disk& disk, const quorum_system& now,
@@ -79,13 +81,12 @@ std::optional<std::string> objection_to_voters(sdk::disk& disk, const quorum_sys
   const auto note = content_of(disk);
   if (is_shared) {
     if (const auto why = objection_to(note, now)) {
-      return "the history in " + disk.full_path("") + " belongs to an ensemble: " + *why +
-             ". Members with such different quorums can elect two leaders at once and lose "
-             "acknowledged writes. Add or remove one voter at a time, on all members; "
-             "for larger changes, or with weights or groups, see docs/operate/ensembles.md. "
-             "If this member was only offline, and the "
-             "others already serve with this list, remove " +
-             disk.full_path(voters_file);
+      return formatted("the history in {} belongs to an ensemble: {}. Members with such different "
+                       "quorums can elect two leaders at once and lose acknowledged writes. Add or "
+                       "remove one voter at a time, on all members; for larger changes, or with "
+                       "weights or groups, see docs/operate/ensembles.md. If this member was only "
+                       "offline, and the others already serve with this list, remove {}",
+                       disk.full_path(""), *why, disk.full_path(voters_file));
     }
   }
   // A full disk is no reason not to start: then the older note counts.

@@ -6,6 +6,7 @@
 
 #include <caf/system_messages.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/core/empty_write.hpp"
@@ -303,9 +304,10 @@ void zab_actor::carry_out(zab::any_effect& any) {
         if (deadline_.prove(e.until, ports_.clock)) listeners_.renew();
       },
       [this](effect::diverged& e) {
-        fail("this server's history contradicts that of its ensemble: " + e.reason +
-             ". Keep its data directory as evidence, and start it with an empty one; the leader "
-             "then sends it the whole state");
+        fail(formatted(
+            "this server's history contradicts that of its ensemble: {}. Keep its data directory "
+            "as evidence, and start it with an empty one; the leader then sends it the whole state",
+            e.reason));
       },
       [](effect::note& e) { log::info(e.event, {{"reason", e.reason}}); },
       [](effect::alarm& e) { log::error(e.event, {{"reason", e.reason}}); }};

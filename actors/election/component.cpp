@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/election.hpp>
 #include <troupe/roles/peer.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -72,12 +73,13 @@ sdk::component_type fixed_type() {
     const auto leader = options.integer("leader");
     return sdk::declarations{
         .traits = {role::election::obstacles_trait},
-        .roles = {{role::peer::name,
-                   {"leader",
-                    "server " + std::to_string(leader) +
-                        " is not a voting member, so the ensemble would have no leader",
-                    "name the same voter on all members, or use election.fast"},
-                   sdk::trait::voter(leader)}}};
+        .roles = {
+            {role::peer::name,
+             {"leader",
+              formatted("server {} is not a voting member, so the ensemble would have no leader",
+                        leader),
+              "name the same voter on all members, or use election.fast"},
+             sdk::trait::voter(leader)}}};
   };
   type.on_failure = sdk::failure_policy::stop_node;
   type.factory = [](sdk::component_context& context) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/election/codec/notification_codec.hpp"
@@ -105,9 +106,9 @@ void fast_actor::on_exit() {
 
 void fast_actor::membership(const role::peer::membership& message) {
   if (message.self != self_)
-    return fail("node.id is " + std::to_string(self_.value) +
-                ", but the peer component reports server " + std::to_string(message.self.value) +
-                "; wire the election to this server's peer component");
+    return fail(formatted("node.id is {}, but the peer component reports server {}; wire the "
+                          "election to this server's peer component",
+                          self_.value, message.self.value));
   core_.set_members(message.voters, clock_.now());
   carry_out();
 }
@@ -196,7 +197,7 @@ void fast_actor::report_obstacle() {
   if (!looking_since_ || !on_obstacle_) return;
   auto reason = core_.obstacle();
   if (const auto missing = core_.missing(); !missing.empty())
-    reason += " (voters not connected: " + text_of(missing) + ")";
+    reason += formatted(" (voters not connected: {})", text_of(missing));
   if (std::exchange(reported_obstacle_, reason) != reason)
     on_obstacle_.send(role::election::obstacle{std::move(reason)});
 }

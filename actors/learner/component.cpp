@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
 #include "actors/learner/observer_actor.hpp"
@@ -64,7 +65,7 @@ std::vector<sdk::option_problem> check_observer(const sdk::option_values& option
     problems.push_back({"members", "the list is empty", "name ZooKeeper's voters as HOST:PORT"});
   for (const auto& member : options.list("members")) {
     if (host_of_member(member)) continue;
-    problems.push_back({"members", "'" + member + "' is no address with a port",
+    problems.push_back({"members", formatted("'{}' is no address with a port", member),
                         "write the host and the first port of server.N, such as zk-1:2888"});
   }
   const int passwords = int{options.has("sasl_password")} + int{options.has("sasl_password_file")};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/learner/readers/buffered_input.hpp"
 #include "actors/learner/readers/transaction.hpp"
@@ -23,7 +24,7 @@ result<applied_txn> live_copy::apply(zxid at, std::string_view transaction) {
     return failure{problem.what()};
   }
   if (tree_->is_settled() && !tree_->first_misfit().empty())
-    return failure{"its change of " + tree_->first_misfit() + " does not fit the copy"};
+    return failure{formatted("its change of {} does not fit the copy", tree_->first_misfit())};
   tree_->drop_unused_acls();
   applied_txn applied;
   auto& converted = applied.converted;

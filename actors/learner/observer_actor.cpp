@@ -10,6 +10,7 @@
 #include <caf/system_messages.hpp>
 
 #include <troupe/base/history_verdict.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
@@ -170,8 +171,8 @@ void observer_actor::store_backoff() {
   const auto snapshots = core_.counters().snapshots;
   if (std::exchange(stored_snapshots_, snapshots) == snapshots) return;
   if (!file_lane_) file_lane_ = ports_.workers.new_lane("trial_backoff", sdk::priority::normal);
-  const auto text = std::to_string(ports_.clock.wall().ms) + " " +
-                    std::to_string(core_.snapshot_wait() / milliseconds{1}) + "\n";
+  const auto text =
+      formatted("{} {}\n", ports_.clock.wall().ms, core_.snapshot_wait() / milliseconds{1});
   // Without the file, the next start only does not wait.
   ports_.workers.run(
       *file_lane_,

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 
 #include "actors/peer/secret_file.hpp"
@@ -175,9 +176,9 @@ void peer_actor::read_secret(const std::string& option, const std::string& file,
   if (file.empty() || stopping_) return;
   const auto give_up = [&](const std::string& why) {
     stopping_ = true;
-    fail(component_ + " cannot read its secret from " + ports_.disk.full_path(file) + ": " +
-         why + ". Put the secret into that file and make it readable, or change the option `" +
-         option + "`.");
+    fail(formatted("{} cannot read its secret from {}: {}. Put the secret into that file and make "
+                   "it readable, or change the option `{}`.",
+                   component_, ports_.disk.full_path(file), why, option));
   };
   auto opened = ports_.disk.open(file, sdk::disk::mode::read);
   if (!opened) return give_up(opened.error().message);
@@ -285,8 +286,9 @@ void peer_actor::review_exclusion() {
   if (!membership_.voters.is_voter(own) && std::ranges::count(membership_.observers, own) == 0) {
     reason = "this server was removed from the ensemble";
   } else if (unlisted_by_ && links_up() == 0) {
-    reason = "server " + std::to_string(unlisted_by_->value) + " does not list this server as a " +
-             "member, so it was probably removed from the ensemble, or has not been added yet";
+    reason = formatted("server {} does not list this server as a member, so it was probably "
+                       "removed from the ensemble, or has not been added yet",
+                       unlisted_by_->value);
   }
   if (std::exchange(exclusion_, reason) == reason) return;
   on_withheld_[static_cast<std::size_t>(channel::election)].send(withheld_on(channel::election));
@@ -414,7 +416,7 @@ void peer_actor::report_status(std::uint64_t token) {
   std::string links;
   for (const auto& [key, one] : routes_) {
     if (!one.link) continue;
-    links += (links.empty() ? "" : ", ") + std::to_string(one.server.value) + " " + name_of(one.on);
+    links += formatted("{}{} {}", links.empty() ? "" : ", ", one.server.value, name_of(one.on));
   }
   role::component::status_report report{
       token,

@@ -1,6 +1,7 @@
 // The links of `peer.tcp`: how they come up, deliver and end.
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/peer/peer_actor.hpp"
@@ -56,7 +57,7 @@ link_stream& peer_actor::add_stream(kj::Own<kj::AsyncIoStream> socket, side end,
 /// The port stays open after a reload that has removed both the last remote member and the secret.
 void peer_actor::review_protection(link_stream& stream) {
   if (stream.is_remote && !may_leave_loopback())
-    stream.state().close(std::string{"the other end is beyond loopback; "} + protection_advice);
+    stream.state().close(formatted("the other end is beyond loopback; {}", protection_advice));
   stream.state().review_secret();
   changed(stream);
 }

@@ -1,12 +1,13 @@
 #include "actors/peer/secret_file.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/file_option.hpp>
 
 namespace troupe::peer {
 
 result<std::string> parse_secret(std::string contents) {
   if (contents.size() > max_secret_file_bytes)
-    return failure{"it is longer than " + std::to_string(max_secret_file_bytes) + " bytes"};
+    return failure{formatted("it is longer than {} bytes", max_secret_file_bytes)};
   contents.erase(contents.find_last_not_of("\r\n") + 1);
   if (contents.empty()) return failure{"it is empty"};
   return contents;
@@ -18,7 +19,7 @@ std::optional<sdk::option_problem> check_secret_file(const sdk::option_values& v
   if (!contents) return std::nullopt;
   const auto secret = contents->ok() ? parse_secret(contents->value()) : *contents;
   if (secret) return std::nullopt;
-  return {{option, option + ": " + secret.error().message,
+  return {{option, formatted("{}: {}", option, secret.error().message),
            "put the members' secret into this file and make it readable; a relative path starts at "
            "node.data_dir"}};
 }

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/peer.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
@@ -45,10 +46,10 @@ std::set<std::int64_t> voter_numbers(const option_values& values) {
 void check_voter(const option_values& values, const char* option, std::int64_t id, problems& to) {
   const auto number = std::to_string(id);
   if (!values.addresses("members").contains(id)) {
-    to.push_back({option, "server " + number + " is not a member",
+    to.push_back({option, formatted("server {} is not a member", number),
                   "use the id of a member: " + members_text(values)});
   } else if (!voter_numbers(values).contains(id)) {
-    to.push_back({option, "server " + number + " is an observer, and observers do not vote",
+    to.push_back({option, formatted("server {} is an observer, and observers do not vote", number),
                   "remove it from this option, or from observers"});
   }
 }
@@ -61,17 +62,16 @@ void check_members(const option_values& values, problems& to) {
   }
   for (auto one = members.begin(); one != members.end(); ++one) {
     if (one->second.port == 0) {
-      to.push_back({"members",
-                    "server " + std::to_string(one->first) +
-                        " has port 0, to which the other members cannot connect",
-                    "give it a port, such as 2888"});
+      to.push_back(
+          {"members",
+           formatted("server {} has port 0, to which the other members cannot connect", one->first),
+           "give it a port, such as 2888"});
     }
     for (auto other = members.begin(); other != one; ++other) {
       if (other->second != one->second) continue;
       to.push_back({"members",
-                    "servers " + std::to_string(other->first) + " and " +
-                        std::to_string(one->first) + " have the same address " +
-                        sdk::to_string(one->second),
+                    formatted("servers {} and {} have the same address {}", other->first,
+                              one->first, sdk::to_string(one->second)),
                     "give each its own host or port"});
     }
   }
@@ -81,7 +81,7 @@ void check_votes(const option_values& values, problems& to) {
   if (values.has("observers")) {
     for (const auto id : values.ids("observers")) {
       if (values.addresses("members").contains(id)) continue;
-      to.push_back({"observers", "server " + std::to_string(id) + " is not a member",
+      to.push_back({"observers", formatted("server {} is not a member", id),
                     "add it to members, with its address, or use the id of a member: " +
                         members_text(values)});
     }
@@ -103,7 +103,7 @@ void check_votes(const option_values& values, problems& to) {
     }
   }
   for (const auto id : left) {
-    to.push_back({"groups", "server " + std::to_string(id) + " votes, but is in no group",
+    to.push_back({"groups", formatted("server {} votes, but is in no group", id),
                   "put it into a group, or make it an observer"});
   }
 }
@@ -115,9 +115,9 @@ void check_protection(const option_values& values, problems& to) {
     return;
   const auto report = [&](const char* option, const sdk::address& port) {
     to.push_back({option,
-                  "the peer port " + sdk::to_string(port) +
-                      " is beyond loopback and has neither a secret nor mutual TLS, so any host "
-                      "that reaches it could pose as a member",
+                  formatted("the peer port {} is beyond loopback and has neither a secret nor "
+                            "mutual TLS, so any host that reaches it could pose as a member",
+                            sdk::to_string(port)),
                   protection_advice});
   };
   if (values.has("listen") && !sdk::is_loopback(values.address("listen")))
@@ -267,8 +267,8 @@ problems problems_of(const option_values& values, network on) {
 problems problems_for(const option_values& values, server_id self) {
   if (values.addresses("members").contains(self.value)) return {};
   return {{"members",
-           "node.id is " + std::to_string(self.value) + ", which is not among the member ids (" +
-               members_text(values) + ")",
+           formatted("node.id is {}, which is not among the member ids ({})", self.value,
+                     members_text(values)),
            "add this server to members, or start with the id of a member: --set node.id=ID"}};
 }
 

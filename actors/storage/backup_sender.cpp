@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -89,7 +90,8 @@ struct backup_sender::held_file {
       error =
           listed.path + " was truncated while it was read; check the disk, or use another member";
     if (!history && offset == 0 && !stamp_snapshot(bytes, {opened, selected.manifest.ensemble}))
-      error = "the header of " + listed.path + " is corrupt; check the disk, or use another member";
+      error = formatted("the header of {} is corrupt; check the disk, or use another member",
+                        listed.path);
     offset += *got;
     sent += *got;
     chunk = blob{std::string_view{bytes}};
@@ -170,7 +172,7 @@ void backup_sender::snapshot_finished() {
 
 void backup_sender::snapshot_failed(const std::string& reason) {
   if (stage_ != stage::awaiting_snapshot) return;
-  abort("the snapshot was not written: " + reason + "; try again later");
+  abort(formatted("the snapshot was not written: {}; try again later", reason));
 }
 
 void backup_sender::read(role::backup::read& message) {
@@ -237,14 +239,15 @@ void backup_sender::shut_down() {
 
 void backup_sender::restart_timer() {
   timer_ = ports_.timers.after(max_backup_pause, [this] {
-    const auto pause = " for " + std::to_string(max_backup_pause.count()) + " s";
+    const auto pause = formatted(" for {} s", max_backup_pause.count());
     if (stage_ == stage::sending && !client_)
-      return abort("the client has read nothing" + pause +
-                   "; check the client and the network, then try again");
+      return abort(formatted(
+          "the client has read nothing{}; check the client and the network, then try again",
+          pause));
     if (stage_ == stage::awaiting_snapshot && !host_.is_writing_snapshot())
-      return abort("no snapshot has begun" + pause + "; write to a znode and try again");
+      return abort(formatted("no snapshot has begun{}; write to a znode and try again", pause));
     if (stage_ == stage::awaiting_log)
-      return abort("this member's log has not caught up" + pause + "; use another member");
+      return abort(formatted("this member's log has not caught up{}; use another member", pause));
     restart_timer();  // The disk is at work.
   });
 }

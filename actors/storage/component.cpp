@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/backup.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/sdk/component_context.hpp>
@@ -113,7 +114,7 @@ std::vector<sdk::option_problem> check_wal(const sdk::option_values& options) {
     if (!keys) {
       problems.push_back(
           {"encryption_key_file", "encryption_key_file: " + keys.error().message,
-           std::string{key_file_advice} + "; a relative path starts at node.data_dir"});
+           formatted("{}; a relative path starts at node.data_dir", key_file_advice)});
     }
   }
   return problems;

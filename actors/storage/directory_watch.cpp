@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 
 namespace troupe::storage {
@@ -33,7 +35,7 @@ public:
     const auto size = file_->size();
     if (!size) return loss_in(size.error());
     if (*size >= min_bytes) return {};
-    return disk.full_path(path) + " was shortened to " + std::to_string(*size) + " bytes";
+    return formatted("{} was shortened to {} bytes", disk.full_path(path), *size);
   }
 
 private:

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 
 namespace troupe::storage {
@@ -83,12 +85,14 @@ void memory_actor::describe(std::uint64_t token) {
 
 void memory_actor::truncate(zxid after) {
   if (after < committed_) {
-    return fail("cannot truncate the history after " + to_text(after) + ", because " +
-                to_text(committed_) + " is committed; this is a bug in Troupe, please report it");
+    return fail(formatted("cannot truncate the history after {}, because {} is committed; this is "
+                          "a bug in Troupe, please report it",
+                          to_text(after), to_text(committed_)));
   }
   if (after < log_.last().zxid && !log_.cut(after)) {
-    return fail("cannot truncate the history after " + to_text(after) +
-                ", which is not in it; this is a bug in Troupe, please report it");
+    return fail(formatted("cannot truncate the history after {}, which is not in it; this is a bug "
+                          "in Troupe, please report it",
+                          to_text(after)));
   }
   history_client_.send(messages::truncated{{log_.last().zxid, log_.last().hash}});
 }
@@ -135,8 +139,9 @@ void memory_actor::give_chunk(std::uint64_t token) {
 
 void memory_actor::install() {
   if (incoming_.zxid == zxid{} || incoming_.zxid < committed_) {
-    return fail("cannot install another server's snapshot at " + to_text(incoming_.zxid) + ": " +
-                to_text(committed_) + " is committed; this is a bug in Troupe, please report it");
+    return fail(formatted("cannot install another server's snapshot at {}: {} is committed; this "
+                          "is a bug in Troupe, please report it",
+                          to_text(incoming_.zxid), to_text(committed_)));
   }
   log_.restart(incoming_);
   committed_ = replaced_up_to_ = incoming_.zxid;

@@ -1,5 +1,6 @@
 #include "actors/storage/release_guard.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::storage {
@@ -26,10 +27,10 @@ sdk::io_status release_guard::store(feature_level level) {
   if (auto bad = write_identity(disk_, next)) return bad;
   // A directory without a history had no way back to close.
   if (stored_.exchange(level) < level && has_history_) {
-    sdk::log::info(
-        "downgrade_blocked",
-        {{"reason", "the data directory now has the format of feature level " + to_string(level) +
-                        ", which releases before 0." + to_string(level) + ".0 cannot read"}});
+    sdk::log::info("downgrade_blocked",
+                   {{"reason", formatted("the data directory now has the format of feature level "
+                                         "{}, which releases before 0.{}.0 cannot read",
+                                         to_string(level), to_string(level))}});
   }
   return {};
 }

@@ -1,5 +1,7 @@
 #include "actors/storage/wal_actor.hpp"
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::storage {
 
 wal_actor::wal_actor(caf::actor_config& config, sdk::reactor_unit& home, std::uint32_t number,
@@ -127,8 +129,7 @@ messages::recovery::end wal_actor::recovery_end() const {
 }
 
 bool wal_actor::admit(const char* message, bool ready) {
-  if (!ready)
-    context_.fail_on_bug(std::string{"storage received "} + message + " during its recovery");
+  if (!ready) context_.fail_on_bug(formatted("storage received {} during its recovery", message));
   return ready;
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/backup.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/roles/tree.hpp>
@@ -128,7 +129,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
   for (const auto& scheme : values.list("acl_schemes"))
     if (std::find(known.begin(), known.end(), scheme) == known.end())
       problems.push_back(
-          {"acl_schemes", "unknown scheme '" + scheme + "'",
+          {"acl_schemes", formatted("unknown scheme '{}'", scheme),
            "choose from digest, ip, x509 and sasl; world, auth and user are always enabled"});
   return problems;
 }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::tree {
 
 du_queue::du_queue(tree& measured, sdk::timers& timers, std::function<void()> wake)
@@ -9,10 +11,11 @@ du_queue::du_queue(tree& measured, sdk::timers& timers, std::function<void()> wa
 
 void du_queue::add(role::usage::du_request request) {
   if (requests_.size() == max_requests) {
-    return request.to.send(role::usage::du_report{
-        request.number, error_code::throttled,
-        "this member already has " + std::to_string(max_requests) +
-            " requests to measure a subtree; try again later, or ask another member"});
+    return request.to.send(
+        role::usage::du_report{request.number, error_code::throttled,
+                               formatted("this member already has {} requests to measure a "
+                                         "subtree; try again later, or ask another member",
+                                         max_requests)});
   }
   requests_.push_back(std::move(request));
   schedule();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
@@ -51,8 +52,7 @@ void size_monitor::report(const tree& of,
   };
   const auto warn = [&](const std::string& subject, auto bytes, auto limit, const char* effect) {
     if (limit == 0 || std::cmp_less(bytes, limit / 10 * 8)) return;
-    facts.emplace_back("warning", subject + " " + std::to_string(bytes) + " of " +
-                                      std::to_string(limit) + " bytes " + effect);
+    facts.emplace_back("warning", formatted("{} {} of {} bytes {}", subject, bytes, limit, effect));
   };
   set("troupe_tree_size_bytes", "Estimated memory of znodes and ACLs.", size_);
   set("troupe_tree_max_bytes", "Limit of troupe_tree_size_bytes; 0 if there is none.", limit_);
@@ -90,7 +90,8 @@ void size_monitor::report(const tree& of,
     const auto reclaimable = of.preparing().budget().reclaimable(&mount);
     if (reclaimable > 0)
       facts.emplace_back("mount_reclaimable_bytes:" + mount.path, std::to_string(reclaimable));
-    warn("the mount " + mount.path + " takes", mount.bytes - reclaimable, mount.limits.max_bytes,
+    warn(formatted("the mount {} takes", mount.path), mount.bytes - reclaimable,
+         mount.limits.max_bytes,
          "(max_mount_bytes); at the limit, new work is refused, so delete data or raise the limit");
   }
 

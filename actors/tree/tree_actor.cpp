@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/reconfigure.hpp>
@@ -371,9 +372,9 @@ bool tree_actor::deliver_one(const encoded_txn& committed) {
   }
   const auto decided = codec::decode(committed.body);
   if (!decided) {
-    fail("transaction " + to_string(committed.zxid) +
-         " is committed but cannot be read here: " + decided.error().message +
-         "; if the leader runs a newer release, upgrade this server; otherwise report a bug");
+    fail(formatted("transaction {} is committed but cannot be read here: {}; if the leader runs a "
+                   "newer release, upgrade this server; otherwise report a bug",
+                   to_string(committed.zxid), decided.error().message));
     return false;
   }
   tree_.deliver(*decided);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/session_password.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/tree/codec/txn_codec.hpp"
@@ -106,7 +107,7 @@ std::string tree_actor::load_piece(const storage::recovery::committed& piece) {
     if (!decided) return decided.error().message;
     if (decided->zxid != one.zxid) return "a transaction was logged under another zxid";
     if (auto wrong = tree_.replay(*decided); !wrong.empty())
-      return "transaction " + to_string(one.zxid) + " cannot be applied: " + wrong;
+      return formatted("transaction {} cannot be applied: {}", to_string(one.zxid), wrong);
   }
   return {};
 }

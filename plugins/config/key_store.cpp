@@ -5,6 +5,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/client_info.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -65,9 +66,10 @@ std::string author_of(const troupe::identities& caller) {
 }
 
 [[noreturn]] void refuse_missing(const std::string& key, std::int64_t revision) {
-  sdk::txn::refuse(error_code::no_node, "the key " + key + " has no revision " +
-                                            std::to_string(revision) +
-                                            "; choose a revision from the key's history");
+  sdk::txn::refuse(
+      error_code::no_node,
+      troupe::formatted("the key {} has no revision {}; choose a revision from the key's history",
+                        key, revision));
 }
 
 /// Turns a `validation_error` of `check` into a refusal.
@@ -77,7 +79,7 @@ void require_valid(const std::string& subject, Check check) {
     check();
   } catch (const validation_error& error) {
     sdk::txn::refuse(error.is_limit ? error_code::limit_exceeded : error_code::bad_arguments,
-                     subject + ": " + error.what());
+                     troupe::formatted("{}: {}", subject, error.what()));
   }
 }
 
@@ -286,9 +288,10 @@ void key_store::reconcile() {
 
 void key_store::require_no_rollout() const {
   if (state_.staged == 0) return;
-  sdk::txn::refuse(error_code::bad_version, "the key " + key_ + " has the staged revision " +
-                                                std::to_string(state_.staged) +
-                                                "; promote or abort it first");
+  sdk::txn::refuse(
+      error_code::bad_version,
+      troupe::formatted("the key {} has the staged revision {}; promote or abort it first", key_,
+                        state_.staged));
 }
 
 void key_store::require_acceptable(std::string_view data, work_budget& budget) const {
@@ -377,10 +380,9 @@ void key_store::purge() {
        {"keys", "revisions", "values", "schemas", "subscribers", "unconfirmed", "acls"})
     if (!txn_.remove_some(private_node(parent), 2 * subscribers_limit))
       sdk::txn::refuse(error_code::limit_exceeded,
-                       "the key " + key_ + " has more than " +
-                           std::to_string(2 * subscribers_limit) + " znodes below " +
-                           private_node(parent).path() +
-                           "; delete some of them as a super user, and purge again");
+                       troupe::formatted("the key {} has more than {} znodes below {}; delete some "
+                                         "of them as a super user, and purge again",
+                                         key_, 2 * subscribers_limit, private_node(parent).path()));
   state_ = {};
   options_.deleted_acls.erase(key_);
 }
@@ -401,7 +403,7 @@ schema_info key_store::set_schema(std::string_view text) {
   for (const auto revision : {state_.current, state_.staged}) {
     work_budget budget;
     if (revision != 0)
-      require_valid("revision " + std::to_string(revision) + " of " + key_,
+      require_valid(troupe::formatted("revision {} of {}", revision, key_),
                     [&] { validate(text, value(revision).view(), budget); });
   }
   txn_.require_room();

@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "core/release_limits.hpp"
@@ -29,30 +30,33 @@ key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader n
   txn.require(key.node(), creates ? troupe::permission_create : wanted);
   if (key.is_corrupt())
     sdk::txn::refuse(error_code::marshalling_error,
-                     key.record().path() + " holds no valid record; delete the key with the " +
-                         "option `purge`, which also deletes its history and schema");
+                     troupe::formatted("{} holds no valid record; delete the key with the option "
+                                       "`purge`, which also deletes its history and schema",
+                                       key.record().path()));
   key.reconcile();
   return key;
 }
 
 void require_value(const key_store& key) {
   if (key.state().current != 0) return;
-  sdk::txn::refuse(error_code::no_node,
-                   "the key " + key.key() +
-                       " has no value; check its name and history, or set a value");
+  sdk::txn::refuse(
+      error_code::no_node,
+      troupe::formatted("the key {} has no value; check its name and history, or set a value",
+                        key.key()));
 }
 
 void require_known(sdk::txn& txn, const key_store& key) {
   if (!txn.find(key.record()))
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no key " + key.key() + "; list the keys, or set a value first");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no key {}; list the keys, or set a value first", key.key()));
 }
 
 void require_current(const key_store& key, std::int64_t expected) {
   if (expected == -1 || expected == key.state().current) return;
-  sdk::txn::refuse(error_code::bad_version, "the key " + key.key() + " is at revision " +
-                                                std::to_string(key.state().current) + ", not " +
-                                                std::to_string(expected) + "; read it again");
+  sdk::txn::refuse(error_code::bad_version,
+                   troupe::formatted("the key {} is at revision {}, not {}; read it again",
+                                     key.key(), key.state().current, expected));
 }
 
 std::string_view checked_message(const sdk::txn& txn, capnp::Text::Reader message) {
@@ -65,9 +69,10 @@ std::string_view checked_message(const sdk::txn& txn, capnp::Text::Reader messag
 key_store open_for_change(sdk::txn& txn, const settings& options, api::Change::Reader change) {
   auto key = open_key(txn, options, change.getKey(), troupe::permission_write);
   if (!change.hasData())
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "the change of " + key.key() +
-                         " needs data; pass the new value in the field data");
+    sdk::txn::refuse(
+        error_code::bad_arguments,
+        troupe::formatted("the change of {} needs data; pass the new value in the field data",
+                          key.key()));
   require_current(key, change.getExpectedRevision());
   return key;
 }
@@ -82,14 +87,16 @@ bool may_read_revision(sdk::txn& txn, const key_store& key, std::int64_t revisio
 troupe::blob past_value(sdk::txn& txn, const key_store& key, std::int64_t revision) {
   const auto info = key.info(revision);
   if (!may_read_revision(txn, key, revision))
-    sdk::txn::refuse(error_code::no_auth,
-                     "a revision from before the deletion of " + key.key() +
-                         " needs ADMIN in the ACL of " + txn.mount().path() +
-                         ", and READ in the deleted znode's ACL; if that ACL is unknown, only a "
-                         "super user may read the revision");
+    sdk::txn::refuse(
+        error_code::no_auth,
+        troupe::formatted("a revision from before the deletion of {} needs ADMIN in the ACL of {}, "
+                          "and READ in the deleted znode's ACL; if that ACL is unknown, only a "
+                          "super user may read the revision",
+                          key.key(), txn.mount().path()));
   if (info->getKind() == api::Kind::DELETED)
-    sdk::txn::refuse(error_code::no_node, "revision " + std::to_string(revision) + " of " +
-                                              key.key() + " is a deletion; choose another one");
+    sdk::txn::refuse(error_code::no_node,
+                     troupe::formatted("revision {} of {} is a deletion; choose another one",
+                                       revision, key.key()));
   return key.value(revision);
 }
 
@@ -125,8 +132,9 @@ void release(sdk::txn& txn, const settings& options, Config::ReleaseParams::Read
   for (unsigned i = 0; i < changes.size(); ++i) {
     auto key = open_for_change(txn, options, changes[i]);
     if (!seen.insert(view_of(changes[i].getKey())).second)
-      sdk::txn::refuse(error_code::bad_arguments,
-                       "the release names " + key.key() + " twice; remove one of the changes");
+      sdk::txn::refuse(
+          error_code::bad_arguments,
+          troupe::formatted("the release names {} twice; remove one of the changes", key.key()));
     const auto data = view_of(changes[i].getData());
     bytes += data.size();
     sdk::txn::check_limit("the maximum size of a release in bytes", bytes, max_release_bytes,
@@ -143,7 +151,7 @@ void rollback(sdk::txn& txn, const settings& options, Config::RollbackParams::Re
   require_current(key, params.getExpectedRevision());
   const auto data = past_value(txn, key, params.getRevision());
   std::string message{checked_message(txn, params.getMessage())};
-  if (message.empty()) message = "back to revision " + std::to_string(params.getRevision());
+  if (message.empty()) message = troupe::formatted("back to revision {}", params.getRevision());
   work_budget budget;
   const bool changed = key.set(data.view(), api::Kind::ROLLBACK, message, budget);
   write_outcome(key, changed, results.initOutcome());
@@ -329,14 +337,15 @@ key_store open_rollout(sdk::txn& txn, const settings& options, Params params) {
   key_store key = open_key(txn, options, params.getKey(), troupe::permission_write);
   const auto staged = key.state().staged;
   if (staged == 0)
-    sdk::txn::refuse(error_code::no_node,
-                     "the key " + key.key() +
-                         " has no rollout; check its status, or stage a value");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("the key {} has no rollout; check its status, or stage a value",
+                          key.key()));
   if (params.getRevision() != 0 && params.getRevision() != staged)
-    sdk::txn::refuse(error_code::bad_version, "the staged revision of " + key.key() + " is " +
-                                                  std::to_string(staged) + ", not " +
-                                                  std::to_string(params.getRevision()) +
-                                                  "; read the key's status again");
+    sdk::txn::refuse(
+        error_code::bad_version,
+        troupe::formatted("the staged revision of {} is {}, not {}; read the key's status again",
+                          key.key(), staged, params.getRevision()));
   return key;
 }
 
@@ -376,9 +385,10 @@ void acknowledge(sdk::txn& txn, const settings& options, Config::AcknowledgePara
   const auto key = open_key(txn, options, params.getKey(), troupe::permission_read);
   require_known(txn, key);
   if (params.getRevision() < 0 || params.getRevision() > key.state().latest)
-    sdk::txn::refuse(error_code::bad_arguments, "the revisions of " + key.key() + " end at " +
-                                                    std::to_string(key.state().latest) +
-                                                    "; pass a revision from 0 to that number");
+    sdk::txn::refuse(
+        error_code::bad_arguments,
+        troupe::formatted("the revisions of {} end at {}; pass a revision from 0 to that number",
+                          key.key(), key.state().latest));
   const auto node = key.subscribers() / params.getSubscriber();
   sdk::txn::check_limit("the maximum number of labels", params.getLabels().size(), max_labels,
                         key.node());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "core/schema_keywords.hpp"
@@ -12,11 +13,13 @@ std::vector<std::string> warnings_about(const schema_info& schema) {
   constexpr std::size_t max_warnings = 20, max_compared_keywords = 200;
   std::vector<std::string> warnings;
   for (const auto& keyword : schema.keywords_beside_ref)
-    warnings.push_back("draft 7 ignores \"" + keyword + "\" beside a $ref; join them with allOf");
+    warnings.push_back(
+        troupe::formatted("draft 7 ignores \"{}\" beside a $ref; join them with allOf", keyword));
   const std::vector<std::string> known{assertion_keywords.begin(), assertion_keywords.end()};
   std::size_t compared = 0;
   for (const auto& keyword : schema.unknown_keywords) {
-    const auto start = "the unknown keyword \"" + excerpt(keyword) + "\" checks nothing; ";
+    const auto start =
+        troupe::formatted("the unknown keyword \"{}\" checks nothing; ", excerpt(keyword));
     if (is_later_assertion(keyword)) {
       warnings.push_back(start + "rewrite it for draft 7");
     } else if (keyword != "id" && ++compared <= max_compared_keywords) {  // Draft 4's `$id`.

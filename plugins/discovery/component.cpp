@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/leases.hpp>
@@ -138,7 +139,8 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
   if (found->stat.num_children == 0)
     return sdk::object_trouble{.note = "no instances",
                                .grace = 1min,
-                               .sentence = "The service " + name + " has no instances."};
+                               .sentence =
+                                   troupe::formatted("The service {} has no instances.", name)};
   const auto* view = shared.cache->peek(service);
   if (view == nullptr || view->entries().empty()) return std::nullopt;
   const auto has = [&](state wanted) {
@@ -147,9 +149,10 @@ std::optional<sdk::object_trouble> service_outage(sdk::txn& txn, const registry&
     });
   };
   if (has(state::available)) return std::nullopt;
-  return sdk::object_trouble{.note = std::to_string(view->entries().size()) + " unavailable",
-                             .grace = has(state::starting) ? 1min : 0min,
-                             .sentence = "No instance of the service " + name + " is available."};
+  return sdk::object_trouble{
+      .note = troupe::formatted("{} unavailable", view->entries().size()),
+      .grace = has(state::starting) ? 1min : 0min,
+      .sentence = troupe::formatted("No instance of the service {} is available.", name)};
 }
 
 void bound_services(sdk::recipe& recipe, const shared_settings& options) {

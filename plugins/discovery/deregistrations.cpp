@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 namespace services {
 namespace {
 
@@ -53,7 +55,7 @@ void record_deregistration(sdk::txn& txn, const settings& options, const sdk::zn
   // A script that repeats its call must not displace the records of other ids.
   if (const auto earlier = records.find(hash + " "); earlier != std::string::npos)
     records.erase(earlier, record_bytes);
-  records += hash + " " + sdk::sortable_name(txn.id().value) + "\n";
+  records += troupe::formatted("{} {}\n", hash, sdk::sortable_name(txn.id().value));
   const auto capacity =
       txn.has_room(4 * bucket_count * max_bucket_bytes) ? max_bucket_bytes : small_bucket_bytes;
   txn.put(bucket, records.substr(records.size() - std::min(records.size(), capacity)));

@@ -54,7 +54,8 @@ kj::Promise<std::string> get_status(const kj::HttpHeaderTable& table,
       .then([](kj::HttpClient::Response&& response) {
         return response.statusCode / 100 == 2
                    ? std::string{}
-                   : "the instance has answered with status " + std::to_string(response.statusCode);
+                   : troupe::formatted("the instance has answered with status {}",
+                                       response.statusCode);
       })
       .attach(kj::mv(client));
 }
@@ -79,8 +80,9 @@ std::optional<std::string> check_objection(const settings& options, const instan
   if (std::ranges::any_of(options.check_ranges,
                           [&](const auto& range) { return range.contains(*address); }))
     return std::nullopt;
-  return "checks of " + checked.endpoint.address +
-         " are not allowed; add its range to check_ranges in the deployment file";
+  return troupe::formatted(
+      "checks of {} are not allowed; add its range to check_ranges in the deployment file",
+      checked.endpoint.address);
 }
 
 void health_checker::track(const std::string& service, const std::string& team,

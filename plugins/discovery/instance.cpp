@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace services {
 namespace {
 
@@ -47,11 +49,11 @@ std::string instance::reason() const {
   case state::available:
     break;
   case state::starting:
-    return "the check " + check + " has not passed yet";
+    return troupe::formatted("the check {} has not passed yet", check);
   case state::failing:
     if (expired)
       return "the TTL has expired, and only the znodes below the instance keep it listed";
-    return "the check " + check + " fails" + (failure.empty() ? "" : ": " + failure);
+    return troupe::formatted("the check {} fails{}", check, failure.empty() ? "" : ": " + failure);
   case state::ejected:
     return "clients have reported too many failed requests";
   case state::draining:

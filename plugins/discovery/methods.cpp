@@ -242,10 +242,11 @@ void pick(sdk::txn& txn, const registry& shared, Services::PickParams::Reader pa
   options.admits = readable_instances(txn, service);
   if (chosen != nullptr && !options.admits(chosen->id)) chosen = view->picker().pick(options);
   if (chosen == nullptr) {
-    sdk::txn::refuse(error_code::no_node,
-                     "the service " + service.name() + " has no available instance that matches (" +
-                         std::to_string(view->entries().size()) +
-                         " registered); list the instances to see their states, or register one");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("the service {} has no available instance that matches ({} registered); "
+                          "list the instances to see their states, or register one",
+                          service.name(), view->entries().size()));
   }
   write_instance(view->entries().at(chosen->id).decoded, results.initInstance());
   txn.count(shared.options->picked);
@@ -298,8 +299,9 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
   }
   const bool has_expired = forget_service(txn, service);
   if (!sdk::remove_leaf(txn, service) && !has_expired)
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no service " + service.name() + "; list the services");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no service {}; list the services", service.name()));
 }
 
 // ---------------------------------------------------------------- Prometheus
@@ -357,9 +359,10 @@ std::string http_sd_page(sdk::txn& txn, const registry& shared,
     names.emplace_back(troupe::base_name(path));
     txn.require(txn.mount() / names.front(), troupe::permission_read);
   } else {
-    sdk::txn::refuse(error_code::no_node, "this path is not a service; request " +
-                                              txn.mount().path() +
-                                              " or a service directly below it");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("this path is not a service; request {} or a service directly below it",
+                          txn.mount().path()));
   }
   std::vector<const service_view*> views;
   auto budget = cache_budget;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/leases.hpp>
 #include <troupe/sdk/log.hpp>
@@ -63,9 +64,10 @@ instance service_store::open(std::string_view id, troupe::permission wanted) {
   txn_.require(node, wanted);
   auto found = find(node.name());
   if (!found) {
-    sdk::txn::refuse(troupe::error_code::no_node, "the service " + root_.name() +
-                                                      " has no instance " + node.name() +
-                                                      "; list the instances, or register it");
+    sdk::txn::refuse(
+        troupe::error_code::no_node,
+        troupe::formatted("the service {} has no instance {}; list the instances, or register it",
+                          root_.name(), node.name()));
   }
   if (!found->valid) {
     sdk::txn::refuse(troupe::error_code::marshalling_error,

@@ -7,6 +7,7 @@
 
 #include <kj/debug.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -91,7 +92,8 @@ void dns_actor::listen() {
                                         {"address", sdk::to_string(address_)},
                                         {"port", address_.port}};
     if (sdk::is_loopback(address_))
-      fields.emplace_back("scope", "this host only; set " + component_ + ".listen to serve others");
+      fields.emplace_back(
+          "scope", troupe::formatted("this host only; set {}.listen to serve others", component_));
     sdk::log::write(sdk::log::level::info, "listening", fields);
     report_ready();
   }));
@@ -99,8 +101,9 @@ void dns_actor::listen() {
 
 void dns_actor::taskFailed(kj::Exception&& error) {
   self<troupe::handle<socket_failed>>().send(socket_failed{
-      component_ + " cannot listen on " + sdk::to_string(address_) + ": " + sdk::reason_of(error) +
-      ". Free the UDP and TCP port, or set another address with the option `listen`."});
+      troupe::formatted("{} cannot listen on {}: {}. Free the UDP and TCP port, or set another "
+                        "address with the option `listen`.",
+                        component_, sdk::to_string(address_), sdk::reason_of(error))});
 }
 
 kj::Promise<void> dns_actor::accept_next() {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/findings.hpp>
 
 #include "member_reports.hpp"
@@ -25,10 +26,10 @@ std::optional<sdk::object_trouble> overdue_alarms(sdk::txn& txn, const settings&
   const bool has_host = std::ranges::any_of(group.members(), [](const group_member& member) {
     return member.state == api::State::ALIVE && member.weight > 0;
   });
-  return sdk::object_trouble{.note = has_host ? "" : "no host",
-                             .sentence = "An alarm of the group " + name +
-                                         " is more than a minute late" +
-                                         (has_host ? "." : ", because the group has no host.")};
+  return sdk::object_trouble{
+      .note = has_host ? "" : "no host",
+      .sentence = troupe::formatted("An alarm of the group {} is more than a minute late{}", name,
+                                    has_host ? "." : ", because the group has no host.")};
 }
 
 std::optional<sdk::object_trouble> failing_alarms(sdk::txn& txn, const std::string& name) {
@@ -37,9 +38,11 @@ std::optional<sdk::object_trouble> failing_alarms(sdk::txn& txn, const std::stri
   const auto failing = states.failing_alarm();
   if (!failing) return std::nullopt;
   const auto key = printable_prefix(failing->key);
-  return sdk::object_trouble{.note = key,
-                             .sentence = "The alarm of the key " + key + " of the group " + name +
-                                         " repeats, because its entity fails or does not answer."};
+  return sdk::object_trouble{
+      .note = key,
+      .sentence = troupe::formatted("The alarm of the key {} of the group {} repeats, because its "
+                                    "entity fails or does not answer.",
+                                    key, name)};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
@@ -141,11 +142,12 @@ std::optional<sdk::object_trouble> unreleased_partition(const group_store& group
   if (oldest == nullptr) return std::nullopt;
   const auto number = std::to_string(oldest - group.partitions().data());
   const auto& owner = group.members().at(static_cast<std::size_t>(oldest->owner));
-  return sdk::object_trouble{.note = owner.name + " holds partition " + number,
-                             .grace = std::chrono::minutes{5},
-                             .state = number + "/" + std::to_string(oldest->token),
-                             .sentence = "The member " + owner.name + " of the group " + name +
-                                         " has not released partition " + number + "."};
+  return sdk::object_trouble{
+      .note = troupe::formatted("{} holds partition {}", owner.name, number),
+      .grace = std::chrono::minutes{5},
+      .state = number + "/" + std::to_string(oldest->token),
+      .sentence = troupe::formatted("The member {} of the group {} has not released partition {}.",
+                                    owner.name, name, number)};
 }
 
 std::optional<sdk::object_trouble> excluded_members(const group_store& group,
@@ -153,8 +155,9 @@ std::optional<sdk::object_trouble> excluded_members(const group_store& group,
   const std::uint64_t count = group.excluded();
   if (count == 0) return std::nullopt;
   return sdk::object_trouble{.count = count,
-                             .sentence = "The group " + name + " excludes " +
-                                         troupe::health::quantity(count, "member") + "."};
+                             .sentence =
+                                 troupe::formatted("The group {} excludes {}.", name,
+                                                   troupe::health::quantity(count, "member"))};
 }
 
 /// A watcher would miss the removed views, so a watched group stays.

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include <troupe/base/text.hpp>
+
 #include "core/key_hash.hpp"
 
 namespace groups {
@@ -46,8 +48,9 @@ group_reader::group_reader(sdk::txn& txn, std::string_view name)
       views_(txn.private_data() / "views" / name) {}
 
 void group_reader::refuse_corrupt() const {
-  sdk::txn::refuse(troupe::error_code::marshalling_error,
-                   header_.path() + " holds no valid record; delete the group " + name_);
+  sdk::txn::refuse(
+      troupe::error_code::marshalling_error,
+      troupe::formatted("{} holds no valid record; delete the group {}", header_.path(), name_));
 }
 
 std::optional<troupe::tree_view::node_facts>

@@ -6,6 +6,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/ensemble_finding.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
@@ -213,10 +214,10 @@ void group_store::configure(std::size_t partitions, std::int64_t settle_ms) {
   mark_departures();
   for (auto number = partitions; number < partitions_.size(); ++number) {
     if (partitions_[number].owner == no_member) continue;
-    sdk::txn::refuse(
-        troupe::error_code::bad_arguments,
-        "the partition " + std::to_string(number) + " of the group " + name_ +
-            " has an owner; stop the members before you lower the number of partitions");
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     troupe::formatted("the partition {} of the group {} has an owner; stop the "
+                                       "members before you lower the number of partitions",
+                                       number, name_));
   }
   const bool resized = partitions != partitions_.size();
   partitions_.resize(partitions);
@@ -281,15 +282,17 @@ bool group_store::erase(bool with_states) {
     if (txn_.find(member).value().kind != troupe::node_kind::ephemeral) break;
     if (!corrupt_ && !is_usable_name(name)) break;
     if (!corrupt_)
-      sdk::txn::refuse(troupe::error_code::not_empty,
-                       "the group " + name_ + " has members; stop or remove them first");
+      sdk::txn::refuse(
+          troupe::error_code::not_empty,
+          troupe::formatted("the group {} has members; stop or remove them first", name_));
     txn_.remove(member);
   }
   sdk::require_no_children(txn_, root_);
   if (const auto count = count_states(txn_, name_); count > 0 && !with_states)
-    sdk::txn::refuse(troupe::error_code::not_empty, "the group " + name_ + " stores " +
-                                                        troupe::health::quantity(count, "state") +
-                                                        "; pass --with-states to delete them too");
+    sdk::txn::refuse(
+        troupe::error_code::not_empty,
+        troupe::formatted("the group {} stores {}; pass --with-states to delete them too", name_,
+                          troupe::health::quantity(count, "state")));
   if (!state_store{txn_, name_, partitions_.size()}.purge_some()) {
     dirty_ = exists_ && !std::exchange(is_purging_, true);
     save();

@@ -42,10 +42,11 @@ std::optional<sdk::object_trouble> stuck_key_of_departed(sdk::txn& txn, const gr
         sdk::time_since_change(txn, txn.find(node).value().stat) >= departed_report_lifetime)
       continue;
     const std::string key{sdk::view_of((*report)->getStuckKeys()[0])};
-    return sdk::object_trouble{.note = key + " on " + member,
-                               .sentence = "The key " + key + " of the group " + group.name() +
-                                           " had not stopped when the member " + member +
-                                           " left, so that process may still be running."};
+    return sdk::object_trouble{
+        .note = troupe::formatted("{} on {}", key, member),
+        .sentence = troupe::formatted("The key {} of the group {} had not stopped when the member "
+                                      "{} left, so that process may still be running.",
+                                      key, group.name(), member)};
   }
   return std::nullopt;
 }
@@ -93,11 +94,11 @@ std::optional<sdk::object_trouble> unreachable_member(sdk::txn& txn, const group
       const std::string name{sdk::view_of(entry)};
       const auto member = std::ranges::find(group.members(), name, &group_member::name);
       if (member == group.members().end() || member->state != api::State::ALIVE) continue;
-      return sdk::object_trouble{.note = reporter + " cannot reach " + name,
-                                 .grace = unreachable_grace,
-                                 .sentence = "The member " + name + " of the group " +
-                                             group.name() + " cannot be reached by " + reporter +
-                                             "."};
+      return sdk::object_trouble{
+          .note = troupe::formatted("{} cannot reach {}", reporter, name),
+          .grace = unreachable_grace,
+          .sentence = troupe::formatted("The member {} of the group {} cannot be reached by {}.",
+                                        name, group.name(), reporter)};
     }
     return std::nullopt;
   };
@@ -109,9 +110,10 @@ std::optional<sdk::object_trouble> stuck_key(sdk::txn& txn, const group_store& g
                          api::StoredReport::Reader report) -> std::optional<sdk::object_trouble> {
     if (report.getStuckKeys().size() == 0) return std::nullopt;
     const std::string key{sdk::view_of(report.getStuckKeys()[0])};
-    return sdk::object_trouble{.note = key + " on " + reporter,
-                               .sentence = "The key " + key + " of the group " + group.name() +
-                                           " does not stop on the member " + reporter + "."};
+    return sdk::object_trouble{
+        .note = troupe::formatted("{} on {}", key, reporter),
+        .sentence = troupe::formatted("The key {} of the group {} does not stop on the member {}.",
+                                      key, group.name(), reporter)};
   };
   if (auto trouble = first_trouble(txn, group, check)) return trouble;
   return stuck_key_of_departed(txn, group);

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
@@ -36,18 +37,20 @@ group_store open_group(sdk::txn& txn, const settings& options, capnp::Text::Read
 
 void require_own(sdk::txn& txn, const troupe::stat& znode, std::string_view member) {
   if (txn.session() && znode.ephemeral_owner == txn.session()) return;
-  sdk::txn::refuse(error_code::no_auth, "the member " + std::string{member} +
-                                            " belongs to another session; call this method in the "
-                                            "session that has joined");
+  sdk::txn::refuse(error_code::no_auth,
+                   troupe::formatted("the member {} belongs to another session; call this method "
+                                     "in the session that has joined",
+                                     member));
 }
 
 template <class Params>
 troupe::stat require_member(const group_reader& group, Params params) {
   const auto member = view_of(params.getMember());
   if (const auto znode = group.znode_of(member, params.getIncarnation())) return znode->stat;
-  sdk::txn::refuse(error_code::fenced, "this incarnation of " + std::string{member} +
-                                           " is not a member of the group " + group.name() +
-                                           "; stop the work on its partitions, and join again");
+  sdk::txn::refuse(error_code::fenced,
+                   troupe::formatted("this incarnation of {} is not a member of the group {}; stop "
+                                     "the work on its partitions, and join again",
+                                     member, group.name()));
 }
 
 std::string guard_prefix(const group_reader& group) { return group.root().path() + "/partitions/"; }
@@ -58,7 +61,8 @@ void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_
   const auto wanted = params.getFixedPartitions();
   const auto current = group.partitions().size();
   const auto refuse = [&](const std::string& reason) {
-    sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " " + reason);
+    sdk::txn::refuse(error_code::bad_arguments,
+                     troupe::formatted("the group {} {}", group.name(), reason));
   };
   if (wanted == 0) {
     if (group.is_fixed() && params.getWeight() > 0)
@@ -66,11 +70,11 @@ void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_
     return;
   }
   if (current != 0 && current != wanted)
-    refuse("has " + std::to_string(current) + " partitions, not " + std::to_string(wanted) +
-           "; `configure` or its first member, which may be a caller without entities, has set "
-           "that number. Use it, or stop all members and callers and run "
-           "`troupe group configure " +
-           group.name() + " --partitions " + std::to_string(wanted) + "`");
+    refuse(
+        troupe::formatted("has {} partitions, not {}; `configure` or its first member, which may "
+                          "be a caller without entities, has set that number. Use it, or stop all "
+                          "members and callers and run `troupe group configure {} --partitions {}`",
+                          current, wanted, group.name(), wanted));
   if (group.is_fixed()) return;
   txn.require(group.root(), troupe::permission_admin);
   sdk::txn::check_limit("max_partitions", wanted, options.max_partitions, group.root());
@@ -81,7 +85,8 @@ void check_fixed_partitions(sdk::txn& txn, const settings& options, const group_
 /// Members with a weight host entities. One without `durable` would ignore the stored states.
 void check_durable(sdk::txn& txn, const group_store& group, Groups::JoinParams::Reader params) {
   const auto refuse = [&](const std::string& reason) {
-    sdk::txn::refuse(error_code::bad_arguments, "the group " + group.name() + " " + reason);
+    sdk::txn::refuse(error_code::bad_arguments,
+                     troupe::formatted("the group {} {}", group.name(), reason));
   };
   if (params.getDurable() && params.getFixedPartitions() == 0)
     refuse("needs fixed_partitions to be durable");
@@ -92,9 +97,9 @@ void check_durable(sdk::txn& txn, const group_store& group, Groups::JoinParams::
   if (params.getDurable() == group.is_durable()) return;
   for (const auto& other : group.present_members()) {
     if (other.weight == 0 || other.name == view_of(params.getMember())) continue;
-    refuse(std::string{group.is_durable() ? "is durable" : "is not durable"} +
-           " while its member " + other.name +
-           " runs; give all members the same `durable`, or stop the others first");
+    refuse(troupe::formatted("{} while its member {} runs; give all members the same `durable`, or "
+                             "stop the others first",
+                             group.is_durable() ? "is durable" : "is not durable", other.name));
   }
 }
 
@@ -172,8 +177,9 @@ void remove_member(sdk::txn& txn, const settings& options, Groups::RemoveParams:
   auto group = open_group(txn, options, params.getGroup(), troupe::permission_delete);
   const std::string member{view_of(params.getMember())};
   if (!txn.find(group.root() / member))
-    sdk::txn::refuse(error_code::no_node, "the group " + group.name() + " has no member " + member +
-                                              "; see `troupe group show " + group.name() + "`");
+    sdk::txn::refuse(error_code::no_node,
+                     troupe::formatted("the group {} has no member {}; see `troupe group show {}`",
+                                       group.name(), member, group.name()));
   group.depart(member, api::State::REMOVED);
 }
 
@@ -192,10 +198,11 @@ void read_views(sdk::txn& txn, const settings& options, Groups::ViewsParams::Rea
   const auto after =
       params.getAfter() == -1 ? std::max<std::int64_t>(current - 1, 0) : params.getAfter();
   if (after < 0 || (after > current && after > restored_view_floor(txn))) {
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "the group " + group.name() + " has no view " + std::to_string(after) +
-                         "; its current view is " + std::to_string(current) +
-                         ". If the group was deleted, start again without the parameter `after`");
+    sdk::txn::refuse(
+        error_code::bad_arguments,
+        troupe::formatted("the group {} has no view {}; its current view is {}. If the group was "
+                          "deleted, start again without the parameter `after`",
+                          group.name(), after, current));
   }
   if (!write_view_page(txn, group, after, current, results)) txn.wait_for(group.views());
 }
@@ -215,7 +222,7 @@ std::string write_assignment(const std::vector<owned_partition>& partitions,
       if (partition.is_revoked != revoked) continue;
       grants[written].setPartition(partition.number);
       grants[written++].setToken(partition.token);
-      text += std::to_string(partition.number) + ":" + std::to_string(partition.token) + " ";
+      text += troupe::formatted("{}:{} ", partition.number, partition.token);
     }
     text += "/";
   }
@@ -263,10 +270,11 @@ void read_assignment(sdk::txn& txn, const settings& options,
 
 void check_partition(const group_store& group, std::uint32_t number) {
   if (number < group.partitions().size()) return;
-  sdk::txn::refuse(error_code::bad_arguments,
-                   "the group " + group.name() + " has no partition " + std::to_string(number) +
-                       "; partitions are numbered from 0, and the group has " +
-                       std::to_string(group.partitions().size()));
+  sdk::txn::refuse(
+      error_code::bad_arguments,
+      troupe::formatted(
+          "the group {} has no partition {}; partitions are numbered from 0, and the group has {}",
+          group.name(), number, group.partitions().size()));
 }
 
 void release(sdk::txn& txn, const settings& options, Groups::ReleaseParams::Reader params,
@@ -288,10 +296,11 @@ void verify(sdk::txn& txn, const settings& options, Groups::VerifyParams::Reader
   require_exists(txn, group);
   check_partition(group, params.getPartition());
   if (group.is_owner(params.getPartition(), params.getToken())) return;
-  sdk::txn::refuse(error_code::fenced,
-                   "the token " + std::to_string(params.getToken()) +
-                       " does not own the partition " + std::to_string(params.getPartition()) +
-                       " of the group " + group.name() + "; stop the work on it");
+  sdk::txn::refuse(
+      error_code::fenced,
+      troupe::formatted(
+          "the token {} does not own the partition {} of the group {}; stop the work on it",
+          params.getToken(), params.getPartition(), group.name()));
 }
 
 // ---------------------------------------------------------------- administration
@@ -300,14 +309,13 @@ void check_fixed_resize(sdk::txn& txn, const group_store& group, std::size_t par
   if (!group.is_fixed() || partitions == group.partitions().size()) return;
   if (txn.child_count(group.root()) > 0)
     sdk::txn::refuse(error_code::bad_arguments,
-                     "the " + std::to_string(group.partitions().size()) +
-                         " partitions of the group " + group.name() +
-                         " are fixed, because a change would give a key two owners; stop its "
-                         "members first");
+                     troupe::formatted("the {} partitions of the group {} are fixed, because a "
+                                       "change would give a key two owners; stop its members first",
+                                       group.partitions().size(), group.name()));
   if (partitions == 0)
     sdk::txn::refuse(error_code::bad_arguments,
-                     "the group " + group.name() +
-                         " needs at least one partition for its entities");
+                     troupe::formatted("the group {} needs at least one partition for its entities",
+                                       group.name()));
 }
 
 void configure(sdk::txn& txn, const settings& options, Groups::ConfigureParams::Reader params,
@@ -397,8 +405,9 @@ void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader 
 void require_exists(sdk::txn& txn, const group_reader& group) {
   if (!txn.find(group.header()) && !txn.find(group.root()) &&
       count_states(txn, group.name()) == 0 && !sdk::has_expired(txn, group.root()))
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no group " + group.name() + "; list the groups, or join this one");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no group {}; list the groups, or join this one", group.name()));
 }
 
 bool is_holder(sdk::txn& txn, std::string_view path, std::uint64_t token) {

@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "core/state_limits.hpp"
 #include "methods.hpp"
 #include "state_store.hpp"
@@ -25,14 +27,17 @@ state_store open_as_owner(sdk::txn& txn, const group_reader& group, std::string_
                           std::uint64_t token) {
   const auto [layout, is_owner] = group.ownership_of(key, token);
   if (!is_owner)
-    sdk::txn::refuse(troupe::error_code::fenced,
-                     "the token " + std::to_string(token) +
-                         " does not own this key's partition of the group " + group.name() +
-                         "; stop the key's entity");
+    sdk::txn::refuse(
+        troupe::error_code::fenced,
+        troupe::formatted(
+            "the token {} does not own this key's partition of the group {}; stop the key's entity",
+            token, group.name()));
   if (!layout.is_durable)
-    sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     "the group " + group.name() +
-                         " is not durable; stop its members, and start them with `durable`");
+    sdk::txn::refuse(
+        troupe::error_code::bad_arguments,
+        troupe::formatted(
+            "the group {} is not durable; stop its members, and start them with `durable`",
+            group.name()));
   return {txn, group.name(), layout.partitions};
 }
 
@@ -75,12 +80,12 @@ void save_state(sdk::txn& txn, const settings& options, api::Groups::SaveStatePa
   auto states = open_as_owner(txn, group, key, params.getToken());
   const auto stored = states.load(key);
   if (stored.version != params.getVersion())
-    sdk::txn::refuse(troupe::error_code::bad_version,
-                     "this key's state in the group " + group.name() + " has the version " +
-                         std::to_string(stored.version) + ", not " +
-                         std::to_string(params.getVersion()) +
-                         ", because another call has saved or deleted it; "
-                         "repeat the request, which starts the entity again with the stored state");
+    sdk::txn::refuse(
+        troupe::error_code::bad_version,
+        troupe::formatted("this key's state in the group {} has the version {}, not {}, because "
+                          "another call has saved or deleted it; repeat the request, which starts "
+                          "the entity again with the stored state",
+                          group.name(), stored.version, params.getVersion()));
   const auto saved = states.save(stored, change);
   results.setVersion(saved.version);
   results.setAlarm(saved.alarm);
@@ -128,9 +133,10 @@ void delete_state(sdk::txn& txn, api::Groups::DeleteStateParams::Reader params,
   auto states = open_existing(txn, group);
   if (!states.reindex_some()) return txn.run_again();
   if (!states.erase(sdk::view_of(params.getKey())))
-    sdk::txn::refuse(troupe::error_code::no_node, "the group " + group.name() +
-                                                      " stores nothing for this key; see `troupe " +
-                                                      "group states " + group.name() + "`");
+    sdk::txn::refuse(
+        troupe::error_code::no_node,
+        troupe::formatted("the group {} stores nothing for this key; see `troupe group states {}`",
+                          group.name(), group.name()));
 }
 
 }  // namespace

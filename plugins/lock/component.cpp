@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
@@ -20,8 +21,9 @@ std::vector<troupe::sdk::option_problem> check_options(const troupe::sdk::option
   const auto& guards = options.list("guards");
   for (std::size_t i = 0; i < guards.size(); ++i)
     if (const auto read = parse_subtree(mount, guards[i]); !read)
-      problems.push_back({"guards[" + std::to_string(i) + "]", read.error().message,
-                          "write SUBTREE=LOCK, such as /data/orders=" + mount + "/orders"});
+      problems.push_back(
+          {"guards[" + std::to_string(i) + "]", read.error().message,
+           troupe::formatted("write SUBTREE=LOCK, such as /data/orders={}/orders", mount)});
   if (auto problem = check_token_key(options)) problems.push_back(*std::move(problem));
   return problems;
 }

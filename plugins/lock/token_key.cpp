@@ -7,6 +7,7 @@
 #include <sstream>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/file_option.hpp>
 
 namespace locks {
@@ -22,11 +23,12 @@ troupe::result<std::string> parse_key(std::istream& input, const std::string& fi
   input.imbue(std::locale::classic());
   input >> key;
   if (key.size() >= min_key_characters) return key;
-  if (input.bad()) return troupe::failure{"cannot read " + file + ": " + std::strerror(errno)};
+  if (input.bad())
+    return troupe::failure{troupe::formatted("cannot read {}: {}", file, std::strerror(errno))};
   if (key.empty()) return troupe::failure{file + " is empty"};
-  return troupe::failure{file + " has a key of " + std::to_string(key.size()) +
-                         (key.size() == 1 ? " character" : " characters") + ", and at least " +
-                         std::to_string(min_key_characters) + " are needed"};
+  return troupe::failure{
+      troupe::formatted("{} has a key of {}{}, and at least {} are needed", file, key.size(),
+                        key.size() == 1 ? " character" : " characters", min_key_characters)};
 }
 
 }  // namespace
@@ -35,7 +37,9 @@ std::string read_token_key(const std::string& file) {
   std::ifstream input{file};
   if (!input) input.setstate(std::ios::badbit);
   auto key = parse_key(input, file);
-  if (!key) throw std::runtime_error("token_key_file: " + key.error().message + "; " + key_hint);
+  if (!key)
+    throw std::runtime_error(
+        troupe::formatted("token_key_file: {}; {}", key.error().message, key_hint));
   return *std::move(key);
 }
 

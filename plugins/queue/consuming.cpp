@@ -50,10 +50,12 @@ troupe::wall_time deadline_of(sdk::txn& txn, const settings& options, std::int64
 // ---------------------------------------------------------------- receipts
 
 [[noreturn]] void refuse_stale(const queue_store& queue) {
-  sdk::txn::refuse(error_code::fenced, "the receipt is stale, or is not from the queue " +
-                                           queue.name() +
-                                           "; if the receipt and the queue's name are correct, the "
-                                           "delivery has ended, so stop working on the message");
+  sdk::txn::refuse(
+      error_code::fenced,
+      troupe::formatted(
+          "the receipt is stale, or is not from the queue {}; if the receipt and the queue's name "
+          "are correct, the delivery has ended, so stop working on the message",
+          queue.name()));
 }
 
 receipt_list checked_receipts(const queue_store& queue, receipt_list receipts) {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
@@ -256,12 +257,12 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   for (const auto& id : queue.ready_ids({}, 1))
     sdk::require_no_children(txn, existing_child(queue.parent(state::ready), id));
   if (queue.has_messages()) {
-    sdk::txn::refuse(
-        error_code::not_empty,
-        "the queue " + queue.name() + " has " + std::to_string(queue.size()) +
-            (queue.size() == 1 ? " message or dead letter" : " messages or dead letters") +
-            "; first acknowledge any in-flight messages, then purge with and without the option "
-            "`dead`");
+    sdk::txn::refuse(error_code::not_empty,
+                     troupe::formatted("the queue {} has {}{}; first acknowledge any in-flight "
+                                       "messages, then purge with and without the option `dead`",
+                                       queue.name(), queue.size(),
+                                       queue.size() == 1 ? " message or dead letter"
+                                                         : " messages or dead letters"));
   }
   if (!queue.erase()) return txn.run_again();
   sdk::forget_expired(txn, queue.root());

@@ -6,6 +6,8 @@
 #include <sstream>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 namespace queues {
 namespace {
 
@@ -32,7 +34,7 @@ struct purge_position {
     return at;
   }
   [[nodiscard]] std::string text() const {
-    return std::to_string(cutoff) + " " + std::to_string(stage) + "/" + after;
+    return troupe::formatted("{} {}/{}", cutoff, stage, after);
   }
 };
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace queues {
 namespace {
@@ -74,7 +75,7 @@ void purge_marks::save(sdk::txn& txn) {
   }
   std::string text;
   for (const auto of : marked_states)
-    text += std::to_string(cutoff(of)) + " " + std::to_string(remaining(of)) + "\n";
+    text += troupe::formatted("{} {}\n", cutoff(of), remaining(of));
   txn.put(node_, text);
 }
 

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
@@ -50,7 +51,7 @@ std::int64_t checked_ms(const char* field, std::int64_t value) {
   constexpr std::int64_t ten_years = std::int64_t{10} * 365 * 24 * 60 * 60 * 1000;
   if (value >= 0 && value <= ten_years) return value;
   sdk::txn::refuse(troupe::error_code::bad_arguments,
-                   std::string{field} + " must be from 0 to ten years");
+                   troupe::formatted("{} must be from 0 to ten years", field));
 }
 
 bool is_queue_name(std::string_view name) {
@@ -96,7 +97,8 @@ void queue_store::require_one_format() {
 
 void queue_store::require_exists() {
   if (txn_.find(root_) || size() != 0 || sdk::has_expired(txn_, root_)) return;
-  sdk::txn::refuse(troupe::error_code::no_node, "there is no queue " + name_ + "; check the name");
+  sdk::txn::refuse(troupe::error_code::no_node,
+                   troupe::formatted("there is no queue {}; check the name", name_));
 }
 
 std::size_t queue_store::checked_batch(std::uint32_t max) const {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
@@ -201,17 +202,18 @@ std::optional<sdk::object_trouble> unconsumed_backlog(sdk::txn& txn, const setti
   const auto counted = count_messages(txn, queue);
   const auto head = old_head(txn, options, queue, counted);
   if (!head) return std::nullopt;
-  const auto cause = counted.in_flight == 0 ? "no consumer takes any"
-                                            : "its consumers have not finished the " +
-                                                  std::to_string(counted.in_flight) + " in flight";
+  const auto cause = counted.in_flight == 0
+                         ? "no consumer takes any"
+                         : troupe::formatted("its consumers have not finished the {} in flight",
+                                             counted.in_flight);
   return sdk::object_trouble{
-      .note = counted.ready > 0 ? std::to_string(counted.ready) + " ready"
-                                : std::to_string(counted.blocked) + " blocked",
+      .note = counted.ready > 0 ? troupe::formatted("{} ready", counted.ready)
+                                : troupe::formatted("{} blocked", counted.blocked),
       .grace = min_standstill,
       .state = *head,
-      .sentence = "The queue " + name + " has " +
-                  troupe::health::quantity(counted.ready + counted.blocked, "waiting message") +
-                  ", and " + cause + "."};
+      .sentence = troupe::formatted(
+          "The queue {} has {}, and {}.", name,
+          troupe::health::quantity(counted.ready + counted.blocked, "waiting message"), cause)};
 }
 
 /// A consumer that hangs keeps extending its message, so no timeout ends that delivery.
@@ -224,9 +226,10 @@ std::optional<sdk::object_trouble> held_message(sdk::txn& txn, const settings& o
     return sdk::time_since_change(txn, txn.find(node).value().stat) >= min_age;
   };
   const auto trouble = [&](const std::string& consumer) {
-    return sdk::object_trouble{.note = consumer,
-                               .sentence = "A consumer of the queue " + name +
-                                           " has held a message for over ten minutes."};
+    return sdk::object_trouble{
+        .note = consumer,
+        .sentence = troupe::formatted(
+            "A consumer of the queue {} has held a message for over ten minutes.", name)};
   };
   for (const auto& child : txn.children(queue.leases(), sampled)) {
     const auto node = existing_child(queue.leases(), child);
@@ -250,9 +253,10 @@ void define_findings(sdk::recipe& recipe, const shared_settings& options) {
       [options](sdk::txn& txn, const std::string& name) -> std::optional<sdk::object_trouble> {
         const auto dead = queue_store{txn, *options, name}.count_unpurged(state::dead);
         if (dead == 0) return std::nullopt;
-        return sdk::object_trouble{.count = dead,
-                                   .sentence = "The queue " + name + " has " +
-                                               troupe::health::quantity(dead, "dead letter") + "."};
+        return sdk::object_trouble{
+            .count = dead,
+            .sentence = troupe::formatted("The queue {} has {}.", name,
+                                          troupe::health::quantity(dead, "dead letter"))};
       });
   sdk::report_objects(
       recipe,

@@ -1,5 +1,6 @@
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
@@ -154,7 +155,8 @@ latch_state read_latch(sdk::txn& txn, const sdk::znode& node) {
   const auto found = txn.find(node);
   if (!found || found->data.size() == 0)
     sdk::txn::refuse(error_code::no_node,
-                     "there is no latch " + node.name() + "; create it with `troupe latch create`");
+                     troupe::formatted("there is no latch {}; create it with `troupe latch create`",
+                                       node.name()));
   const auto count = decode(found->data.view(), encoding::ascii);
   if (!count || *count < 0)
     sdk::txn::refuse(error_code::bad_arguments,
@@ -172,8 +174,9 @@ void create_latch(sdk::txn& txn, const settings& options, Sync::CreateLatchParam
   const auto found = txn.find(node);
   if (!found) require_room_in(txn, options, parent);
   if (found && found->data.size() > 0)
-    sdk::txn::refuse(error_code::node_exists,
-                     "the latch " + node.name() + " exists; delete it, or use another name");
+    sdk::txn::refuse(
+        error_code::node_exists,
+        troupe::formatted("the latch {} exists; delete it, or use another name", node.name()));
   txn.put(node, encode(params.getCount(), encoding::ascii));
 }
 
@@ -202,9 +205,11 @@ void wait_latch(sdk::txn& txn, Sync::WaitLatchParams::Reader params,
   }
   const auto latch = read_latch(txn, node);
   if (params.getInstance() != 0 && params.getInstance() != latch.instance)
-    sdk::txn::refuse(error_code::no_node,
-                     "the latch " + node.name() +
-                         " was deleted and created again; start a new wait for the new latch");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted(
+            "the latch {} was deleted and created again; start a new wait for the new latch",
+            node.name()));
   results.setCount(latch.count);
   results.setInstance(latch.instance);
   if (latch.count > 0) txn.wait_for(node);
@@ -215,8 +220,9 @@ void delete_latch(sdk::txn& txn, Sync::DeleteLatchParams::Reader params,
   const auto node = txn.mount() / latches_znode / params.getName();
   require_delete(txn, node);
   if (!sdk::remove_leaf(txn, node))
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no latch " + node.name() + "; `troupe latch list` lists them");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no latch {}; `troupe latch list` lists them", node.name()));
 }
 
 void list_latches(sdk::txn& txn, Sync::ListLatchesParams::Reader params,

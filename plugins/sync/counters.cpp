@@ -1,3 +1,4 @@
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 
@@ -68,11 +69,13 @@ public:
     const auto range = range_of(encoding_of(format_));
     allowed = {std::max(allowed.min, range.min), std::min(allowed.max, range.max)};
     if (allowed.min > allowed.max)
-      sdk::txn::refuse(error_code::bad_arguments,
-                       "no value of the encoding " + name_of(format_) +
-                           " lies between min and max; correct those bounds");
+      sdk::txn::refuse(
+          error_code::bad_arguments,
+          troupe::formatted(
+              "no value of the encoding {} lies between min and max; correct those bounds",
+              name_of(format_)));
     const auto sum = add_within(value_, delta, allowed, policy);
-    if (!sum) refuse_outside(std::to_string(value_) + " + " + std::to_string(delta), allowed);
+    if (!sum) refuse_outside(troupe::formatted("{} + {}", value_, delta), allowed);
     set(*sum);
   }
 
@@ -102,29 +105,30 @@ private:
         sdk::read_record<api::StoredCounter>(txn_, encoding_record(txn_, node_.name()));
     if (stored && (*stored)->getCzxid() == czxid_) {
       if (format_ != api::Encoding::STORED && format_ != (*stored)->getEncoding())
-        sdk::txn::refuse(error_code::bad_arguments,
-                         "the counter " + node_.name() + " has the encoding " +
-                             name_of((*stored)->getEncoding()) + "; pass that one, or none");
+        sdk::txn::refuse(
+            error_code::bad_arguments,
+            troupe::formatted("the counter {} has the encoding {}; pass that one, or none",
+                              node_.name(), name_of((*stored)->getEncoding())));
       format_ = (*stored)->getEncoding();
       format_stored_ = true;
     }
     if (format_ == api::Encoding::STORED) format_ = api::Encoding::ASCII;
     const auto value = decode(found ? found->data.view() : "", encoding_of(format_));
     if (!value)
-      sdk::txn::refuse(error_code::bad_arguments,
-                       node_.path() + " holds no " +
-                           (format_ == api::Encoding::I32BE ? "32" : "64") +
-                           "-bit integer in the encoding " + name_of(format_) +
-                           "; all its clients must use one encoding (ascii, i32be or i64be); if "
-                           "the data is corrupt, delete the counter");
+      sdk::txn::refuse(
+          error_code::bad_arguments,
+          troupe::formatted(
+              "{} holds no {}-bit integer in the encoding {}; all its clients must use one "
+              "encoding (ascii, i32be or i64be); if the data is corrupt, delete the counter",
+              node_.path(), format_ == api::Encoding::I32BE ? "32" : "64", name_of(format_)));
     value_ = *value;
   }
 
   [[noreturn]] void refuse_outside(const std::string& result, bounds allowed) const {
     sdk::txn::refuse(error_code::limit_exceeded,
-                     node_.path() + ": " + result + " is outside the range from " +
-                         std::to_string(allowed.min) + " to " + std::to_string(allowed.max) +
-                         "; use an amount that keeps the counter in this range");
+                     troupe::formatted("{}: {} is outside the range from {} to {}; use an amount "
+                                       "that keeps the counter in this range",
+                                       node_.path(), result, allowed.min, allowed.max));
   }
 
   sdk::txn& txn_;
@@ -191,8 +195,9 @@ void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
   const bool had_record = txn.find(record).has_value();
   if (!txn.remove_some(record)) return txn.run_again();
   if (!txn.remove(node) && !had_record)
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no counter " + node.name() + "; `troupe counter list` lists them");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no counter {}; `troupe counter list` lists them", node.name()));
 }
 
 void list_counters(sdk::txn& txn, const settings& options, Sync::ListCountersParams::Reader params,

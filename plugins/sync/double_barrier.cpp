@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
@@ -97,18 +98,20 @@ bool double_barrier::enter(std::string_view member, std::uint32_t parties) {
 
 std::optional<bool> double_barrier::leave(std::string_view member, std::int64_t generation) {
   if (!stored_) {
-    sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name() +
-                                              "; `troupe barrier list` lists them");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no double barrier {}; `troupe barrier list` lists them",
+                          root_.name()));
   }
   if (generation < 1 || generation > generation_)
     sdk::txn::refuse(error_code::bad_arguments,
                      "the generation is unknown; pass the one that `enter` returned");
   const auto age = generation_ - generation;
   if (age >= remembered_generations)
-    sdk::txn::refuse(
-        error_code::fenced,
-        "the generation " + std::to_string(generation) +
-            " has ended, and its outcome is no longer stored; enter the barrier again");
+    sdk::txn::refuse(error_code::fenced,
+                     troupe::formatted("the generation {} has ended, and its outcome is no longer "
+                                       "stored; enter the barrier again",
+                                       generation));
   const auto own = own_znode(member);
   if (age == 0 && is_on_roster(own)) {
     txn_.remove(own);
@@ -132,16 +135,20 @@ void double_barrier::erase() {
     const auto member = listed_child(root_, name);
     if (txn_.find(member).value().kind != troupe::node_kind::ephemeral) break;
     if (!corrupt_)
-      sdk::txn::refuse(error_code::not_empty, "the double barrier " + root_.name() +
-                                                  " has members; delete it after they have left");
+      sdk::txn::refuse(
+          error_code::not_empty,
+          troupe::formatted("the double barrier {} has members; delete it after they have left",
+                            root_.name()));
     txn_.remove(member);
   }
   sdk::require_no_children(txn_, root_);
   settle();
   if (!txn_.remove_some(roster_) || !txn_.remove_some(record_)) return txn_.run_again();
   if (!txn_.remove(root_) && !stored_ && !corrupt_ && !sdk::has_expired(txn_, root_))
-    sdk::txn::refuse(error_code::no_node, "there is no double barrier " + root_.name() +
-                                              "; `troupe barrier list` lists them");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no double barrier {}; `troupe barrier list` lists them",
+                          root_.name()));
 }
 
 void double_barrier::erase_if_orphaned(troupe::milliseconds keep_broken) {
@@ -190,9 +197,10 @@ bool double_barrier::has_member_older_than(troupe::zxid limit) {
 
 void double_barrier::join(const sdk::znode& member, std::uint32_t parties) {
   if (stored_ && parties != parties_ && first_native_member())
-    sdk::txn::refuse(error_code::bad_arguments, "the members of " + root_.name() + " wait for " +
-                                                    std::to_string(parties_) +
-                                                    " parties; pass the same number");
+    sdk::txn::refuse(
+        error_code::bad_arguments,
+        troupe::formatted("the members of {} wait for {} parties; pass the same number",
+                          root_.name(), parties_));
   // The last member was a ZooKeeper client, which is about to create `ready`.
   if (member_count() >= parties) return;
   if (!stored_) require_room_in(txn_, options_, txn_.private_data() / double_barriers_znode);

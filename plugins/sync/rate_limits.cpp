@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 
 #include "core/token_bucket.hpp"
@@ -44,8 +45,10 @@ public:
       sdk::txn::refuse(error_code::marshalling_error,
                        record.path() + " holds no valid record; set or delete the rate limit");
     if (!exists)
-      sdk::txn::refuse(error_code::no_node, "there is no rate limit " + root.name() +
-                                                "; create it with `troupe ratelimit set`");
+      sdk::txn::refuse(
+          error_code::no_node,
+          troupe::formatted("there is no rate limit {}; create it with `troupe ratelimit set`",
+                            root.name()));
   }
 
   /// Has the record written again at `at_ms` or earlier, which wakes the oldest waiting call.

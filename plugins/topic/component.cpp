@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
@@ -106,11 +107,12 @@ sdk::object_check check_groups(const shared_settings& options, const char* troub
     if (groups.empty()) return std::nullopt;
     const auto names = objects_text(groups);
     const bool is_single = groups.size() == 1;
-    return sdk::object_trouble{.note = names,
-                               .count = groups.size(),
-                               .sentence = (is_single ? "The group " : "The groups ") + names +
-                                           " of the topic " + name +
-                                           (is_single ? " has " : " have ") + trouble + "."};
+    return sdk::object_trouble{
+        .note = names,
+        .count = groups.size(),
+        .sentence =
+            troupe::formatted("{}{} of the topic {}{}{}.", is_single ? "The group " : "The groups ",
+                              names, name, is_single ? " has " : " have ", trouble)};
   };
 }
 

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -54,11 +55,12 @@ topic_store open_for_group_admin(sdk::txn& txn, const settings& options, Params 
 
 void check_offset(const topic_store& topic, std::int64_t offset) {
   if (offset >= 0 && offset <= topic.next()) return;
-  sdk::txn::refuse(error_code::bad_arguments,
-                   "the offset " + std::to_string(offset) + " is outside the topic " +
-                       topic.name() + ", whose next offset is " + std::to_string(topic.next()) +
-                       (topic.is_restored() ? "; a restore may have lost later messages" : "") +
-                       "; use an offset from 0 to that one");
+  sdk::txn::refuse(
+      error_code::bad_arguments,
+      troupe::formatted("the offset {} is outside the topic {}, whose next offset is {}{}; use an "
+                        "offset from 0 to that one",
+                        offset, topic.name(), topic.next(),
+                        topic.is_restored() ? "; a restore may have lost later messages" : ""));
 }
 
 // ---------------------------------------------------------------- messages
@@ -178,11 +180,12 @@ void refuse_if_restored(sdk::txn& txn, std::string_view group, std::uint64_t tok
   const auto listed = txn.find(sdk::znode{path});
   const auto restores = troupe::decode_restores(listed ? listed->data.view() : "");
   if (restores.empty() || token > restores.back().token_floor()) return;
-  throw troupe::decision_refused{error_code::fenced,
-                                 "this consumer joined the group " + std::string{group} +
-                                     " before a restore (" + path +
-                                     "), which may have lost messages and commits; join again",
-                                 {.path = path}};
+  throw troupe::decision_refused{
+      error_code::fenced,
+      troupe::formatted("this consumer joined the group {} before a restore ({}), which may have "
+                        "lost messages and commits; join again",
+                        group, path),
+      {.path = path}};
 }
 
 /// Returns the group's cursor.
@@ -190,10 +193,12 @@ std::int64_t require_active(sdk::txn& txn, topic_store& topic, std::string_view 
                             std::uint64_t token) {
   if (is_active(txn, topic, group, token)) return topic.cursor(group).value();
   refuse_if_restored(txn, group, token);
-  sdk::txn::refuse(error_code::fenced,
-                   "this consumer is not active in the group " + std::string{group} +
-                       ", for example because its session has ended, another consumer has taken "
-                       "over, or the cursor was moved; join again");
+  sdk::txn::refuse(
+      error_code::fenced,
+      troupe::formatted(
+          "this consumer is not active in the group {}, for example because its session has ended, "
+          "another consumer has taken over, or the cursor was moved; join again",
+          group));
 }
 
 /// Also ends the consumer's waiting `fetch`.
@@ -289,8 +294,10 @@ void delete_group(sdk::txn& txn, const settings& options, Topics::DeleteGroupPar
   const std::string group{view_of(params.getGroup())};
   topic.require_exists();
   if (!txn.find(topic.groups() / group))
-    sdk::txn::refuse(error_code::no_node, "the topic " + topic.name() + " has no group " + group +
-                                              "; `troupe topic show` lists its groups");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("the topic {} has no group {}; `troupe topic show` lists its groups",
+                          topic.name(), group));
   if (!txn.remove_some(topic.groups() / group)) return txn.run_again();
   fence(txn, topic, group);
   topic.trim_consumed();

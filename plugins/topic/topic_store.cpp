@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
@@ -155,14 +156,16 @@ void topic_store::note_restore(std::uint32_t new_epoch) {
 
 void topic_store::require_valid() const {
   if (!corrupt_) return;
-  sdk::txn::refuse(troupe::error_code::marshalling_error,
-                   header_.path() + " holds no valid record; delete the topic " + name_);
+  sdk::txn::refuse(
+      troupe::error_code::marshalling_error,
+      troupe::formatted("{} holds no valid record; delete the topic {}", header_.path(), name_));
 }
 
 void topic_store::require_exists() const {
   if (!exists()) {
-    sdk::txn::refuse(troupe::error_code::no_node,
-                     "there is no topic " + name_ + "; `troupe topic list` lists them");
+    sdk::txn::refuse(
+        troupe::error_code::no_node,
+        troupe::formatted("there is no topic {}; `troupe topic list` lists them", name_));
   }
 }
 
@@ -364,8 +367,9 @@ void topic_store::store_header() {
 
 troupe::tree_view::node_facts topic_store::message(std::int64_t offset) {
   if (auto found = txn_.find(message_node(offset))) return *std::move(found);
-  sdk::txn::refuse(troupe::error_code::marshalling_error,
-                   message_node(offset).path() + " is missing; delete the topic " + name_);
+  sdk::txn::refuse(
+      troupe::error_code::marshalling_error,
+      troupe::formatted("{} is missing; delete the topic {}", message_node(offset).path(), name_));
 }
 
 std::int64_t topic_store::offset_at(std::int64_t time_ms) {

@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/json_text.hpp"
@@ -74,9 +75,11 @@ void add_announcement(sdk::txn& txn, const settings& options, const rule& of, st
   const auto pending = pending_events(txn, of);
   sdk::txn::check_limit("max_pending", txn.child_count(pending) + 1, options.max_pending, node);
   if (!txn.has_room(event.size() + announcement_overhead_bytes)) {
-    sdk::txn::refuse(troupe::error_code::not_read_only,
-                     "the mount " + txn.mount().path() +
-                         " or the tree is full; purge events and messages, or raise the limit");
+    sdk::txn::refuse(
+        troupe::error_code::not_read_only,
+        troupe::formatted(
+            "the mount {} or the tree is full; purge events and messages, or raise the limit",
+            txn.mount().path()));
   }
   txn.ensure(node);
   save_rule(txn, of);
@@ -118,7 +121,7 @@ bool remove_if_drained(sdk::txn& txn, const settings& options, const rule& candi
 rule find_or_make_announcing_rule(sdk::txn& txn, std::string_view name) {
   if (txn.find(rules_parent(txn) / name)) {
     sdk::txn::refuse(troupe::error_code::node_exists,
-                     "the rule " + std::string{name} + " has a reserved name; delete it");
+                     troupe::formatted("the rule {} has a reserved name; delete it", name));
   }
   if (auto found = find_rule(txn, name)) return *std::move(found);
   rule made;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/findings.hpp>
@@ -82,8 +83,9 @@ webhook_signer load_signer(const sdk::option_values& options) {
   if (!options.has(secret_option)) return {};
   const auto signer = webhook_signer::parse(read_option_file(options, secret_option));
   if (signer) return *signer;
-  throw std::runtime_error{"webhook_secret_file " + options.text(secret_option) + ": " +
-                           signer.error().message + "; " + secret_hint};
+  throw std::runtime_error{troupe::formatted("webhook_secret_file {}: {}; {}",
+                                             options.text(secret_option), signer.error().message,
+                                             secret_hint)};
 }
 
 /// Reports for `troupe check` why `load_signer` would fail.
@@ -100,8 +102,9 @@ std::vector<sdk::option_problem> check_options(const sdk::option_values& options
   auto problems = sdk::check_recipe_options(options);
   for (const auto* name : {"queues", "topics", "tasks"}) {
     if (!troupe::is_valid_path(options.text(name)) || options.text(name) == "/")
-      problems.push_back({name, "this is not the path of a mount",
-                          "write that recipe's mount, such as /troupe/" + std::string{name}});
+      problems.push_back(
+          {name, "this is not the path of a mount",
+           troupe::formatted("write that recipe's mount, such as /troupe/{}", name)});
   }
   const auto& hosts = options.list("webhook_hosts");
   for (std::size_t i = 0; i < hosts.size(); ++i) {
@@ -168,15 +171,16 @@ void report_rules(sdk::recipe& recipe, troupe::health::recipe_finding kind, Judg
                           trouble->note.insert(0, "on_failure: ");
                           trouble->path = checked->path;
                         }
-                        trouble->sentence = subject + " " + trouble->sentence + ".";
+                        trouble->sentence = troupe::formatted("{} {}.", subject, trouble->sentence);
                         return trouble;
                       });
 }
 
 rule_trouble failing_action(sdk::txn& /*txn*/, const rule& of) {
   if (of.attempts < 3 || !of.paused.empty()) return std::nullopt;
-  const auto note = std::to_string(of.attempts) + " failed attempts";
-  return sdk::object_trouble{.note = note, .sentence = "keeps failing (" + note + ")"};
+  const auto note = troupe::formatted("{} failed attempts", of.attempts);
+  return sdk::object_trouble{.note = note,
+                             .sentence = troupe::formatted("keeps failing ({})", note)};
 }
 
 rule_trouble undelivered_events(sdk::txn& txn, const rule& of) {
@@ -210,8 +214,8 @@ void report_stuck_rules(sdk::recipe& recipe, const shared_settings& options) {
                [options](sdk::txn& txn, const rule& of) -> rule_trouble {
                  const auto reason = pause_reason(txn, *options, of);
                  if (reason.empty()) return std::nullopt;
-                 return sdk::object_trouble{.note = reason,
-                                            .sentence = "is paused (" + reason + ")"};
+                 return sdk::object_trouble{
+                     .note = reason, .sentence = troupe::formatted("is paused ({})", reason)};
                });
   report_rules(recipe,
                {"trigger_actions_failing", "rules whose action keeps failing",

@@ -108,7 +108,7 @@ troupe::result<header_list> parse_headers(std::string_view text) {
   header_list headers;
   std::size_t number = 0;
   for (auto line : troupe::split(text, "\n")) {
-    const auto place = "line " + std::to_string(++number);
+    const auto place = troupe::formatted("line {}", ++number);
     line = troupe::trim_blanks(line);
     if (line.empty() || line.starts_with('#')) continue;
     const auto colon = line.find(':');
@@ -131,8 +131,8 @@ troupe::result<http_proxy> http_proxy::parse(std::string text) {
   std::string header;
   if (const auto at = text.rfind('@'); at != std::string::npos) {
     const auto login = percent_decoded(text.substr(scheme.size(), at - scheme.size()));
-    header = std::string{"Basic "} +
-             kj::encodeBase64(kj::arrayPtr(login.data(), login.size()).asBytes()).cStr();
+    header = troupe::formatted(
+        "Basic {}", kj::encodeBase64(kj::arrayPtr(login.data(), login.size()).asBytes()).cStr());
     text.erase(scheme.size(), at + 1 - scheme.size());
   }
   const auto url = http_url::parse(text);

@@ -26,8 +26,8 @@ seen_finding sighting_of(const troupe::health::ensemble_finding& found) {
   seen.more_objects = found.more_objects;
   seen.is_truncated = found.is_truncated;
   if (found.check == "recipe" && found.more_objects > 0)
-    seen.text = found.message + " (" + troupe::health::quantity(found.more_objects, "object") +
-                " not named here).";
+    seen.text = troupe::formatted("{} ({} not named here).", found.message,
+                                  troupe::health::quantity(found.more_objects, "object"));
   return seen;
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/base/masked_url.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "capture.hpp"
@@ -23,16 +24,18 @@ using troupe::error_code;
 /// Events hold data that only the owner may be allowed to read.
 void require_owner(sdk::txn& txn, const rule& of) {
   if (is_owner(txn, of)) return;
-  sdk::txn::refuse(error_code::no_auth, "the rule " + of.name +
-                                            " was defined with other credentials or from another "
-                                            "address; use those, or log in as an administrator");
+  sdk::txn::refuse(error_code::no_auth,
+                   troupe::formatted("the rule {} was defined with other credentials or from "
+                                     "another address; use those, or log in as an administrator",
+                                     of.name));
 }
 
 constexpr const char* corrupt_rule = "its record is corrupt; delete the rule and define it again";
 
 void require_no_record(sdk::txn& txn, const std::string& name) {
   if (!txn.find(rule_record(txn, name))) return;
-  sdk::txn::refuse(error_code::marshalling_error, "the rule " + name + ": " + corrupt_rule);
+  sdk::txn::refuse(error_code::marshalling_error,
+                   troupe::formatted("the rule {}: {}", name, corrupt_rule));
 }
 
 rule open_rule(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wanted) {
@@ -40,8 +43,9 @@ rule open_rule(sdk::txn& txn, capnp::Text::Reader name, troupe::permission wante
   txn.require(found ? governing_znode(txn, *found) : txn.mount() / name, wanted);
   if (found) return *std::move(found);
   require_no_record(txn, name);
-  sdk::txn::refuse(error_code::no_node, "there is no rule " + std::string{view_of(name)} +
-                                            "; `troupe trigger list` lists them");
+  sdk::txn::refuse(
+      error_code::no_node,
+      troupe::formatted("there is no rule {}; `troupe trigger list` lists them", view_of(name)));
 }
 
 void check_definition(sdk::txn& txn, const settings& options, const rule& defined) {
@@ -50,8 +54,9 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
   if (troupe::is_at_or_below(pattern->prefix(), txn.mount().path()) ||
       could_loop(options, defined.kind, pattern->prefix())) {
     sdk::txn::refuse(error_code::bad_arguments,
-                     "this rule could loop, because " + pattern->prefix() +
-                         " is in a mount that rules write to; choose a pattern outside that mount");
+                     troupe::formatted("this rule could loop, because {} is in a mount that rules "
+                                       "write to; choose a pattern outside that mount",
+                                       pattern->prefix()));
   }
   if (!txn.policy().has_grant_below(txn.caller(), troupe::grant_read, pattern->prefix()))
     txn.require_grant(sdk::znode{pattern->prefix()}, troupe::grant_read);
@@ -65,9 +70,11 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
   txn.require_grant(node, troupe::grant_admin);
   txn.require(node, defined ? troupe::permission_write : troupe::permission_create);
   if (defined ? defined->announces : node.name().starts_with(announcement_prefix)) {
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "names that begin with " + std::string{announcement_prefix} +
-                         " belong to the scheduler's jobs; choose another name");
+    sdk::txn::refuse(
+        error_code::bad_arguments,
+        troupe::formatted(
+            "names that begin with {} belong to the scheduler's jobs; choose another name",
+            announcement_prefix));
   }
   if (defined) {
     require_owner(txn, *defined);
@@ -106,9 +113,9 @@ void write_status(sdk::txn& txn, const settings& options, rule shown, api::Statu
   }
   const auto pending = txn.child_count(pending_events(txn, shown));
   if (pending > 0 && pacing_delay(txn, shown).count() > 0) {
-    shown.last_error = "waiting for the next minute: the rule delivers its backlog at "
-                       "max_per_minute (" +
-                       std::to_string(shown.max_per_minute) + ")";
+    shown.last_error = troupe::formatted(
+        "waiting for the next minute: the rule delivers its backlog at max_per_minute ({})",
+        shown.max_per_minute);
   }
   shown.write_status(status);
   status.setOwner(owner_name(shown));
@@ -275,8 +282,9 @@ void delete_rule(sdk::txn& txn, Triggers::DeleteParams::Reader params,
   txn.require(governing, troupe::permission_delete);
   const auto record = rule_record(txn, node.name());
   if (!txn.find(record)) {
-    sdk::txn::refuse(error_code::no_node,
-                     "there is no rule " + node.name() + "; `troupe trigger list` lists them");
+    sdk::txn::refuse(
+        error_code::no_node,
+        troupe::formatted("there is no rule {}; `troupe trigger list` lists them", node.name()));
   }
   for (const auto& folder : txn.children(events_parent(txn) / node.name(), max_rule_znodes))
     txn.start_batch(erase_batch, node.name() + "/" + folder);

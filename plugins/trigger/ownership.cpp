@@ -11,6 +11,7 @@
 #include <troupe/base/client_info.hpp>
 #include <troupe/base/delegation.hpp>
 #include <troupe/base/identity_set.hpp>
+#include <troupe/base/text.hpp>
 
 namespace triggers {
 namespace {
@@ -106,8 +107,8 @@ std::string receiver_objection(const sdk::txn& txn, const settings& options, con
   if (options.shares_receiver(of.target) ||
       txn.policy().grants(of.acting, troupe::grant_write, path))
     return {};
-  return "there is no shared receiver " + of.target + ", and " +
-         txn.policy().denial(of.acting, troupe::grant_write, path);
+  return troupe::formatted("there is no shared receiver {}, and {}", of.target,
+                           txn.policy().denial(of.acting, troupe::grant_write, path));
 }
 
 std::string event_objection(const sdk::txn& txn, const rule& of, std::string_view event) {

@@ -4,6 +4,8 @@
 #include <limits>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 namespace triggers {
 namespace {
 
@@ -41,9 +43,9 @@ std::size_t allowance(sdk::txn& txn, const settings& options, rule& limited) {
     return limited.max_per_minute - limited.actions_in_minute;
   if (count_pending(txn, limited) < limited.backlog) return 0;
   pause_for(txn, limited,
-            std::string{paused_as_loop} + " (" + std::to_string(limited.max_per_minute) +
-                ") actions, which looks like a loop; remove its cause or raise the limit, then "
-                "resume the rule");
+            troupe::formatted("{} ({}) actions, which looks like a loop; remove its cause or raise "
+                              "the limit, then resume the rule",
+                              paused_as_loop, limited.max_per_minute));
   txn.count(options.loops);
   return 0;
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/tls_stream.hpp>
 
 namespace triggers {
@@ -16,9 +17,9 @@ class tunnel_opener {
 public:
   tunnel_opener(owned_stream socket, const http_proxy& proxy, const std::string& address)
       : socket_(kj::mv(socket)),
-        request_("CONNECT " + address + " HTTP/1.1\r\nHost: " + address + "\r\n") {
+        request_(troupe::formatted("CONNECT {} HTTP/1.1\r\nHost: {}\r\n", address, address)) {
     if (!proxy.authorization.empty())
-      request_ += "Proxy-Authorization: " + proxy.authorization + "\r\n";
+      request_ += troupe::formatted("Proxy-Authorization: {}\r\n", proxy.authorization);
     request_ += "\r\n";
   }
 

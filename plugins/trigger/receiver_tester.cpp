@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/json_text.hpp"
@@ -83,9 +84,10 @@ private:
   }
 
   void post(const std::string& name, const std::string& id) {
-    const auto sample = json_text({{"id", id},
-                                   {"event", "test"},
-                                   {"text", "This is a test of Troupe's receiver " + name + '.'}});
+    const auto sample =
+        json_text({{"id", id},
+                   {"event", "test"},
+                   {"text", troupe::formatted("This is a test of Troupe's receiver {}.", name)}});
     tests_[name].id = id;
     tests_[name].call =
         webhooks_.post_to_receiver(name, id, format_event(options_->format_of(name), sample), true)

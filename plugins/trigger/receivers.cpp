@@ -4,6 +4,7 @@
 #include <fstream>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/named_options.hpp>
 
@@ -21,11 +22,11 @@ void check_receiver_file(const sdk::option_values& options, const std::string& o
   const auto contents = sdk::examined_file(options, option);
   if (!contents) return;
   if (!contents->ok()) {
-    problems.push_back({option, option + ": " + contents->error().message,
+    problems.push_back({option, troupe::formatted("{}: {}", option, contents->error().message),
                         "give the absolute path of a file that the server's user can read"});
   } else if (const auto parsed = parse(contents->value()); !parsed) {
-    problems.push_back(
-        {option, option + ": " + parsed.error().message, "correct " + options.text(option)});
+    problems.push_back({option, troupe::formatted("{}: {}", option, parsed.error().message),
+                        "correct " + options.text(option)});
   }
 }
 
@@ -33,8 +34,8 @@ template <class Parse>
 auto load_receiver_file(const sdk::option_values& options, const std::string& option, Parse parse) {
   const auto parsed = parse(read_option_file(options, option));
   if (parsed) return *parsed;
-  throw std::runtime_error{option + ": " + parsed.error().message + "; correct " +
-                           options.text(option)};
+  throw std::runtime_error{troupe::formatted("{}: {}; correct {}", option, parsed.error().message,
+                                             options.text(option))};
 }
 
 }  // namespace
@@ -107,8 +108,9 @@ std::map<std::string, receiver> load_receivers(const sdk::option_values& options
 std::string read_option_file(const sdk::option_values& options, const std::string& option) {
   std::ifstream file{options.text(option), std::ios::binary};
   if (!file) {
-    throw std::runtime_error{option + ' ' + options.text(option) +
-                             ": cannot open the file; check its path and its permissions"};
+    throw std::runtime_error{
+        troupe::formatted("{} {}: cannot open the file; check its path and its permissions", option,
+                          options.text(option))};
   }
   std::string text(std::size_t{64} << 10U, '\0');
   file.read(text.data(), std::ssize(text));
@@ -117,8 +119,9 @@ std::string read_option_file(const sdk::option_values& options, const std::strin
 }
 
 std::string unknown_receiver(const std::string& name) {
-  return "the leader has no receiver " + name +
-         "; add it to `receivers` of recipe.trigger on every member, and reload";
+  return troupe::formatted("the leader has no receiver {}; add it to `receivers` of recipe.trigger "
+                           "on every member, and reload",
+                           name);
 }
 
 }  // namespace triggers

@@ -27,7 +27,8 @@ std::string canonical_host(std::string host) {
 }
 
 action_outcome outcome_of(unsigned status, troupe::milliseconds pause, const std::string& excerpt) {
-  const auto answer = "status " + std::to_string(status) + (excerpt.empty() ? "" : ": " + excerpt);
+  const auto answer =
+      troupe::formatted("status {}{}", status, excerpt.empty() ? "" : ": " + excerpt);
   return {status / 100 == 2 ? "" : "the webhook has answered with " + answer, pause, answer,
           status == 429};
 }
@@ -41,8 +42,9 @@ std::optional<std::string> webhook_objection(const settings& options, const std:
   if (std::ranges::any_of(options.webhook_hosts,
                           [&](const auto& allowed) { return canonical_host(allowed) == host; }))
     return std::nullopt;
-  return "the host " + host +
-         " is not allowed; add it to webhook_hosts of recipe.trigger in the deployment file";
+  return troupe::formatted("the host {} is not allowed; add it to webhook_hosts of recipe.trigger "
+                           "in the deployment file",
+                           host);
 }
 
 kj::Promise<action_outcome> webhook_client::post(const std::string& url, const std::string& id,
@@ -77,7 +79,7 @@ kj::Promise<action_outcome> webhook_client::run(request posted) {
         auto reason = sdk::reason_of(error);
         if (kept->is_named) reason = safe_excerpt(reason, kept->to.url, kept->to.headers);
         const std::string route = proxy_for(kept->to) != nullptr ? " through the proxy" : "";
-        return action_outcome{"the webhook has failed" + route + ": " + reason};
+        return action_outcome{troupe::formatted("the webhook has failed{}: {}", route, reason)};
       });
 }
 

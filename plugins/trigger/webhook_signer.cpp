@@ -8,6 +8,8 @@
 #include <kj/encoding.h>
 #include <openssl/hmac.h>
 
+#include <troupe/base/text.hpp>
+
 namespace triggers {
 namespace {
 
@@ -24,8 +26,9 @@ troupe::result<webhook_signer> webhook_signer::parse(std::string_view text) {
     const auto encoded = word.starts_with(secret_prefix) ? word.substr(secret_prefix.size()) : "";
     const auto key = kj::decodeBase64(kj::arrayPtr(encoded.data(), encoded.size()));
     if (key.hadErrors || key.size() < min_key_bytes || key.size() > max_key_bytes) {
-      return troupe::failure{"secret " + std::to_string(signer.keys_.size() + 1) +
-                             " is not whsec_ followed by the base64 of 24 to 64 bytes"};
+      return troupe::failure{
+          troupe::formatted("secret {} is not whsec_ followed by the base64 of 24 to 64 bytes",
+                            signer.keys_.size() + 1)};
     }
     signer.keys_.emplace_back(key.begin(), key.end());
   }

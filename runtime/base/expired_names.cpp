@@ -5,6 +5,7 @@
 #include <map>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/text_hash.hpp>
 
 namespace troupe {
@@ -61,11 +62,11 @@ void expired_names::add_reading(reading now, std::int64_t period_ms) {
 }
 
 std::string expired_names::encode() const {
-  auto text = lower_bound_ ? "* " + std::to_string(*lower_bound_) + "\n" : std::string{};
-  if (upper_bound_ > lower_bound_.value_or(0)) text += "^ " + std::to_string(upper_bound_) + "\n";
-  if (idle_before_ > 0) text += "< " + std::to_string(idle_before_) + "\n";
+  auto text = lower_bound_ ? formatted("* {}\n", *lower_bound_) : std::string{};
+  if (upper_bound_ > lower_bound_.value_or(0)) text += formatted("^ {}\n", upper_bound_);
+  if (idle_before_ > 0) text += formatted("< {}\n", idle_before_);
   for (const auto& [next, at_ms] : readings_)
-    text += "@ " + std::to_string(next) + ":" + std::to_string(at_ms) + "\n";
+    text += formatted("@ {}:{}\n", next, at_ms);
   for (const auto& [hash, number] : entries_)
     text.append(hash).append(" ").append(std::to_string(number)).append("\n");
   return text;

@@ -1,30 +1,32 @@
 #include <troupe/base/feature_level.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe {
 
 std::string to_string(feature_level level) { return std::to_string(static_cast<int>(level)); }
 
 std::string level_obstacle(const level_status& status) {
-  const auto member = "member " + std::to_string(status.limited_by.value);
+  const auto member = formatted("member {}", status.limited_by.value);
   switch (status.limit) {
   case level_limit::older_release:
     return member + " runs an older release; upgrade it";
   case level_limit::max_level:
-    return member + " has max_level; restart it without that option once all members are " +
-           "upgraded, which ends the way back to the previous release";
+    return formatted("{} has max_level; restart it without that option once all members are "
+                     "upgraded, which ends the way back to the previous release",
+                     member);
   case level_limit::none:
     break;
   }
   if (!status.absent) return {};
-  return "member " + std::to_string(status.absent->value) +
-         " is absent; upgrade and start it, or remove it";
+  return formatted("member {} is absent; upgrade and start it, or remove it", status.absent->value);
 }
 
 std::string level_refusal(std::string_view feature, feature_level needed,
                           const level_status& status) {
   const auto obstacle = level_obstacle(status);
-  return std::string{feature} + " needs feature level " + to_string(needed) +
-         "; finish the upgrade first" + (obstacle.empty() ? "" : ": " + obstacle);
+  return formatted("{} needs feature level {}; finish the upgrade first{}", feature,
+                   to_string(needed), obstacle.empty() ? "" : ": " + obstacle);
 }
 
 }  // namespace troupe

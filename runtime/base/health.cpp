@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include <troupe/base/ensemble_finding.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::health {
 
@@ -14,7 +15,7 @@ std::string_view name_of(severity level) {
 }
 
 std::string full_text(const ensemble_finding& found) {
-  return (found.member.value == 0 ? "" : "member " + std::to_string(found.member.value) + ": ") +
+  return (found.member.value == 0 ? "" : formatted("member {}: ", found.member.value)) +
          found.message + (found.detail.empty() ? "" : "; " + found.detail);
 }
 
@@ -38,7 +39,7 @@ void add_objects(std::vector<std::pair<std::string, std::string>>& facts, const 
 }
 
 std::string quantity(std::uint64_t count, std::string_view noun) {
-  return std::to_string(count) + " " + std::string{noun} + (count == 1 ? "" : "s");
+  return formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 std::string objects_text(const std::vector<named_object>& objects) {

@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe {
 namespace {
 
@@ -87,8 +89,9 @@ std::optional<repeated_key> find_repeated_key(std::string_view json) {
   repeated_key_finder finder;
   nlohmann::json::sax_parse(json.begin(), json.end(), &finder);
   if (!finder.field) return std::nullopt;
-  return repeated_key{*finder.field, "the JSON has the key \"" + *finder.field +
-                                         "\" twice; remove one of the two"};
+  return repeated_key{
+      *finder.field,
+      formatted("the JSON has the key \"{}\" twice; remove one of the two", *finder.field)};
 }
 
 }  // namespace troupe

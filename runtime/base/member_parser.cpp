@@ -28,7 +28,7 @@ struct limit_report {
   std::string first;
 
   [[nodiscard]] std::string locate(const std::string& reason) const {
-    return "'" + std::string{entry.substr(0, 300)} + "': " + reason;
+    return formatted("'{}': {}", entry.substr(0, 300), reason);
   }
   void add(const std::string& reason) {
     if (first.empty()) first = locate(reason);
@@ -43,8 +43,7 @@ std::string_view take_field(std::string_view& rest, std::string_view separators)
 }
 
 std::string range_advice(const char* name, std::int64_t min, std::int64_t max) {
-  return std::string{name} + " must be a number from " + std::to_string(min) + " to " +
-         std::to_string(max);
+  return formatted("{} must be a number from {} to {}", name, min, max);
 }
 
 /// ZooKeeper accepts any 64-bit number where Troupe has a range.
@@ -128,8 +127,8 @@ member_entry server_field(std::string_view value, limit_report& limits) {
 member_entry* listed_voter(member_list& list, std::string_view id, limit_report& limits) {
   const auto found = list.members.find(id_field(id, limits));
   if (found != list.members.end() && !found->second.observer) return &found->second;
-  limits.add("server " + std::string{id} +
-             " is not a participant in this list; add it as one, or correct the id");
+  limits.add(formatted(
+      "server {} is not a participant in this list; add it as one, or correct the id", id));
   return nullptr;
 }
 

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe {
 namespace {
 
@@ -77,15 +79,15 @@ std::optional<std::string> find_problem(const member_list& list) {
                                       [](const auto& member) { return member.second.group != 0; });
   std::map<std::string, server_id> owners;
   for (const auto& [id, entry] : list.members) {
-    const auto name = "server " + std::to_string(id.value);
+    const auto name = formatted("server {}", id.value);
     if (entry.host == "0.0.0.0" || entry.host == "::") {
-      return name + " has the address " + entry.address() +
-             ", which other members cannot reach; give the whole list with reconfig -members, and "
-             "name a reachable host for each server";
+      return formatted("{} has the address {}, which other members cannot reach; give the whole "
+                       "list with reconfig -members, and name a reachable host for each server",
+                       name, entry.address());
     }
     if (const auto [owner, is_new] = owners.emplace(entry.address(), id); !is_new) {
-      return name + " and server " + std::to_string(owner->second.value) +
-             " have the same address " + entry.address() + "; give each its own host or port";
+      return formatted("{} and server {} have the same address {}; give each its own host or port",
+                       name, owner->second.value, entry.address());
     }
     if (has_groups && !entry.observer && entry.group == 0)
       return name + " is a participant in no group; put it into one, or make it an observer";

@@ -55,12 +55,12 @@ constexpr quantity_syntax size_syntax{
 using quantity = result<std::int64_t, quantity_error>;
 
 quantity_error invalid_quantity(const quantity_syntax& syntax, const std::string& detail = {}) {
-  return {std::string{"is not a "} + syntax.noun + (detail.empty() ? "" : ": " + detail),
+  return {formatted("is not a {}{}", syntax.noun, detail.empty() ? "" : ": " + detail),
           syntax.hint};
 }
 
 quantity_error excessive_quantity(const quantity_syntax& syntax) {
-  return {std::string{"is too large for a "} + syntax.noun, {}};
+  return {formatted("is too large for a {}", syntax.noun), {}};
 }
 
 /// Removes the first `size` bytes from `text`, or all of them, and returns them.
@@ -83,12 +83,11 @@ quantity_error unknown_unit(std::string_view text, std::string_view name,
     word += static_cast<char>(c | 0x20);
   }
   for (const auto& unit : syntax.units) {
-    if (unit.misspellings.find(' ' + word + ' ') == std::string_view::npos) continue;
+    if (unit.misspellings.find(formatted(" {} ", word)) == std::string_view::npos) continue;
     // The suggestion repeats only text that was parsed, so it is safe to print.
     if (name.end() != text.end()) break;
-    return {invalid_quantity(syntax, "there is no unit \"" + std::string{name} + '"').reason,
-            "did you mean " + std::string{text.begin(), name.begin()} + std::string{unit.name} +
-                "?"};
+    return {invalid_quantity(syntax, formatted("there is no unit \"{}\"", name)).reason,
+            formatted("did you mean {}{}?", std::string{text.begin(), name.begin()}, unit.name)};
   }
   return invalid_quantity(syntax);
 }

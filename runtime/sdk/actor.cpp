@@ -4,6 +4,7 @@
 
 #include <troupe/adapter/actors.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::sdk {
 namespace {
@@ -25,13 +26,13 @@ pinned_actor::pinned_actor(caf::actor_config& config, reactor_unit& home, std::u
     : pinned_base(config, home), number_(number), supervisor_(std::move(supervisor)),
       home_(home) {
   set_exception_handler([this](std::exception_ptr& error) -> caf::error {
-    fail("unexpected exception in a handler: " + describe(error) +
-         "; report this to the component's author");
+    fail(formatted("unexpected exception in a handler: {}; report this to the component's author",
+                   describe(error)));
     return caf::sec::runtime_error;
   });
   adapter::set_fallback(*this, [this](const adapter::unmatched_message& message) -> caf::error {
-    fail("no handler accepts this message: " + message.describe() +
-         "; report this to the component's author");
+    fail(formatted("no handler accepts this message: {}; report this to the component's author",
+                   message.describe()));
     return caf::sec::unexpected_message;
   });
 }

@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "runtime/base/internal/grouped_ids.hpp"
@@ -16,8 +17,8 @@ namespace {
 constexpr std::string_view before_id = "troupe-ensemble 1\nid ";
 
 std::string ensemble_file_text(const ensemble_tag& tag) {
-  return std::string{before_id} + ensemble_id_text(tag.id) + "\nstrict " +
-         (tag.strict ? "1" : "0") + "\n";
+  return formatted("{}{}\nstrict {}\n", before_id, ensemble_id_text(tag.id),
+                   tag.strict ? "1" : "0");
 }
 
 std::optional<ensemble_tag> parse_ensemble_file(std::string_view stored) {

@@ -10,6 +10,7 @@
 #include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/version.hpp>
@@ -100,7 +101,7 @@ result<tls::shared_context> read_trusted_cas(const option_values& values,
 
 tls::shared_context load_trusted_cas(const option_values& values, const std::string& option) {
   auto loaded = read_trusted_cas(values, option);
-  if (!loaded) throw std::runtime_error(option + ": " + loaded.error().message);
+  if (!loaded) throw std::runtime_error(formatted("{}: {}", option, loaded.error().message));
   return *std::move(loaded);
 }
 
@@ -110,7 +111,7 @@ std::optional<option_problem> check_trusted_cas(const option_values& values,
   if (!examined_file(values, option)) return std::nullopt;
   const auto loaded = read_trusted_cas(values, option);
   if (loaded) return std::nullopt;
-  return {{option, option + ": " + loaded.error().message,
+  return {{option, formatted("{}: {}", option, loaded.error().message),
            "name a PEM file with the receiver's CA, or omit the option to trust the system's CAs"}};
 }
 

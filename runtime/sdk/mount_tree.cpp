@@ -1,5 +1,6 @@
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/recipe.hpp>
 
@@ -7,16 +8,16 @@ namespace troupe::sdk::detail {
 
 void mount_tree::must_be_inside(std::string_view path) const {
   if (is_at_or_below(path, mount_)) return;
-  throw std::logic_error("a decision may write only at and below its mount " + mount_ +
-                         ", not at " + std::string{path});
+  throw std::logic_error(
+      formatted("a decision may write only at and below its mount {}, not at {}", mount_, path));
 }
 
 void mount_tree::must_be_readable(std::string_view path, const blob& data) {
   constexpr std::size_t most_bytes_of_node = 0xfffff;  // jute.maxbuffer of ZooKeeper's clients
   if (data.size() <= most_bytes_of_node) return;
-  throw std::logic_error("a znode may hold at most " + std::to_string(most_bytes_of_node) +
-                         " bytes, but the decision writes " + std::to_string(data.size()) + " to " +
-                         std::string{path});
+  throw std::logic_error(
+      formatted("a znode may hold at most {} bytes, but the decision writes {} to {}",
+                most_bytes_of_node, data.size(), path));
 }
 
 decision_tree::created mount_tree::create(create_op op, session_id owner) {

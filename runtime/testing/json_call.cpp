@@ -2,11 +2,13 @@
 
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::testing {
 
 std::string call_in_json(sim_ensemble& ensemble, const json_call& call) {
   const auto error = [&](const std::string& reason) {
-    return std::runtime_error{call.component + " " + call.method + ": " + reason};
+    return std::runtime_error{formatted("{} {}: {}", call.component, call.method, reason)};
   };
   const auto value_of = [&](auto outcome) {
     if (!outcome) throw error(outcome.error().message);
@@ -33,7 +35,7 @@ std::string call_in_json(sim_ensemble& ensemble, const json_call& call) {
                                      .request_id = call.request_id});
   if (!answer) throw error("the call gets no answer");
   if (answer->error != error_code::ok)
-    throw error(std::string{to_string(answer->error)} + " (" + answer->why + ")");
+    throw error(formatted("{} ({})", to_string(answer->error), answer->why));
   return value_of(schema.decode(method, answer->results));
 }
 

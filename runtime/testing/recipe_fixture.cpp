@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/testing/json_call.hpp"
@@ -36,11 +37,11 @@ std::uint64_t seed_count(std::uint64_t divisor) {
 recipe_fixture::recipe_fixture(std::uint64_t seed, std::function<void(sdk::catalog&)> add_types,
                                const std::string& mount, const std::string& component,
                                const std::string& others, const std::string& plugins)
-    : ensemble_(seed,
-                {.components = "  recipe: { " + component + ", mount: " + mount + " }\n" + others,
-                 .add = std::move(add_types),
-                 .host = true,
-                 .plugins = plugins}),
+    : ensemble_(seed, {.components =
+                           formatted("  recipe: {{ {}, mount: {} }}\n{}", component, mount, others),
+                       .add = std::move(add_types),
+                       .host = true,
+                       .plugins = plugins}),
       mount_(mount) {
   sdk::log::set_level(sdk::log::level::none);
   if (!ensemble_.start()) throw std::runtime_error{"the simulated ensemble does not start"};
@@ -51,7 +52,7 @@ recipe_fixture::~recipe_fixture() { sdk::log::set_level(sdk::log::level::info); 
 session_id recipe_fixture::session(std::uint32_t member) {
   auto& client = ensemble_.client(member);
   if (!ensemble_.run_until([&] { return client.session() || client.open(); }))
-    throw std::runtime_error{"member " + std::to_string(member) + " gives no session"};
+    throw std::runtime_error{formatted("member {} gives no session", member)};
   return client.session();
 }
 

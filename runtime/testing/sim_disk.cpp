@@ -5,6 +5,8 @@
 #include <cstring>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/testing/sim_disk_state.hpp"
 
 namespace troupe::testing {
@@ -17,7 +19,7 @@ using sdk::io_status;
 io_error error(const char* operation, const std::string& path, int code) {
   const std::string reason =
       code == sim_disk::process_gone ? "the process is gone" : std::strerror(code);
-  return {code, std::string{"cannot "} + operation + " " + path + ": " + reason};
+  return {code, formatted("cannot {} {}: {}", operation, path, reason)};
 }
 
 }  // namespace
@@ -288,7 +290,7 @@ void sim_disk::wipe() {
 std::string sim_disk::dump() const {
   std::string text;
   for (const auto& [path, node] : state_->names) {
-    text += state_->full(path) + " " + std::to_string(node->current.size()) + "\n";
+    text += formatted("{} {}\n", state_->full(path), node->current.size());
   }
   return text;
 }

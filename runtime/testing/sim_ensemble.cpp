@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/fault_board.hpp>
 
 #include "runtime/testing/merged_plan.hpp"
@@ -27,28 +28,17 @@ std::string host_of(std::uint32_t member) { return "member" + std::to_string(mem
 std::string deployment_of(std::uint32_t member, const sim_ensemble_options& options) {
   std::string members;
   for (std::uint32_t i = 1; i <= options.members; ++i)
-    members += (i == 1 ? "" : ", ") + std::to_string(i) + ": \"" + host_of(i) + ":2888\"";
-  return "troupe: 1\n"
-         "node: { id: " +
-         std::to_string(member) +
-         ", data_dir: data }\n"
-         "plugins: [ " +
-         options.plugins +
-         " ]\n"
-         "components:\n"
-         "  peers: { type: peer.tcp, members: { " +
-         members + " }" + (options.peer_options.empty() ? "" : ", ") + options.peer_options +
-         " }\n"
-         "  log: { type: storage.wal, first_segment_bytes: 64KiB, segment_bytes: 256KiB }\n"
-         "  tree: { type: tree.znode" +
-         (options.tree_options.empty() ? "" : ", ") + options.tree_options +
-         " }\n"
-         "  election: { type: election.fast }\n"
-         "  broadcast: { type: broadcast.zab, init_limit: 2s, sync_limit: 500ms, "
-         "ping_interval: 100ms }\n"
-         "  sessions: { type: session.replicated, tick: 100ms, timeout: { min: 1s, max: 40s } }\n"
-         "  local: { type: gateway.local }\n" +
-         (options.host ? "  test_host: { type: testing.host }\n" : "");
+    members += formatted("{}{}: \"{}:2888\"", i == 1 ? "" : ", ", i, host_of(i));
+  return formatted(
+      "troupe: 1\nnode: {{ id: {}, data_dir: data }}\nplugins: [ {} ]\ncomponents:\n  peers: {{ "
+      "type: peer.tcp, members: {{ {} }}{}{} }}\n  log: {{ type: storage.wal, first_segment_bytes: "
+      "64KiB, segment_bytes: 256KiB }}\n  tree: {{ type: tree.znode{}{} }}\n  election: {{ type: "
+      "election.fast }}\n  broadcast: {{ type: broadcast.zab, init_limit: 2s, sync_limit: 500ms, "
+      "ping_interval: 100ms }}\n  sessions: {{ type: session.replicated, tick: 100ms, timeout: {{ "
+      "min: 1s, max: 40s }} }}\n  local: {{ type: gateway.local }}\n{}",
+      member, options.plugins, members, options.peer_options.empty() ? "" : ", ",
+      options.peer_options, options.tree_options.empty() ? "" : ", ", options.tree_options,
+      options.host ? "  test_host: { type: testing.host }\n" : "");
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <zab.capnp.h>
 
 #include <troupe/base/request.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/txn.hpp>
 
 #include "actors/broadcast/core/zab/messages.hpp"
@@ -33,8 +34,7 @@ inline std::string text_of(capnp::Data::Reader data) { return std::string{view_o
 template <class To, class From>
 To enumerant(From value, To last, const char* what) {
   if (static_cast<std::uint16_t>(value) > static_cast<std::uint16_t>(last))
-    throw not_understood{std::string{"unknown "} + what + " " +
-                         std::to_string(static_cast<std::uint16_t>(value))};
+    throw not_understood{formatted("unknown {} {}", what, static_cast<std::uint16_t>(value))};
   return static_cast<To>(value);
 }
 

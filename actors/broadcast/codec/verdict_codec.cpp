@@ -1,6 +1,8 @@
 // Refusals on their way back to the server that asked.
 #include "actors/broadcast/codec/capnp_values.hpp"
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::broadcast::codec {
 namespace {
 
@@ -38,7 +40,7 @@ stat get(wire::Stat::Reader from) {
 error_code known_error(std::int32_t number) {
   const auto error = static_cast<error_code>(number);
   if (to_string(error) == "UNKNOWN")
-    throw not_understood{"unknown error code " + std::to_string(number)};
+    throw not_understood{formatted("unknown error code {}", number)};
   return error;
 }
 

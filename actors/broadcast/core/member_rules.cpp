@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::broadcast {
 namespace {
 
@@ -21,7 +23,7 @@ member_decision invalid_members(std::string reason, bool zookeeper_refuses) {
            zookeeper_refuses ? permission_read : permission_write}};
 }
 
-std::string server_name(server_id id) { return "server " + std::to_string(id.value); }
+std::string server_name(server_id id) { return formatted("server {}", id.value); }
 
 const zab::learner_overview* find_learner(const leader_view& view, server_id id) {
   const auto& all = view.ensemble.learners;
@@ -62,8 +64,8 @@ member_decision report_members(const leader_view& view) {
       state += std::to_string(learner->lag);
     }
     const auto* role = id == view.self ? " leader " : entry.observer ? " observer " : " follower ";
-    text += "\n" + std::to_string(id.value) + role + state + " " + entry.address() + " " +
-            (entry.client_address.empty() ? "-" : entry.client_address);
+    text += formatted("\n{}{}{} {} {}", id.value, role, state, entry.address(),
+                      entry.client_address.empty() ? "-" : entry.client_address);
   }
   return {{member_ruling::action::answer, error_code::ok, std::move(text), permission_read}};
 }

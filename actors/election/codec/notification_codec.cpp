@@ -10,6 +10,8 @@
 #include <election.capnp.h>
 #include <kj/exception.h>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::election::codec {
 namespace {
 
@@ -52,7 +54,7 @@ result<notification> decode(const blob& bytes) {
   };
   const auto view = bytes.view();
   if (view.empty() || view.size() > most_bytes || view.size() % sizeof(capnp::word) != 0)
-    return refusal("its size of " + std::to_string(view.size()) + " bytes is invalid");
+    return refusal(formatted("its size of {} bytes is invalid", view.size()));
   // The library requires aligned words; nothing promises that a blob's are.
   alignas(capnp::word) std::array<kj::byte, most_bytes> aligned;
   std::memcpy(aligned.data(), view.data(), view.size());
@@ -61,11 +63,10 @@ result<notification> decode(const blob& bytes) {
         {reinterpret_cast<const capnp::word*>(aligned.data()), view.size() / sizeof(capnp::word)}};
     const auto root = message.getRoot<wire::ElectionNotification>();
     if (root.getVersion() != version)
-      return refusal("it has version " + std::to_string(root.getVersion()) +
-                     ", but this server supports version " + std::to_string(version));
+      return refusal(formatted("it has version {}, but this server supports version {}",
+                               root.getVersion(), version));
     if (root.getStance() > wire::ElectionStance::SETTLED)
-      return refusal("unknown election state " +
-                     std::to_string(static_cast<int>(root.getStance())));
+      return refusal(formatted("unknown election state {}", static_cast<int>(root.getStance())));
     return get(root);
   } catch (const kj::Exception& e) {
     return refusal(e.getDescription().cStr());

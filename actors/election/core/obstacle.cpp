@@ -2,6 +2,7 @@
 #include "actors/election/core/fast_election.hpp"
 
 #include <troupe/base/history_verdict.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::election {
 
@@ -15,12 +16,12 @@ std::vector<server_id> fast_election::missing() const {
 std::string fast_election::obstacle() const {
   if (!withheld_.empty()) return withheld_;
   if (stage_ == stage::decided)
-    return "server " + std::to_string(vote_.leader.value) +
-           " was elected, but this server does not serve yet";
+    return formatted("server {} was elected, but this server does not serve yet",
+                     vote_.leader.value);
   if (!statements_.empty())
-    return "another member reports server " +
-           std::to_string(statements_.begin()->second.leader.value) +
-           " as the leader, but this server cannot join it yet";
+    return formatted(
+        "another member reports server {} as the leader, but this server cannot join it yet",
+        statements_.begin()->second.leader.value);
   std::vector<server_id> reached, with_votes;
   evidence::election found;
   found.has_data = !own_.empty();

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/admin.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -120,8 +121,9 @@ sdk::component_type gateway_type() {
       problems.push_back({"public_url", "this is not a valid http:// or https:// base URL",
                           "write a URL such as https://example.com/troupe, without a query"});
     } else if (url->prefix.ends_with("/ui")) {
-      problems.push_back({"public_url", "this URL ends in /ui, which Troupe adds for the console",
-                          "write " + url->origin + url->prefix.substr(0, url->prefix.rfind('/'))});
+      problems.push_back(
+          {"public_url", "this URL ends in /ui, which Troupe adds for the console",
+           formatted("write {}{}", url->origin, url->prefix.substr(0, url->prefix.rfind('/')))});
     }
     return problems;
   };

@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::http {
 namespace {
 
@@ -73,8 +75,7 @@ document trial_document(const role::overview::report& all) {
 
 /// The page is open to all clients, so it leaves out the finding's detail.
 document finding_document(const health::finding& found) {
-  const auto subject =
-      found.member.value == 0 ? "" : "member " + std::to_string(found.member.value) + " ";
+  const auto subject = found.member.value == 0 ? "" : formatted("member {} ", found.member.value);
   return {{"name", found.name},
           {"severity", health::name_of(found.level)},
           {"check", found.check},
@@ -165,7 +166,7 @@ page index_page(const role::overview::report& all) {
       {"/commands", "the commands of ZooKeeper's AdminServer"}};
   for (const auto& one : all.components)
     for (const auto& [fact, path] : one.facts)
-      if (fact == "page") shown[path] = "the status of " + one.name + " (" + one.type + ")";
+      if (fact == "page") shown[path] = formatted("the status of {} ({})", one.name, one.type);
   return json_page(200, shown);
 }
 
@@ -182,8 +183,9 @@ page zookeeper_metrics_page(const page& monitor) {
   for (const auto& one : values.items()) {
     if (!one.value().is_number()) continue;
     const auto& name = one.key();
-    text += "# HELP " + name + " The value zk_" + name + " of ZooKeeper's command mntr.\n# TYPE " +
-            name + " gauge\n" + name + " " + one.value().dump() + "\n";
+    text += formatted(
+        "# HELP {} The value zk_{} of ZooKeeper's command mntr.\n# TYPE {} gauge\n{} {}\n", name,
+        name, name, name, one.value().dump());
   }
   return metrics_page(std::move(text));
 }

@@ -6,6 +6,7 @@
 #include <caf/system_messages.hpp>
 
 #include <troupe/adapter/actors.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::local {
@@ -48,9 +49,9 @@ bool local_gateway::accept_request(M& message) {
   if (!current_message_id().is_request()) return true;
   auto promise = make_response_promise();
   if (!find(message.client)) {
-    promise.deliver(caf::make_error(caf::sec::invalid_argument,
-                                    "the coordinator has no client " +
-                                        std::to_string(message.client) + "; send `attach` first"));
+    promise.deliver(caf::make_error(
+        caf::sec::invalid_argument,
+        formatted("the coordinator has no client {}; send `attach` first", message.client)));
     return false;
   }
   message.token = caf_requests_.add(message.client, message.token, std::move(promise));

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::rpc {
 namespace {
 
@@ -64,8 +66,9 @@ void request_page(call_router& router, const role::recipe::show& message) {
     return refuse(error_code::system_error, *std::move(reason));
   const auto* const mount = router.mounts().mount_of(message.path);
   if (!mount)
-    return refuse(error_code::no_node, "no recipe is mounted at " + message.path +
-                                           "; `troupe recipe list` shows the mounts");
+    return refuse(error_code::no_node,
+                  formatted("no recipe is mounted at {}; `troupe recipe list` shows the mounts",
+                            message.path));
   if (!router.reaches_leader())
     return refuse(error_code::not_leader,
                   "this server has no leader; retry, or use another member");

@@ -10,6 +10,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/rpc/http_calls.hpp"
 
@@ -430,15 +431,16 @@ void api_host::end_after(const gateways::access_change& change) {
 }
 
 void api_host::abort_all(const char* reason) {
-  const auto unknown = std::string{reason} + "; the request may or may not have taken effect; "
-                                             "check the result before you repeat it";
+  const auto unknown = formatted(
+      "{}; the request may or may not have taken effect; check the result before you repeat it",
+      reason);
   abort_http_calls(recipes_, unknown);
   while (!requests_.empty()) {
     const auto& [key, request] = *requests_.begin();
     finish(key, may_change_state(request.request.action)
                     ? error_reply(error_code::operation_timeout, unknown)
                     : error_reply(error_code::not_leader,
-                                  std::string{reason} + "; retry, or use another member"));
+                                  formatted("{}; retry, or use another member", reason)));
   }
   TROUPE_CHECK(idle(), "every ticket belongs to a request or to a recipe call");
   desk_.release_link(api_link);

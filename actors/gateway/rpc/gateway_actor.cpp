@@ -6,6 +6,7 @@
 #include <functional>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/sockets.hpp>
@@ -232,7 +233,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   if (audit_)
     audit_->certificate(audit_protocol::native, incoming.peer.address, incoming.subject());
   listener_.on_revocation(incoming, [this, number = links_.next_number()] {
-    links_.end(number, std::string{sdk::certificate_revoked} + "; issue a new one", true);
+    links_.end(number, formatted("{}; issue a new one", sdk::certificate_revoked), true);
   });
   links_.add(kj::mv(incoming));
   if (leader_wait_.current() != sdk::leader_wait::stage::patient) ask_why_not_serving();

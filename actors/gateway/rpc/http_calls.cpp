@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::rpc {
 namespace {
@@ -147,8 +148,8 @@ void end_http_calls(call_router& router, const gateways::access_change& change) 
   };
   for (const auto number : router.calls().select(has_lost_login)) {
     router.fail(number, error_code::operation_timeout,
-                std::string{"the call may have taken effect before it was ended: "} +
-                    gateways::to_string(loss));
+                formatted("the call may have taken effect before it was ended: {}",
+                          gateways::to_string(loss)));
     router.withdraw(number);
   }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -40,16 +41,16 @@ void link_table::take_options(const sdk::option_values& options) {
 std::optional<std::string>
 link_table::exceeded_limit(const sdk::accepted_connection& incoming) const {
   if (max_connections_ != 0 && links_.size() >= max_connections_)
-    return "max_connections is " + std::to_string(max_connections_);
+    return formatted("max_connections is {}", max_connections_);
   const auto held = per_address_.find(incoming.peer.address);
   if (max_connections_per_address_ != 0 && held != per_address_.end() &&
       held->second >= max_connections_per_address_) {
-    return "max_connections_per_address is " + std::to_string(max_connections_per_address_);
+    return formatted("max_connections_per_address is {}", max_connections_per_address_);
   }
   if (sdk::is_among_last_files(*incoming.stream, file_limit_)) {
-    return "the limit of open files is " + std::to_string(file_limit_) + ", and " +
-           std::to_string(sdk::reserved_files(file_limit_)) +
-           " are reserved for the server's own use; LimitNOFILE or `ulimit -n` sets the limit";
+    return formatted("the limit of open files is {}, and {} are reserved for the server's own use; "
+                     "LimitNOFILE or `ulimit -n` sets the limit",
+                     file_limit_, sdk::reserved_files(file_limit_));
   }
   return std::nullopt;
 }
@@ -214,10 +215,9 @@ void link_table::end_largest() {
                        [&](const auto& a, const auto& b) { return held(a) < held(b); });
   if (largest == links_.end() || held(*largest) == 0) return;
   largest->second->end(
-      "all connections together exceed max_held_bytes (" +
-          std::to_string(gateway_.limits.held_bytes) +
-          "), and this one holds the most: " + std::to_string(largest->second->counted) +
-          " bytes; make the client send less at once or read faster, or raise that option",
+      formatted("all connections together exceed max_held_bytes ({}), and this one holds the most: "
+                "{} bytes; make the client send less at once or read faster, or raise that option",
+                gateway_.limits.held_bytes, largest->second->counted),
       true);
 }
 

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -86,9 +87,10 @@ void mount_admin::execute(const timers_request& request, const completion& done)
   if (!can_be_mount(request.mount)) return done(invalid_mount());
   // The handler of sessions' ends is the plugin's, and a rollback can remove it.
   if (request.drop.starts_with("sdk.") && request.drop != "sdk.session_end") {
-    return done({0, error_code::bad_arguments,
-                 "the SDK needs the timers of " + request.drop +
-                     "; remove the cause of their failure instead"});
+    return done(
+        {0, error_code::bad_arguments,
+         formatted("the SDK needs the timers of {}; remove the cause of their failure instead",
+                   request.drop)});
   }
   const auto parent = private_znodes::child(request.mount, private_znodes::timers);
   const list_op listing{parent, "", request.after, mount_batch_znodes, false, true};
@@ -124,14 +126,15 @@ std::string mount_admin::purge_obstacle(const std::string& path) const {
   const auto in_use = [&path](const std::string& member, const auto& mounts) -> std::string {
     for (const auto& entry : mounts) {
       if (is_at_or_below(path, entry.first) || is_at_or_below(entry.first, path))
-        return member + " serves the mount " + entry.first +
-               "; first remove that recipe from the deployment file of every member";
+        return formatted("{} serves the mount {}; first remove that recipe from the deployment "
+                         "file of every member",
+                         member, entry.first);
     }
     return {};
   };
   if (auto text = in_use("this server", known_.mounts->own()); !text.empty()) return text;
   for (const auto& [id, other] : known_.mounts->others()) {
-    const auto member = "member " + std::to_string(id.value);
+    const auto member = formatted("member {}", id.value);
     if (!other.is_current)
       return member + " has not reported its mounts, and may serve this one; start it, or remove "
                       "it from the ensemble";

@@ -9,6 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/gateway/sessions/session_json.hpp"
@@ -207,10 +208,11 @@ void session_admin::resume_unless_risky(const task& request,
                                         const role::members::document& document) {
   const auto risk = nlohmann::json::parse(document.json.view()).value("quorum_risk", "");
   if (risk.empty()) return resume_recipe(request, max_resume_attempts);
-  request.done({0, error_code::new_config_no_quorum,
-                "not resumed: " + risk +
-                    ". The resumed recipe could crash another member. Start or replace any missing "
-                    "members and try again, or accept that risk with \"force\": true"});
+  request.done(
+      {0, error_code::new_config_no_quorum,
+       formatted("not resumed: {}. The resumed recipe could crash another member. Start or replace "
+                 "any missing members and try again, or accept that risk with \"force\": true",
+                 risk)});
 }
 
 void session_admin::quarantines(const task& request) {

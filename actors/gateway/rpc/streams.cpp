@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/pacer.hpp>
 
 namespace troupe::rpc {
@@ -45,8 +46,9 @@ problem overrun_of(zxid wanted, zxid oldest) {
   problem why;
   why.what = problem::kind::overrun;
   why.limit = oldest.value;
-  why.text = "the server does not have all changes after " + to_string(wanted) +
-             "; restart the stream with the current contents";
+  why.text = formatted(
+      "the server does not have all changes after {}; restart the stream with the current contents",
+      to_string(wanted));
   return why;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::gateways {
 
 admin_policy::admin_policy(std::vector<identity> admins,
@@ -18,9 +20,10 @@ admin_policy::admin_policy(std::vector<identity> admins,
 }
 
 std::string admin_policy::denial(std::string_view action, const identities& caller) const {
-  auto text = std::string{action} + " needs an identity from the option admins of gateway.http";
+  auto text = formatted("{} needs an identity from the option admins of gateway.http", action);
   if (access_->mode() != access_mode::on) return text;
-  return text + ", or the permission admin on /; " + access_->describe(caller) + " has neither";
+  return formatted("{}, or the permission admin on /; {} has neither", text,
+                   access_->describe(caller));
 }
 
 std::string admin_policy::control_denial(std::string_view action, const identities& caller) const {

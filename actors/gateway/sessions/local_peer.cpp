@@ -1,5 +1,7 @@
 #include "actors/gateway/sessions/local_peer.hpp"
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::gateways {
 
 bool is_loopback_address(std::string_view address) noexcept {
@@ -16,7 +18,7 @@ bool local_peer::is_admin(const local_admins* listed) const {
 std::string local_peer::describe() const {
   if (!owner_.ok()) return owner_.error().message;
   const auto user = *owner_;
-  return user ? "this socket belongs to user id " + std::to_string(*user)
+  return user ? formatted("this socket belongs to user id {}", *user)
               : "this socket is already closed";
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::gateways {
 namespace {
 
@@ -67,8 +69,8 @@ bool may_continue_session(const identities& caller, const access_policy& policy)
 }
 
 std::string session_denial(const identities& caller, const access_policy& policy) {
-  return "access control is on, so " + policy.describe(caller) +
-         " cannot continue a session; log in as a user";
+  return formatted("access control is on, so {} cannot continue a session; log in as a user",
+                   policy.describe(caller));
 }
 
 }  // namespace troupe::gateways

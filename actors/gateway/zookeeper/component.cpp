@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/admin.hpp>
 #include <troupe/roles/broadcast.hpp>
 #include <troupe/roles/session.hpp>
@@ -145,7 +146,8 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
     const bool known = word == "*" || std::find(four_letter_words.begin(), four_letter_words.end(),
                                                 word) != four_letter_words.end();
     if (!known) {
-      problems.push_back({"four_letter_words", "\"" + word + "\" is not a known four-letter word",
+      problems.push_back({"four_letter_words",
+                          formatted("\"{}\" is not a known four-letter word", word),
                           "use \"*\" for all, or words such as ruok, srvr, stat, mntr"});
     }
   }

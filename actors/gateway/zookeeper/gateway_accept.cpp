@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -55,10 +56,9 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   if (const auto over = board_.refuses(peer.address)) return refuse(name, *over);
   if (sdk::is_among_last_files(*socket, file_limit_)) {
     return refuse(name, {refusal::limit_of::files,
-                         "the limit of open files is " + std::to_string(file_limit_) + ", and " +
-                             std::to_string(sdk::reserved_files(file_limit_)) +
-                             " are reserved for the server's own use; LimitNOFILE or `ulimit -n` "
-                             "sets the limit"});
+                         formatted("the limit of open files is {}, and {} are reserved for the "
+                                   "server's own use; LimitNOFILE or `ulimit -n` sets the limit",
+                                   file_limit_, sdk::reserved_files(file_limit_))});
   }
   auto& state = board_.accept(name, peer.address);
   state.add_certificate(incoming.subject());
@@ -66,7 +66,7 @@ void gateway_actor::accepted(sdk::accepted_connection incoming) {
   listener_.on_revocation(incoming, [this, number = state.number()] {
     auto* const client = board_.find(number);
     if (!client) return;
-    client->abort(std::string{sdk::certificate_revoked} + "; issue a new one", true);
+    client->abort(formatted("{}; issue a new one", sdk::certificate_revoked), true);
     stream_changed(*client);
   });
   auto stream = std::make_unique<socket_stream>(ports_, kj::mv(socket), state,

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/login_options.hpp>
 #include <troupe/sdk/reconfigure.hpp>
@@ -28,7 +29,7 @@ constexpr auto farewell_time = 7s;
 /// ZooKeeper's version that clients may rely on, our own, and the date that several readers of the
 /// text commands insist on. It is a constant, because equal sources shall give equal programs.
 std::string full_version(const std::string& own) {
-  return "3.9.4-troupe-" + own + ", built on 01/01/2026 00:00 GMT";
+  return formatted("3.9.4-troupe-{}, built on 01/01/2026 00:00 GMT", own);
 }
 
 bool enables_cons(const std::vector<std::string>& words) {

@@ -1,6 +1,8 @@
 // Connects the gateway's actor to its SASL service.
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/gateway_actor.hpp"
 
 namespace troupe::zk {
@@ -10,7 +12,7 @@ void gateway_actor::verify_sasl_and_listen() {
     if (stopping_) return;
     if (!error) return listen();
     self<handle<listening_failed>>().send(
-        listening_failed{component_ + " cannot offer SASL: " + error->message});
+        listening_failed{formatted("{} cannot offer SASL: {}", component_, error->message)});
   });
 }
 

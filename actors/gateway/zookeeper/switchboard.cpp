@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <variant>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/socket_stream.hpp"
 
 namespace troupe::zk {
@@ -23,13 +25,13 @@ switchboard::switchboard(gateway_settings settings, std::uint64_t first_number, 
 std::optional<refusal> switchboard::refuses(const std::string& address) const {
   if (settings_.max_connections != 0 && connections_.size() >= settings_.max_connections) {
     return refusal{refusal::limit_of::connections,
-                   "max_connections is " + std::to_string(settings_.max_connections)};
+                   formatted("max_connections is {}", settings_.max_connections)};
   }
   const auto most = settings_.max_connections_per_address;
   const auto held = per_address_.find(address);
   if (most != 0 && held != per_address_.end() && held->second >= most) {
     return refusal{refusal::limit_of::connections_per_address,
-                   "max_connections_per_address is " + std::to_string(most)};
+                   formatted("max_connections_per_address is {}", most)};
   }
   return std::nullopt;
 }
@@ -111,11 +113,11 @@ void switchboard::close_largest() {
 
 void switchboard::close_for_memory(connection& one) {
   ++counters_.closed_for_memory;
-  one.abort("all connections together exceed max_held_bytes (" +
-                std::to_string(settings_.limits.held_bytes) +
-                "), and this one holds the most: " + std::to_string(one.counted_held) +
-                " bytes; make the client send less at once or read faster, or raise that option",
-            true);
+  one.abort(
+      formatted("all connections together exceed max_held_bytes ({}), and this one holds the most: "
+                "{} bytes; make the client send less at once or read faster, or raise that option",
+                settings_.limits.held_bytes, one.counted_held),
+      true);
   recount(one);
   mark(one);
 }
@@ -175,7 +177,7 @@ void switchboard::drain() {
 void switchboard::give_up(bool farewells, std::string_view reason) {
   for (const auto& [number, one] : connections_) {
     if (one->state() >= connection::phase::closing && !farewells) continue;
-    one->abort(std::string{reason} + "; the client must reconnect", true);
+    one->abort(formatted("{}; the client must reconnect", reason), true);
     mark(*one);
   }
 }
@@ -350,8 +352,9 @@ void switchboard::handshake_done(gateways::session_client& client,
   else if (reply.error == error_code::session_expired)
     to.expired();
   else
-    to.close("cannot open or resume a session: " + std::string{to_string(reply.error)} +
-                 "; if this recurs, check the servers with `troupe doctor`",
+    to.close(formatted("cannot open or resume a session: {}; if this recurs, check the servers "
+                       "with `troupe doctor`",
+                       to_string(reply.error)),
              true);
   mark(to);
 }
@@ -365,7 +368,7 @@ void switchboard::session_moved(gateways::session_client& client, std::size_t /*
 void switchboard::session_ended(gateways::session_client& client,
                                 const role::tree::session_ended& event) {
   auto& holder = static_cast<connection&>(client);
-  holder.session_gone("its session ended: " + std::string{to_string(event.cause)});
+  holder.session_gone(formatted("its session ended: {}", to_string(event.cause)));
   mark(holder);
 }
 

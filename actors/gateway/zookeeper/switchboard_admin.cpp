@@ -2,6 +2,8 @@
 #include <charconv>
 #include <set>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/switchboard.hpp"
 
 namespace troupe::zk {
@@ -71,8 +73,9 @@ void switchboard::on(role::admin::command& message) {
   }
   if (const auto word = word_of(*kind);
       word && !words_.allows(*word) && !is_always_enabled(message)) {
-    const auto error = "this command is disabled: add " + std::string{*word} +
-                       " to the option four_letter_words of gateway.zookeeper";
+    const auto error = formatted(
+        "this command is disabled: add {} to the option four_letter_words of gateway.zookeeper",
+        *word);
     return reply(message, json, admin_text({}, kind->name, error));
   }
   // Scrapes keep failing in read-only mode, so that the mode does not hide a lost quorum.

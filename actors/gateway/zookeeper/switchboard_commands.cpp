@@ -4,6 +4,8 @@
 #include <set>
 #include <tuple>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/codec/jute.hpp"
 #include "actors/gateway/zookeeper/switchboard.hpp"
 
@@ -76,14 +78,12 @@ void switchboard::command(connection& from, std::string_view word, std::string_v
     audit->admin(audit_protocol::zookeeper, from.who(), {}, std::string{word}, "",
                  words_.allows(word) && !is_denied);
   if (!words_.allows(word)) {
-    return from.report(std::string{word} +
-                       " is not executed because it is not in the whitelist.\n");
+    return from.report(formatted("{} is not executed because it is not in the whitelist.\n", word));
   }
   if (is_denied) {
-    return from.report(std::string{word} + " is not executed because " +
-                       access().describe(from.who()) +
-                       " lacks the permission admin on /. Use the HTTP route /commands/" +
-                       std::string{word} + " with an administrator's token.\n");
+    return from.report(formatted("{} is not executed because {} lacks the permission admin on /. "
+                                 "Use the HTTP route /commands/{} with an administrator's token.\n",
+                                 word, access().describe(from.who()), word));
   }
   if (needs_admin) admin_uses_.note(access(), from.who());
   if (const auto text = answer_at_once(word, argument)) return from.report(*text);
@@ -296,8 +296,8 @@ std::string switchboard::dump(const question& asked) const {
     if (one->state() != connection::phase::serving) continue;
     const auto left =
         std::chrono::duration_cast<milliseconds>(one->silence_deadline() - now_).count();
-    holders.emplace_back(wall_time{wall_.ms + left},
-                         "ip: /" + one->peer() + " sessionId: " + hex(one->session().value));
+    holders.emplace_back(wall_time{wall_.ms + left}, formatted("ip: /{} sessionId: {}", one->peer(),
+                                                               hex(one->session().value)));
   }
   return render_dump(sets_of(std::move(sessions), asked.sessions.tick), asked.tree.ephemerals,
                      sets_of(std::move(holders), asked.sessions.tick));

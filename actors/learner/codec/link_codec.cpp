@@ -4,6 +4,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/zookeeper/codec/protocol.hpp"
 
@@ -216,8 +217,9 @@ void link_codec::read_login(zk::jute_reader& input) {
     server_proof_ = response->server_proof;
     send_token(response->token);
   } else if (magic != sasl_magic || status != sasl_succeeded) {
-    core_.link_lost("the leader has refused the SASL login of " + login_->user +
-                    "; check the user and the password. Kerberos between members is not supported");
+    core_.link_lost(formatted("the leader has refused the SASL login of {}; check the user and the "
+                              "password. Kerberos between members is not supported",
+                              login_->user));
   } else if (server_proof_.empty() || token != server_proof_) {
     core_.link_lost("the leader has not proven that it knows the SASL password");
   } else {
@@ -233,7 +235,7 @@ void link_codec::read_snapshot(zk::jute_reader& input) {
       return;
     }
   } catch (const zk_data::read_error& problem) {
-    return core_.link_lost(std::string{"the snapshot is invalid: "} + problem.what());
+    return core_.link_lost(formatted("the snapshot is invalid: {}", problem.what()));
   }
   const auto signature = input.buffer();
   if (!input.ok()) return;

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::zk_learner {
 namespace {
@@ -53,8 +54,8 @@ std::string leader_search::member_report() const {
   for (const auto& member : members_) {
     const auto* role = member.is_observer ? " observer unknown - " : " follower unknown - ";
     if (member.address == address_) role = " leader synced 0 ";
-    text += "\n" + std::to_string(member.id) + role + member.address + " " +
-            (member.client_address.empty() ? "-" : member.client_address);
+    text += formatted("\n{}{}{} {}", member.id, role, member.address,
+                      member.client_address.empty() ? "-" : member.client_address);
   }
   return text;
 }

@@ -5,6 +5,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::zk_learner {
 namespace {
@@ -34,9 +35,9 @@ void observer::continue_backoff(nanoseconds age, nanoseconds wait) {
   snapshot_at_ = now_ - age;
   retry_at_ = snapshot_at_ + snapshot_wait_;
   if (retry_at_ <= now_) return;
-  obstacle_ =
-      "an earlier start has just taken a snapshot, so snapshot_backoff delays this one by " +
-      std::to_string(std::chrono::ceil<std::chrono::seconds>(retry_at_ - now_).count()) + " s";
+  obstacle_ = formatted(
+      "an earlier start has just taken a snapshot, so snapshot_backoff delays this one by {} s",
+      std::chrono::ceil<std::chrono::seconds>(retry_at_ - now_).count());
 }
 
 // ----------------------------------------------------------------- the link
@@ -97,7 +98,7 @@ void observer::link_opened() {
 void observer::link_lost(const std::string& reason, bool was_accepted) {
   if (state_ < state::connecting) return;
   const bool had_leader = state_ >= state::negotiation;
-  const auto text = search_.address() + ": " + reason;
+  const auto text = formatted("{}: {}", search_.address(), reason);
   close_link(text, was_accepted);
   if (had_leader)
     out_.events.emplace_back(observer_event::link_lost, text);
@@ -142,7 +143,7 @@ void observer::discard_copy() {
 void observer::mismatch(zxid where, const std::string& problem) {
   ++counters_.mismatches;
   counters_.mismatch_at = where;
-  counters_.last_mismatch = "transaction " + to_string(where) + problem;
+  counters_.last_mismatch = formatted("transaction {}{}", to_string(where), problem);
   out_.events.emplace_back(observer_event::mismatch, counters_.last_mismatch);
   if (state_ >= state::connecting) close_link({}, true);
   // Clients read this text without a login, so it names no znode.
@@ -157,8 +158,8 @@ void observer::refuse(std::string reason) {
 }
 
 void observer::violation(const packet& from_leader) {
-  link_lost("a packet of type " + std::to_string(static_cast<int>(from_leader.type)) +
-            " does not follow ZooKeeper's quorum protocol here");
+  link_lost(formatted("a packet of type {} does not follow ZooKeeper's quorum protocol here",
+                      static_cast<int>(from_leader.type)));
 }
 
 // ------------------------------------------------------------------ packets
@@ -248,9 +249,9 @@ void observer::learn_members(std::string_view configuration) {
   for (const auto& member : search_.members()) {
     // Session ids have the low byte of their server's id.
     if ((member.id & 0xff) != settings_.self.value) continue;
-    return refuse("the id " + std::to_string(settings_.self.value) + " is that of server." +
-                  std::to_string(member.id) +
-                  " in ZooKeeper's configuration; choose another one with --set node.id=ID");
+    return refuse(formatted("the id {} is that of server.{} in ZooKeeper's configuration; choose "
+                            "another one with --set node.id=ID",
+                            settings_.self.value, member.id));
   }
 }
 
@@ -312,7 +313,8 @@ void observer::deliver(applied_txn applied) {
   TROUPE_CHECK(follows(delivered_, at), "the tree gets each transaction once, and in order");
   delivered_ = at;
   if (!requests_.committed(std::move(applied), out_.deliveries))
-    link_lost("transaction " + to_string(at) + " is no outcome of the request that it names");
+    link_lost(
+        formatted("transaction {} is no outcome of the request that it names", to_string(at)));
 }
 
 void observer::tree_digested(zxid applied, std::uint64_t digest) {
@@ -366,10 +368,10 @@ bool observer::has_foreign_session() {
     if (session.value >> 56U != settings_.self.value ||
         ((start_ - start) & start_mask) <= max_earlier_starts)
       continue;
-    refuse("the id " + std::to_string(settings_.self.value) + " is in use: the live session " +
-           to_string(session) +
-           " has it, and this data directory has not made that session. Choose another id with "
-           "--set node.id=ID, or wait until the session has ended");
+    refuse(formatted("the id {} is in use: the live session {} has it, and this data directory has "
+                     "not made that session. Choose another id with --set node.id=ID, or wait "
+                     "until the session has ended",
+                     settings_.self.value, to_string(session)));
     return true;
   }
   return false;
@@ -388,9 +390,10 @@ void observer::verify() {
     return;
   }
   if (last_ < delivered_) {
-    return refuse("the data directory holds a copy up to zxid " + to_string(delivered_) +
-                  ", but ZooKeeper is at " + to_string(last_) +
-                  ": it was restored, or is another ensemble. Start with an empty data directory");
+    return refuse(
+        formatted("the data directory holds a copy up to zxid {}, but ZooKeeper is at {}: it was "
+                  "restored, or is another ensemble. Start with an empty data directory",
+                  to_string(delivered_), to_string(last_)));
   }
   out_.events.emplace_back(observer_event::verified, to_string(last_));
   copy_ = copy_state::shared;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <troupe/base/result.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/txn.hpp>
 
 namespace troupe::zk_learner {
@@ -47,7 +48,7 @@ inline std::string place_of(const txn& decided) {
   if (decided.changes.empty()) return {};
   return std::visit(
       [](const auto& change) -> std::string {
-        if constexpr (requires { change.path; }) return " (path " + change.path + ")";
+        if constexpr (requires { change.path; }) return formatted(" (path {})", change.path);
         return {};
       },
       decided.changes.front());

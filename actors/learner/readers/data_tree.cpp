@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/learner/readers/buffered_input.hpp"
@@ -126,8 +127,8 @@ void data_tree::restore(std::string_view path, const stored_node& stored) {
   }
   auto* const parent = parent_of(path);
   if (parent == nullptr || nodes_.child(*parent, base_name(path)) != nullptr)
-    throw read_error{"the znode " + std::string{path} +
-                     (parent == nullptr ? " has no parent" : " appears twice")};
+    throw read_error{
+        formatted("the znode {}{}", path, parent == nullptr ? " has no parent" : " appears twice")};
   insert(*parent, path, stored);
 }
 
@@ -304,8 +305,8 @@ void data_tree::settle() {
 void data_tree::check_acls() const {
   for (const auto* node = &nodes_.root(); node != nullptr; node = nodes_.next_in_preorder(*node)) {
     if (node->acl == unknown_acl)
-      throw read_error{"the ACL of " + nodes_.path_of(*node) +
-                       " is in neither the snapshot nor the log"};
+      throw read_error{
+          formatted("the ACL of {} is in neither the snapshot nor the log", nodes_.path_of(*node))};
   }
 }
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/codec/jute.hpp"
 #include "actors/learner/readers/buffered_input.hpp"
 #include "actors/learner/readers/znodes.hpp"
@@ -118,8 +120,8 @@ bool apply_operation(jute_reader& input, const transaction_header& header, data_
     checked(input, input.int32());
     return false;
   default:
-    throw read_error{"the transaction has the unknown type " +
-                     std::to_string(static_cast<std::int32_t>(header.type))};
+    throw read_error{formatted("the transaction has the unknown type {}",
+                               static_cast<std::int32_t>(header.type))};
   }
 }
 

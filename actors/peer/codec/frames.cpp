@@ -3,6 +3,7 @@
 #include <array>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::peer {
 namespace {
@@ -92,8 +93,7 @@ frame_reader::next_frame frame_reader::next() {
   }
   if (size > largest_) {
     result.what = outcome::broken;
-    result.why = "a frame of " + std::to_string(size) + " bytes exceeds the limit of " +
-                 std::to_string(largest_);
+    result.why = formatted("a frame of {} bytes exceeds the limit of {}", size, largest_);
     return result;
   }
   if (rest_.size() - frame_header_bytes < size) return result;

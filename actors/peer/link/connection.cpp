@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/peer/codec/report_codec.hpp"
 
 namespace troupe::peer {
@@ -13,7 +15,7 @@ namespace {
 constexpr std::size_t most_greeting_bytes = 8 * 1024;
 
 std::string milliseconds_of(nanoseconds time) {
-  return std::to_string(std::chrono::duration_cast<milliseconds>(time).count()) + " ms";
+  return formatted("{} ms", std::chrono::duration_cast<milliseconds>(time).count());
 }
 
 }  // namespace
@@ -92,9 +94,9 @@ void connection::input_ended() {
 
 void connection::broken(std::string_view why) {
   if (phase_ == phase::greeting) {
-    fail("the connection broke during the handshake: " + std::string{why});
+    fail(formatted("the connection broke during the handshake: {}", why));
   } else {
-    fail("the connection broke: " + std::string{why});
+    fail(formatted("the connection broke: {}", why));
   }
 }
 
@@ -141,8 +143,8 @@ bool connection::admit_message(std::size_t size) {
     ++counts_.messages_out;
     return true;
   }
-  fail("a message has " + std::to_string(size) + " bytes, but the peer protocol allows only " +
-       std::to_string(limits_.message_bytes));
+  fail(formatted("a message has {} bytes, but the peer protocol allows only {}", size,
+                 limits_.message_bytes));
   return false;
 }
 
@@ -176,8 +178,8 @@ void connection::send_clients(const client_exchange& exchange) {
 void connection::bound_output(std::size_t appended) {
   longest_ = std::max(longest_, appended);
   if (output_.size() <= limits_.unsent_bytes + longest_) return;
-  fail("the other server reads too slowly: " + std::to_string(output_.size()) +
-       " unsent bytes exceed max_unsent_bytes (" + std::to_string(limits_.unsent_bytes) + ")");
+  fail(formatted("the other server reads too slowly: {} unsent bytes exceed max_unsent_bytes ({})",
+                 output_.size(), limits_.unsent_bytes));
 }
 
 void connection::tick(monotonic_time now, bool listens) {

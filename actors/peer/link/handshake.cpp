@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::peer {
 namespace {
 
@@ -17,8 +19,8 @@ constexpr const char* held_id_reason = "another process with that server's id st
 std::string text_of(server_id id) { return std::to_string(id.value); }
 
 std::string versions(std::uint16_t least, std::uint16_t newest) {
-  if (least == newest) return "version " + std::to_string(least);
-  return "versions " + std::to_string(least) + " to " + std::to_string(newest);
+  if (least == newest) return formatted("version {}", least);
+  return formatted("versions {} to {}", least, newest);
 }
 
 std::string text_of(const std::set<server_id>& members) {
@@ -52,23 +54,26 @@ std::string told(const refusal& what, const identity& own) {
   const auto self = text_of(own.self);
   switch (what.reason) {
   case refusal_reason::version:
-    return "the other server supports " + versions(what.least_version, what.newest_version) +
-           " of the peer protocol, but this server supports " +
-           versions(least_version, newest_version) + "; upgrade the older server";
+    return formatted("the other server supports {} of the peer protocol, but this server supports "
+                     "{}; upgrade the older server",
+                     versions(what.least_version, what.newest_version),
+                     versions(least_version, newest_version));
   case refusal_reason::wrong_server:
-    return "the address belongs to server " + text_of(what.server) +
-           ", not to the expected server; check the option members";
+    return formatted(
+        "the address belongs to server {}, not to the expected server; check the option members",
+        text_of(what.server));
   case refusal_reason::not_a_member:
-    return "the other server does not know server " + self +
-           " as a member; its members differ from " + text_of(own.members) +
-           "; check the option members on both, and `troupe member list`";
+    return formatted("the other server does not know server {} as a member; its members differ "
+                     "from {}; check the option members on both, and `troupe member list`",
+                     self, text_of(own.members));
   case refusal_reason::same_id:
     if (!what.proof.empty()) {
-      return "server " + text_of(what.server) + " refuses this server, because another server " +
-             "with the id " + self + " is running and has answered its ping; give this server " +
-             "its own node.id, or stop the other one and then restart this one";
+      return formatted("server {} refuses this server, because another server with the id {} is "
+                       "running and has answered its ping; give this server its own node.id, or "
+                       "stop the other one and then restart this one",
+                       text_of(what.server), self);
     }
-    return "another server also has the id " + self + twins_advice;
+    return formatted("another server also has the id {}{}", self, twins_advice);
   case refusal_reason::wrong_secret:
     return "the other server's secret differs from this server's; give all members the same one";
   case refusal_reason::secret_missing:
@@ -80,8 +85,10 @@ std::string told(const refusal& what, const identity& own) {
   case refusal_reason::other_ensemble:
     return describe_other_ensemble(what, own);
   case refusal_reason::wrong_certificate:
-    return "this server's certificate is not valid for the host of server " + self +
-           " in the other server's option members; issue one for that host, or correct that option";
+    return formatted(
+        "this server's certificate is not valid for the host of server {} in the other server's "
+        "option members; issue one for that host, or correct that option",
+        self);
   }
   return {};
 }
@@ -297,11 +304,10 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
                       greeting.newest_version >= own_.least_version;
   if (!common) {
     return objection{reason::version,
-                     "the other server supports " +
-                         versions(greeting.least_version, greeting.newest_version) +
-                         " of the peer protocol, but this server supports " +
-                         versions(own_.least_version, own_.newest_version) +
-                         "; upgrade the older server"};
+                     formatted("the other server supports {} of the peer protocol, but this server "
+                               "supports {}; upgrade the older server",
+                               versions(greeting.least_version, greeting.newest_version),
+                               versions(own_.least_version, own_.newest_version))};
   }
   if (identity_.affiliation.pending) {
     return objection{reason::not_ready, "this server is still reading its history"};
@@ -310,37 +316,41 @@ std::optional<handshake::objection> handshake::objection_to(const hello& greetin
   if (!verdict.allows()) return objection{reason::other_ensemble, std::move(verdict.reason)};
   const auto self = identity_.self;
   if (greeting.from == self) {
-    return objection{reason::same_id, "the other server has the same id as this server, " +
-                                          text_of(self) + "; correct node.id or members"};
+    return objection{
+        reason::same_id,
+        formatted("the other server has the same id as this server, {}; correct node.id or members",
+                  text_of(self))};
   }
   if (side_ == side::dialed && greeting.from != own_.to) {
-    return objection{reason::wrong_server, "the other side is server " + text_of(greeting.from) +
-                                               ", not server " + text_of(own_.to) +
-                                               "; check the option members"};
+    return objection{
+        reason::wrong_server,
+        formatted("the other side is server {}, not server {}; check the option members",
+                  text_of(greeting.from), text_of(own_.to))};
   }
   if (greeting.to != self) {
-    return objection{reason::wrong_server, "the other server wants to reach server " +
-                                               text_of(greeting.to) + ", but this is server " +
-                                               text_of(self) + "; check its option members"};
+    return objection{reason::wrong_server,
+                     formatted("the other server wants to reach server {}, but this is server {}; "
+                               "check its option members",
+                               text_of(greeting.to), text_of(self))};
   }
   if (!identity_.members.contains(greeting.from)) {
-    return objection{reason::not_a_member, "the other side is server " + text_of(greeting.from) +
-                                               ", but the members are " +
-                                               text_of(identity_.members) +
-                                               "; check the option members on both, and "
-                                               "`troupe member list`"};
+    return objection{reason::not_a_member,
+                     formatted("the other side is server {}, but the members are {}; check the "
+                               "option members on both, and `troupe member list`",
+                               text_of(greeting.from), text_of(identity_.members))};
   }
   if (certified_ && !certified_->contains(greeting.from)) {
-    return objection{reason::wrong_certificate,
-                     "the other server's certificate is not valid for the host of server " +
-                         text_of(greeting.from) +
-                         " in the option members; issue one for that host, or correct that option"};
+    return objection{
+        reason::wrong_certificate,
+        formatted("the other server's certificate is not valid for the host of server {} in the "
+                  "option members; issue one for that host, or correct that option",
+                  text_of(greeting.from))};
   }
   if (greeting.channel != own_.channel) {
     return objection{reason::wrong_server,
-                     "server " + text_of(greeting.from) +
-                         " sent a handshake that violates the peer protocol; check that only "
-                         "Troupe servers use the peer port"};
+                     formatted("server {} sent a handshake that violates the peer protocol; check "
+                               "that only Troupe servers use the peer port",
+                               text_of(greeting.from))};
   }
   if (identity_.demands_secret() && !greeting.has_secret && !greeting.offers_secret)
     return objection{reason::secret_missing, missing_secret_reason};
@@ -388,9 +398,10 @@ std::optional<handshake::objection> handshake::last_objection() const {
       verdict == admission::refused
           ? ": the second one is refused, because the first one has answered a ping"
           : ": the older one is still running, although a newer one has connected";
-  return objection{refusal_reason::same_id,
-                   "two servers have the id " + text_of(other_.from) + detail + twins_advice,
-                   verdict};
+  return objection{
+      refusal_reason::same_id,
+      formatted("two servers have the id {}{}{}", text_of(other_.from), detail, twins_advice),
+      verdict};
 }
 
 std::string handshake::refuse_proven(objection found, std::string proof) {

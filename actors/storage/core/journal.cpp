@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/storage/core/file_names.hpp"
 
@@ -32,14 +33,14 @@ std::optional<failure> journal::append(std::vector<encoded_txn> txns, zxid commi
   for (auto& one : txns) {
     if (one.zxid.epoch() <= epoch_discarded_) continue;
     if (!follows(appended_, one.zxid)) {
-      return failure{"transaction " + to_text(one.zxid) + " was appended after " +
-                     to_text(appended_) +
-                     ", which it does not follow; this is a bug in Troupe, please report it"};
+      return failure{formatted("transaction {} was appended after {}, which it does not follow; "
+                               "this is a bug in Troupe, please report it",
+                               to_text(one.zxid), to_text(appended_))};
     }
     if (one.zxid.epoch() > epoch_promised_) {
-      return failure{"transaction " + to_text(one.zxid) +
-                     " was appended before its epoch was promised durably; this is a bug in "
-                     "Troupe, please report it"};
+      return failure{formatted("transaction {} was appended before its epoch was promised durably; "
+                               "this is a bug in Troupe, please report it",
+                               to_text(one.zxid))};
     }
     appended_ = one.zxid;
     pending_.push_back(std::move(one));
@@ -278,9 +279,9 @@ void journal::snapshot_failed() {
 
 std::optional<failure> journal::check_cut(zxid after) const {
   if (after >= committed_) return {};
-  return failure{"cannot truncate the history after " + to_text(after) +
-                 ", because transactions up to " + to_text(committed_) +
-                 " are committed; this is a bug in Troupe, please report it"};
+  return failure{formatted("cannot truncate the history after {}, because transactions up to {} "
+                           "are committed; this is a bug in Troupe, please report it",
+                           to_text(after), to_text(committed_))};
 }
 
 void journal::cut(history_point last, position end) {
@@ -297,13 +298,14 @@ void journal::cut(history_point last, position end) {
 
 std::optional<failure> journal::check_installation(zxid at) const {
   const auto mistake = [&](const std::string& what) {
-    return failure{"cannot install another server's snapshot at " + to_text(at) + ": " + what +
-                   "; this is a bug in Troupe, please report it"};
+    return failure{formatted("cannot install another server's snapshot at {}: {}; this is a bug in "
+                             "Troupe, please report it",
+                             to_text(at), what)};
   };
   if (at == zxid{}) return mistake("it is empty");
   // A snapshot without a log may be an import, whose last transactions were never committed.
   if (at < committed_ && history_.log_after() != appended_) {
-    return mistake("transactions up to " + to_text(committed_) + " are committed");
+    return mistake(formatted("transactions up to {} are committed", to_text(committed_)));
   }
   if (at.epoch() > epoch_promised_) return mistake("its epoch has not been promised durably");
   return {};

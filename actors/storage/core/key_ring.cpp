@@ -60,7 +60,7 @@ std::uint64_t key_id_of(std::string_view envelope) {
 
 result<shared_keys> key_ring::parse(std::string_view text) {
   if (text.size() > max_key_file_bytes)
-    return failure{"it is longer than " + std::to_string(max_key_file_bytes) + " bytes"};
+    return failure{formatted("it is longer than {} bytes", max_key_file_bytes)};
   constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
   if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
   auto ring = std::make_shared<key_ring>();
@@ -69,11 +69,11 @@ result<shared_keys> key_ring::parse(std::string_view text) {
     auto digits = in_lower_case(without_comment_and_spaces(text.substr(0, end)));
     text.remove_prefix(std::min(end + 1, text.size()));
     if (digits.empty()) continue;
-    const auto line = "line " + std::to_string(number);
+    const auto line = formatted("line {}", number);
     if (digits.find_first_not_of(lower_hex_digits) != std::string::npos)
       return failure{line + " has a character that is not a hexadecimal digit"};
     if (digits.size() != 2 * key_size)
-      return failure{line + " must have 64 digits, but has " + std::to_string(digits.size())};
+      return failure{formatted("{} must have 64 digits, but has {}", line, digits.size())};
     ring->keys_.push_back({id_of_digits(digits), bytes_of_digits(digits)});
     wipe(digits);
   }

@@ -1,5 +1,6 @@
 #include "actors/storage/files/clean_mark.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -31,10 +32,11 @@ result<std::optional<clean_mark>, start_failure> read_clean_mark(sdk::disk& disk
   auto facts = facts_of({});
   if (const auto bad = decode_facts(**text, clean_title, facts)) {
     return start_failure::of_damage(
-        disk.full_path(clean_file) + ": the mark of the last clean shutdown is corrupt: " + *bad,
-        std::string{". Choices: "} + usual_choices +
-            "; or remove this file, and accept that corruption in the log's last batch would be "
-            "mistaken for an interrupted write");
+        formatted("{}: the mark of the last clean shutdown is corrupt: {}",
+                  disk.full_path(clean_file), *bad),
+        formatted(". Choices: {}; or remove this file, and accept that corruption in the log's "
+                  "last batch would be mistaken for an interrupted write",
+                  usual_choices));
   }
   return std::optional{clean_mark{
       {facts[0].value, facts[1].value}, {{facts[2].value}, facts[3].value}, {facts[4].value}}};

@@ -7,6 +7,8 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/codec/txn_time.hpp"
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/log_walk.hpp"
@@ -139,8 +141,8 @@ private:
       selected_.manifest.files.push_back({snapshot_path(base->at), base->snapshot_bytes});
       return base->at;
     }
-    return sdk::io_error{EBADMSG,
-                         "every snapshot up to " + to_text(point) + " is corrupt or unreadable"};
+    return sdk::io_error{
+        EBADMSG, formatted("every snapshot up to {} is corrupt or unreadable", to_text(point))};
   }
 
   sdk::io_status add_segments(zxid after) {

@@ -5,6 +5,8 @@
 #include <span>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/replaced_data.hpp"
 
@@ -59,13 +61,15 @@ std::optional<failure> check_keys(sdk::disk& disk, const shared_keys& keys) {
   // The later steps of a start report an unreadable file.
   for (const auto& [path, info] : files_below(disk, {log_directory, snapshot_directory}).known) {
     if (!info.key_id || (keys && keys->has(*info.key_id))) continue;
-    const auto needs = disk.full_path(path) + " is encrypted with the key " + hex16(*info.key_id);
+    const auto needs =
+        formatted("{} is encrypted with the key {}", disk.full_path(path), hex16(*info.key_id));
     if (!keys) {
       return failure{needs + ", but encryption_key_file is not set. Nothing was changed. Set that "
                              "option to the file with this key"};
     }
-    return failure{needs + ", but encryption_key_file has only " + keys->list_ids() +
-                   ". Nothing was changed. Add the missing key as a further line of that file"};
+    return failure{formatted("{}, but encryption_key_file has only {}. Nothing was changed. Add "
+                             "the missing key as a further line of that file",
+                             needs, keys->list_ids())};
   }
   return std::nullopt;
 }

@@ -2,12 +2,14 @@
 
 #include <span>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::storage {
 
 result<shared_keys> read_key_file(sdk::disk& disk, const std::string& path) {
   const auto unusable = [&](const std::string& reason) {
-    return failure{"encryption_key_file " + disk.full_path(path) + " is unusable: " + reason +
-                   ". Nothing was changed; " + key_file_advice};
+    return failure{formatted("encryption_key_file {} is unusable: {}. Nothing was changed; {}",
+                             disk.full_path(path), reason, key_file_advice)};
   };
   const auto file = disk.open(path, sdk::disk::mode::read);
   if (!file) return unusable(file.error().message);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/storage/core/batch_cut.hpp"
@@ -107,9 +108,9 @@ sdk::io_result<log_place> cut_log_after(sdk::disk& disk, std::uint64_t instance,
   const auto place = log_reader{disk, instance, format.keys}.locate(extent, after);
   if (!place) return place.error();
   if (!*place) {
-    return sdk::io_error{EINVAL,
-                         "cannot truncate the log after " + to_text(after) +
-                             ", which is not in it; this is a bug in Troupe, please report it"};
+    return sdk::io_error{EINVAL, formatted("cannot truncate the log after {}, which is not in it; "
+                                           "this is a bug in Troupe, please report it",
+                                           to_text(after))};
   }
   if ((*place)->index == 0) {
     if (auto bad = cut_log(disk, instance, **place, newest)) return *bad;
@@ -138,19 +139,19 @@ result<bool, start_failure> finish_cut(sdk::disk& disk, std::uint64_t instance) 
   auto facts = facts_of(*inside ? log_place{(*inside)->at, (*inside)->last} : log_place{});
   if (const auto bad = *inside ? std::nullopt : decode_facts(**text, cut_title, facts)) {
     return start_failure::of_damage(
-        disk.full_path(cut_file) +
-            ": the record of an unfinished log truncation is corrupt: " + *bad,
-        std::string{". Choices: "} + usual_choices);
+        formatted("{}: the record of an unfinished log truncation is corrupt: {}",
+                  disk.full_path(cut_file), *bad),
+        formatted(". Choices: {}", usual_choices));
   }
   const log_place place{{facts[0].value, facts[1].value}, {{facts[2].value}, facts[3].value}};
   auto bad = carry_out(disk, instance, place, std::numeric_limits<std::uint64_t>::max(),
                        *inside ? (*inside)->replacement : std::string{});
   if (!bad) return true;
   if (bad->code != ENOENT) return start_failure{failure{std::move(bad->message)}};
-  return start_failure::of_damage(disk.full_path(segment_path(place.at.segment)) +
-                                      ": the end of the log is corrupt: this segment is missing",
-                                  std::string{". Choices: put the intact log back; "} +
-                                      usual_choices);
+  return start_failure::of_damage(
+      disk.full_path(segment_path(place.at.segment)) +
+          ": the end of the log is corrupt: this segment is missing",
+      formatted(". Choices: put the intact log back; {}", usual_choices));
 }
 
 }  // namespace troupe::storage

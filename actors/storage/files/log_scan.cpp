@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/segment_reader.hpp"
 
@@ -48,8 +50,8 @@ private:
   start_failure damage_without_cut(position where, zxid last, const std::string& what) const {
     return start_failure::of_damage(
         log_damage(disk_, where, last, what).damage,
-        std::string{". Nothing was changed. Choices: put the original files back; "} +
-            usual_choices);
+        formatted(". Nothing was changed. Choices: put the original files back; {}",
+                  usual_choices));
   }
 
   problem read_headers() {
@@ -72,16 +74,16 @@ private:
   }
 
   failure written_by_newer(std::uint64_t number) const {
-    return {disk_.full_path(segment_path(number)) +
-            ": a newer release of Troupe wrote this segment, and this release reads log formats up "
-            "to version " +
-            std::to_string(packed_log_version) + "; run the newer release"};
+    return {formatted("{}: a newer release of Troupe wrote this segment, and this release reads "
+                      "log formats up to version {}; run the newer release",
+                      disk_.full_path(segment_path(number)), packed_log_version)};
   }
 
   failure foreign(std::uint64_t number) const {
-    return {disk_.full_path(segment_path(number)) +
-            ": this segment belongs to another data directory (its header does not match " +
-            disk_.full_path(identity_file) + "). Choices: move it back there; " + usual_choices};
+    return {formatted("{}: this segment belongs to another data directory (its header does not "
+                      "match {}). Choices: move it back there; {}",
+                      disk_.full_path(segment_path(number)), disk_.full_path(identity_file),
+                      usual_choices)};
   }
 
   /// The newest segment that begins at or before the snapshot.
@@ -104,10 +106,10 @@ private:
     }
     if (snapshot_.zxid == zxid{}) return {};
     return start_failure::of_damage(
-        disk_.full_path(log_directory) + ": the log is missing, although " +
-            disk_.full_path(snapshot_path(snapshot_.zxid)) +
-            " exists; the writes acknowledged after that snapshot would be lost",
-        std::string{". Choices: put the log back; "} + usual_choices);
+        formatted("{}: the log is missing, although {} exists; the writes acknowledged after that "
+                  "snapshot would be lost",
+                  disk_.full_path(log_directory), disk_.full_path(snapshot_path(snapshot_.zxid))),
+        formatted(". Choices: put the log back; {}", usual_choices));
   }
 
   /// Without a snapshot everything comes after the gap, and to give up all of it is no choice.
@@ -118,11 +120,12 @@ private:
                                 what + ", and no older segment has the transactions before it");
     }
     return start_failure::of_damage(
-        disk_.full_path(segment_path(number)) + ": " + what +
-            ", and neither an older segment nor a valid snapshot has the transactions before it",
-        ". Nothing was changed. Choices: put the missing files back into " +
-            disk_.full_path(log_directory) + " or " + disk_.full_path(snapshot_directory) + "; " +
-            usual_choices);
+        formatted("{}: {}, and neither an older segment nor a valid snapshot has the transactions "
+                  "before it",
+                  disk_.full_path(segment_path(number)), what),
+        formatted(". Nothing was changed. Choices: put the missing files back into {} or {}; {}",
+                  disk_.full_path(log_directory), disk_.full_path(snapshot_directory),
+                  usual_choices));
   }
 
   /// The largest position that anything at or after `from` calls durable, looking into the rest of
@@ -197,8 +200,8 @@ private:
 
   problem take(const record& one) {
     if (!follows(log_.last.zxid, one.zxid)) {
-      return damage(log_.end, "transaction " + to_text(one.zxid) + " does not follow " +
-                                  to_text(log_.last.zxid));
+      return damage(log_.end, formatted("transaction {} does not follow {}", to_text(one.zxid),
+                                        to_text(log_.last.zxid)));
     }
     log_.last = extend(log_.last, one.zxid, one.body);
     if (log_.last.zxid > snapshot_.zxid) {
@@ -220,10 +223,10 @@ private:
 
   problem check_joint(const segment_header& next) const {
     if (next.previous_end != log_.end) {
-      return damage(log_.end, "the valid records end here, but segment " + hex16(next.number) +
-                                  " shows that they should end at offset " +
-                                  std::to_string(next.previous_end.offset) + " of segment " +
-                                  hex16(next.previous_end.segment));
+      return damage(log_.end, formatted("the valid records end here, but segment {} shows that "
+                                        "they should end at offset {} of segment {}",
+                                        hex16(next.number), next.previous_end.offset,
+                                        hex16(next.previous_end.segment)));
     }
     if (history_point{next.previous, next.history_hash} != log_.last) {
       return damage({next.number, 0},
@@ -237,10 +240,9 @@ private:
     const auto synced = synced_through(log_.end, log_.sealed ? 0 : log_.end.segment);
     if (!synced) return failure{synced.error().message};
     if (*synced > log_.end) {
-      return damage(log_.end, "there is no valid record, but later records show that the log was "
-                              "durable up to offset " +
-                                  std::to_string(synced->offset) + " of segment " +
-                                  hex16(synced->segment));
+      return damage(log_.end, formatted("there is no valid record, but later records show that the "
+                                        "log was durable up to offset {} of segment {}",
+                                        synced->offset, hex16(synced->segment)));
     }
     for (; next != headers_.end(); ++next)
       log_.unused.push_back(next->first);
@@ -252,12 +254,13 @@ private:
     if (compared_) return {};
     const auto snapshot = disk_.full_path(snapshot_path(snapshot_.zxid));
     return start_failure::of_damage(
-        disk_.full_path(segment_path(log_.end.segment)) + ": the log ends at offset " +
-            std::to_string(log_.end.offset) + " with transaction " + to_text(log_.last.zxid) +
-            ", and transaction " + to_text(snapshot_.zxid) + " of " + snapshot + " is not in it",
-        std::string{". Choices: "} + usual_choices +
-            "; or, on a single server, move that snapshot away and lose the transactions that only "
-            "it contains");
+        formatted("{}: the log ends at offset {} with transaction {}, and transaction {} of {} is "
+                  "not in it",
+                  disk_.full_path(segment_path(log_.end.segment)), log_.end.offset,
+                  to_text(log_.last.zxid), to_text(snapshot_.zxid), snapshot),
+        formatted(". Choices: {}; or, on a single server, move that snapshot away and lose the "
+                  "transactions that only it contains",
+                  usual_choices));
   }
 
   sdk::disk& disk_;
@@ -280,13 +283,13 @@ start_failure log_damage(const sdk::disk& disk, position where, zxid last,
                          const std::string& what) {
   const auto path = disk.full_path(segment_path(where.segment));
   return start_failure::of_damage(
-      path + ": corruption at offset " + std::to_string(where.offset) + ", after transaction " +
-          to_text(last) + ": " + what,
-      std::string{". Nothing was changed. Choices: "} + usual_choices +
-          "; or, on a single server, discard every transaction after " + to_text(last) +
-          ": run 'truncate -s " + std::to_string(where.offset) + " " + path +
-          "', move the later files of " + disk.full_path(log_directory) + " away, and remove " +
-          disk.full_path(clean_file) + " and " + disk.full_path(tail_file) + " if they exist");
+      formatted("{}: corruption at offset {}, after transaction {}: {}", path, where.offset,
+                to_text(last), what),
+      formatted(". Nothing was changed. Choices: {}; or, on a single server, discard every "
+                "transaction after {}: run 'truncate -s {} {}', move the later files of {} away, "
+                "and remove {} and {} if they exist",
+                usual_choices, to_text(last), where.offset, path, disk.full_path(log_directory),
+                disk.full_path(clean_file), disk.full_path(tail_file)));
 }
 
 }  // namespace troupe::storage

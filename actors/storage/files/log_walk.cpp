@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/storage/core/file_names.hpp"
 
@@ -27,9 +28,9 @@ log_walk::log_walk(sdk::disk& disk, std::uint64_t instance, log_extent all, cons
 }
 
 sdk::io_error log_walk::lost(const char* what) const {
-  return {EBADMSG, disk_->full_path(segment_path(place_.at.segment)) + ": " + what + " at offset " +
-                       std::to_string(place_.at.offset) + ", after transaction " +
-                       to_text(place_.point.zxid)};
+  return {EBADMSG, formatted("{}: {} at offset {}, after transaction {}",
+                             disk_->full_path(segment_path(place_.at.segment)), what,
+                             place_.at.offset, to_text(place_.point.zxid))};
 }
 
 sdk::io_status log_walk::enter() {

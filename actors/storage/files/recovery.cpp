@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
 #include "actors/storage/files/foreign_files.hpp"
@@ -40,9 +42,9 @@ sdk::io_status remove_unfinished(sdk::disk& disk, const std::string& directory) 
 problem check_clean_end(sdk::disk& disk, const clean_mark& mark, const scanned_log& log) {
   if (mark.end == log.end && mark.last == log.last) return {};
   return log_damage(disk, log.end, log.last.zxid,
-                    "the last shutdown was clean and left the log's end at offset " +
-                        std::to_string(mark.end.offset) + " of segment " + hex16(mark.end.segment) +
-                        ", after transaction " + to_text(mark.last.zxid));
+                    formatted("the last shutdown was clean and left the log's end at offset {} of "
+                              "segment {}, after transaction {}",
+                              mark.end.offset, hex16(mark.end.segment), to_text(mark.last.zxid)));
 }
 
 /// A member of an ensemble that has lost its directory must not give the origins and session ids of
@@ -84,9 +86,9 @@ problem check_log_directory(sdk::disk& disk) {
   if (has(log_directory) || has(tail_file) || has(damaged_file)) return {};
   const auto epochs = read_epochs(disk);
   if (!epochs || !*epochs || (*epochs)->current == 0) return {};
-  return failure{disk.full_path(log_directory) +
-                 " is missing, although this server has had a history. Choices: put it back; " +
-                 usual_choices};
+  return failure{
+      formatted("{} is missing, although this server has had a history. Choices: put it back; {}",
+                disk.full_path(log_directory), usual_choices)};
 }
 
 }  // namespace
@@ -149,9 +151,10 @@ problem recovery::identify(server_id server) {
   if (facts_.first_start) return check_not_interrupted(disk_);
   facts_.identity = **found;
   if (facts_.identity.server == server) return {};
-  return failure{disk_.full_path(identity_file) + ": this data directory belongs to server " +
-                 std::to_string(facts_.identity.server.value) + ", but this is server " +
-                 std::to_string(server.value) + "; correct node.id or node.data_dir"};
+  return failure{formatted("{}: this data directory belongs to server {}, but this is server {}; "
+                           "correct node.id or node.data_dir",
+                           disk_.full_path(identity_file), facts_.identity.server.value,
+                           server.value)};
 }
 
 problem recovery::make_directories() {
@@ -187,11 +190,11 @@ problem recovery::check_emptiness() {
         return ending.starts_with('.') ? name.ends_with(ending) : name == ending;
       };
       if (std::none_of(endings.begin(), endings.end(), ends)) continue;
-      return failure{disk_.full_path(identity_file) + " is missing, although " +
-                     disk_.full_path(directory.empty() ? name : directory + "/" + name) +
-                     " exists; the missing file identifies the server that owns this history. "
-                     "Choices: put it back, or name an empty data_dir; " +
-                     usual_choices};
+      return failure{formatted(
+          "{} is missing, although {} exists; the missing file identifies the server that owns "
+          "this history. Choices: put it back, or name an empty data_dir; {}",
+          disk_.full_path(identity_file),
+          disk_.full_path(directory.empty() ? name : directory + "/" + name), usual_choices)};
     }
   }
   return {};
@@ -239,9 +242,10 @@ problem recovery::scan() {
   facts_.log = std::move(*found);
   if (facts_.newest_unusable > facts_.log.last.zxid) {
     return start_failure::of_damage(
-        facts_.warnings.front() + ". The log ends before this snapshot, with transaction " +
-            to_text(facts_.log.last.zxid) + ", and cannot replace it",
-        std::string{". Choices, if the snapshot stays unusable: "} + usual_choices);
+        formatted(
+            "{}. The log ends before this snapshot, with transaction {}, and cannot replace it",
+            facts_.warnings.front(), to_text(facts_.log.last.zxid)),
+        formatted(". Choices, if the snapshot stays unusable: {}", usual_choices));
   }
   if (*mark) {
     facts_.clean = true;
@@ -264,9 +268,9 @@ problem recovery::check_epochs() {
     const auto lost = read_loss(disk_);
     if (!lost) return lost.error();
     if (last == zxid{} && !*lost) return {};
-    return failure{path +
-                   " is missing, although this server has had a history. Choices: put it back; " +
-                   usual_choices};
+    return failure{
+        formatted("{} is missing, although this server has had a history. Choices: put it back; {}",
+                  path, usual_choices)};
   }
   facts_.epochs = **found;
   if (facts_.epochs.incomplete) {
@@ -275,10 +279,10 @@ problem recovery::check_epochs() {
     facts_.evidence = disk_.full_path(evidence_directory((*lost)->evidence));
   }
   if (facts_.epochs.accepted < facts_.epochs.current || facts_.epochs.accepted < last.epoch()) {
-    return failure{path + ": the accepted epoch " + std::to_string(facts_.epochs.accepted) +
-                   " is older than the current epoch, " + std::to_string(facts_.epochs.current) +
-                   ", or than the epoch of the last transaction, " + to_text(last) +
-                   "; this file may be an old copy. Choices: " + usual_choices};
+    return failure{formatted(
+        "{}: the accepted epoch {} is older than the current epoch, {}, or than the epoch of the "
+        "last transaction, {}; this file may be an old copy. Choices: {}",
+        path, facts_.epochs.accepted, facts_.epochs.current, to_text(last), usual_choices)};
   }
   return {};
 }
@@ -305,12 +309,12 @@ problem recovery::convert() {
   if (facts_.log.segments.empty() || !needs_rewrite(disk_, format_)) return {};
   const auto instance = facts_.identity.instance;
   if (auto bad = rewrite_history(disk_, instance, format_, facts_.log, facts_.snapshot)) {
-    return failure{
-        "the history cannot be rewritten for the options encryption_key_file and compression: " +
-        bad->message +
-        ". The rewrite has lost no transaction. It needs all keys, free space for a copy of the "
+    return failure{formatted(
+        "the history cannot be rewritten for the options encryption_key_file and compression: {}. "
+        "The rewrite has lost no transaction. It needs all keys, free space for a copy of the "
         "newest snapshot and the log after it, and a working disk; no other process may write to "
-        "the directory. Start the server again when the cause is fixed"};
+        "the directory. Start the server again when the cause is fixed",
+        bad->message)};
   }
   auto log = scan_log(disk_, instance, snapshot_point_, format_.keys);
   if (!log) return log.error();
@@ -410,12 +414,10 @@ result<std::optional<recovered_piece>> recovery::next_of_log() {
 }
 
 failure recovery::changed_meanwhile() const {
-  return {
-      disk_.full_path(log_directory) +
-      ": the log was valid when it was checked, but is corrupt after transaction " +
-      to_text(last_read_) +
-      " on the second read; check the disk, and make sure that no other process writes to this "
-      "directory"};
+  return {formatted(
+      "{}: the log was valid when it was checked, but is corrupt after transaction {} on the "
+      "second read; check the disk, and make sure that no other process writes to this directory",
+      disk_.full_path(log_directory), to_text(last_read_))};
 }
 
 result<std::optional<record>> recovery::next_record() {

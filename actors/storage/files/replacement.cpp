@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -67,10 +68,10 @@ result<std::optional<loss>> read_loss(sdk::disk& disk) {
   auto bad = decode_facts(**text, damaged_title, facts);
   if (!bad && (facts[0].value > UINT32_MAX || facts[1].value > 1)) bad = "a value is too large";
   if (bad) {
-    return failure{disk.full_path(damaged_file) +
-                   ": this marker of a quarantined history is corrupt: " + *bad +
-                   ". Keep a copy of the data directory. Then, if the other members have a "
-                   "leader, start this one with an empty data directory"};
+    return failure{formatted("{}: this marker of a quarantined history is corrupt: {}. Keep a copy "
+                             "of the data directory. Then, if the other members have a leader, "
+                             "start this one with an empty data directory",
+                             disk.full_path(damaged_file), *bad)};
   }
   return std::optional{loss{static_cast<std::uint32_t>(facts[0].value), facts[1].value == 1}};
 }

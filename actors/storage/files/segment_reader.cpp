@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/core/little_endian.hpp"
 
@@ -50,7 +52,7 @@ sdk::io_result<decoded_header> segment_reader::header() {
 }
 
 sdk::io_error segment_reader::error(int code, const std::string& what) const {
-  return {code, "segment " + hex16(number_) + " " + what};
+  return {code, formatted("segment {} {}", hex16(number_), what)};
 }
 
 sdk::io_status segment_reader::load_unpacker() {
@@ -64,8 +66,8 @@ sdk::io_status segment_reader::load_unpacker() {
   if ((*first)->kind == record_kind::key) {
     const auto envelope = (*first)->body;
     if (envelope.size() == envelope_size && !(keys_ && keys_->has(key_id_of(envelope))))
-      return error(ENOKEY, "needs the encryption key " + hex16(key_id_of(envelope)) +
-                               "; add it to encryption_key_file");
+      return error(ENOKEY, formatted("needs the encryption key {}; add it to encryption_key_file",
+                                     hex16(key_id_of(envelope))));
     if (keys_) key = keys_->open_envelope(encode(*found->header), envelope);
     if (!key) return error(invalid_content, "has a corrupt data key");
   }
@@ -84,8 +86,9 @@ sdk::io_status segment_reader::unpack(std::uint64_t offset) {
   unpacked_ = unpacker_->unpack(**found, offset);
   unpacked_offset_ = offset;
   if (!unpacked_.empty()) return {};
-  return error(invalid_content, "has a batch at offset " + std::to_string(offset) +
-                                    " that cannot be decrypted or decompressed");
+  return error(
+      invalid_content,
+      formatted("has a batch at offset {} that cannot be decrypted or decompressed", offset));
 }
 
 sdk::io_result<std::optional<record>> segment_reader::record_at(std::uint64_t offset,
@@ -103,7 +106,7 @@ sdk::io_result<std::string>
 segment_reader::shortened_record(std::uint64_t offset, std::size_t count, std::string_view nonce) {
   if (auto bad = unpack(offset)) return *bad;
   if (count == 0 || count >= unpacked_.size())
-    return error(invalid_content, "has changed at offset " + std::to_string(offset));
+    return error(invalid_content, formatted("has changed at offset {}", offset));
   std::vector<encoded_txn> kept;
   for (const auto& txn : std::span{unpacked_}.first(count))
     kept.push_back({txn.zxid, blob{txn.body}});

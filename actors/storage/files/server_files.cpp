@@ -3,6 +3,7 @@
 #include <limits>
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -28,16 +29,16 @@ std::string identity_version(feature_level required) {
            "and do not empty or restore the directory. To downgrade, first run the newer release "
            "with --set broadcast.allow_downgrade=true until it logs downgrade_allowed)";
   }
-  return to_string(required) + " (NOT DAMAGED: this is valid data of feature level " +
-         to_string(required) + ". Ignore the choices below, and do not empty or restore the " +
-         "directory. Run Troupe 0." + to_string(required) + ".0 or later)";
+  return formatted("{} (NOT DAMAGED: this is valid data of feature level {}. Ignore the choices "
+                   "below, and do not empty or restore the directory. Run Troupe 0.{}.0 or later)",
+                   to_string(required), to_string(required), to_string(required));
 }
 
 /// Returns the level whose version the file `identity` has, or `none` for any other version.
 feature_level level_of_identity(std::string_view text) {
   for (auto level = program_level; level >= feature_level::v0_3;
        level = static_cast<feature_level>(static_cast<int>(level) - 1)) {
-    if (text.starts_with(std::string{identity_title} + " " + identity_version(level) + "\n"))
+    if (text.starts_with(formatted("{} {}\n", identity_title, identity_version(level))))
       return level;
   }
   return feature_level::none;
@@ -61,12 +62,12 @@ result<bool> read_facts(sdk::disk& disk, const char* path, const char* title,
   auto bad = decode_facts(**text, title, facts, version);
   for (const auto& one : facts) {
     if (!one.hexadecimal && one.value > std::numeric_limits<std::uint32_t>::max()) {
-      bad = "the value of " + std::string{one.key} + " is too large";
+      bad = formatted("the value of {} is too large", one.key);
     }
   }
   if (bad) {
-    return failure{disk.full_path(path) + ": this file is corrupt: " + *bad +
-                   ". Choices: " + usual_choices};
+    return failure{formatted("{}: this file is corrupt: {}. Choices: {}", disk.full_path(path),
+                             *bad, usual_choices)};
   }
   return true;
 }

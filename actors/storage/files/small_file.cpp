@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/crc32c.hpp"
 #include "actors/storage/core/file_names.hpp"
 
@@ -40,25 +42,25 @@ std::string encode_facts(std::string_view title, const std::vector<fact>& facts,
     text += one.hexadecimal ? "0x" + hex16(one.value) : std::to_string(one.value);
     text += '\n';
   }
-  return text + "check " + hex16(crc32c(text)).substr(8) + "\n";
+  return formatted("{}check {}\n", text, hex16(crc32c(text)).substr(8));
 }
 
 std::optional<std::string> decode_facts(std::string_view text, std::string_view title,
                                         std::vector<fact>& facts, std::string_view version) {
   auto rest = text;
   const auto first = take_line(rest);
-  if (first.starts_with(std::string{title} + " ") && first.substr(title.size() + 1) != version) {
-    return "it has format version " + std::string{first.substr(title.size() + 1)} +
-           ", which this release cannot read (if a newer release wrote it, it is not corrupt; run "
-           "that release instead)";
+  if (first.starts_with(formatted("{} ", title)) && first.substr(title.size() + 1) != version) {
+    return formatted("it has format version {}, which this release cannot read (if a newer release "
+                     "wrote it, it is not corrupt; run that release instead)",
+                     first.substr(title.size() + 1));
   }
   for (auto& one : facts) {
     auto line = take_line(rest);
-    if (!line.starts_with(std::string{one.key} + " "))
-      return "the line with the key " + std::string{one.key} + " is missing";
+    if (!line.starts_with(formatted("{} ", one.key)))
+      return formatted("the line with the key {} is missing", one.key);
     line.remove_prefix(one.key.size() + 1);
     if (!read_number(line, one.value, one.hexadecimal)) {
-      return "the value of " + std::string{one.key} + " is not a number";
+      return formatted("the value of {} is not a number", one.key);
     }
   }
   if (encode_facts(title, facts, version) != text) return "its checksum does not match";

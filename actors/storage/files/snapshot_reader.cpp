@@ -2,6 +2,8 @@
 
 #include <zstd.h>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 
 namespace troupe::storage {
@@ -19,8 +21,8 @@ snapshot_reader::snapshot_reader(std::unique_ptr<sdk::file> file, std::string pa
 snapshot_reader::~snapshot_reader() = default;
 
 failure snapshot_reader::broken(const std::string& what) const {
-  return {path_ + ": the snapshot is corrupt at offset " + std::to_string(offset_) + ": " + what +
-          advice_};
+  return {
+      formatted("{}: the snapshot is corrupt at offset {}: {}{}", path_, offset_, what, advice_)};
 }
 
 result<std::unique_ptr<snapshot_reader>>
@@ -37,9 +39,9 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open(sdk::disk& disk,
   const auto& header = (*reader)->header();
   const auto& path = (*reader)->path_;
   if (header.zxid != at) {
-    return failure{path + ": the snapshot's header has zxid " + to_text(header.zxid) +
-                   ", but its file name has zxid " + to_text(at) +
-                   " (if the file was renamed, restore its name)"};
+    return failure{formatted("{}: the snapshot's header has zxid {}, but its file name has zxid {} "
+                             "(if the file was renamed, restore its name)",
+                             path, to_text(header.zxid), to_text(at))};
   }
   if (header.instance != instance) {
     return failure{path + ": this snapshot belongs to another data directory (move it back there; "
@@ -63,7 +65,7 @@ result<std::unique_ptr<snapshot_reader>> snapshot_reader::open_file(sdk::disk& d
   if (!got) return failure{got.error().message};
   bytes.resize(*got);
   const auto found = decode_snapshot_header(bytes);
-  if (!found.header) return failure{path + ": " + found.problem};
+  if (!found.header) return failure{formatted("{}: {}", path, found.problem)};
   return std::unique_ptr<snapshot_reader>{
       new snapshot_reader{std::move(*file), path, *found.header, *size}};
 }
@@ -83,8 +85,8 @@ std::optional<failure> snapshot_reader::load_key(const shared_keys& keys) {
     return broken("the first block holds no data key");
   const auto envelope = (*block)->substr(block_header_size);
   if (!keys || !keys->has(key_id_of(envelope)))
-    return failure{path_ + ": this snapshot needs the key " + hex16(key_id_of(envelope)) +
-                   " (add it to encryption_key_file)"};
+    return failure{formatted("{}: this snapshot needs the key {} (add it to encryption_key_file)",
+                             path_, hex16(key_id_of(envelope)))};
   cipher_ = keys->open_envelope(associated_with_key(header_), envelope);
   if (!cipher_) return broken("its data key cannot be decrypted");
   return {};

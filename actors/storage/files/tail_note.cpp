@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -58,12 +59,12 @@ sdk::io_result<std::string> find_shortfall(sdk::disk& disk, const log_tail& tail
   const auto size = (*file)->size();
   if (!size) return size.error();
   if (*size < tail.segment_bytes) {
-    return "this segment was shortened from " + std::to_string(tail.segment_bytes) + " to " +
-           std::to_string(*size) + " bytes";
+    return formatted("this segment was shortened from {} to {} bytes", tail.segment_bytes, *size);
   }
   if (end >= tail.durable) return std::string{};
-  return "this segment was durable up to offset " + std::to_string(tail.durable.offset) +
-         ", but its valid records end before that";
+  return formatted(
+      "this segment was durable up to offset {}, but its valid records end before that",
+      tail.durable.offset);
 }
 
 }  // namespace
@@ -131,21 +132,24 @@ result<std::optional<log_tail>, start_failure> check_tail(sdk::disk& disk, const
   if (!*text) return std::optional<log_tail>{};
   const auto path = disk.full_path(tail_file);
   const auto last = to_text(log.last.zxid);
-  const auto choices = std::string{usual_choices} + "; or, on a single server, remove " + path +
-                       " and accept the loss of any transaction after " + last;
+  const auto choices = formatted(
+      "{}; or, on a single server, remove {} and accept the loss of any transaction after {}",
+      usual_choices, path, last);
   const auto tail = decode_tail(**text);
   if (!tail) {
-    return start_failure::of_damage(path + ": this file is corrupt: " + tail.error().message,
-                                    ". Choices: " + choices);
+    return start_failure::of_damage(
+        formatted("{}: this file is corrupt: {}", path, tail.error().message),
+        ". Choices: " + choices);
   }
   if (is_obsolete(disk, *tail)) return std::optional<log_tail>{};
   const auto shortfall = find_shortfall(disk, *tail, log.end);
   if (!shortfall) return start_failure{failure{shortfall.error().message}};
   if (shortfall->empty()) return std::optional{*tail};
-  return start_failure::of_damage(disk.full_path(segment_path(tail->durable.segment)) +
-                                      ": the end of the log is corrupt: " + *shortfall +
-                                      "; acknowledged transactions after " + last + " may be lost",
-                                  ". Choices: put the intact log back; " + choices);
+  return start_failure::of_damage(
+      formatted(
+          "{}: the end of the log is corrupt: {}; acknowledged transactions after {} may be lost",
+          disk.full_path(segment_path(tail->durable.segment)), *shortfall, last),
+      ". Choices: put the intact log back; " + choices);
 }
 
 }  // namespace troupe::storage

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/storage.hpp>
 #include <troupe/sdk/ensemble_clock.hpp>
 
@@ -55,8 +56,9 @@ struct wal_context {
   bool stopping = false;
 
   void fail_on_disk_error(const std::string& what, const sdk::io_error& error) const {
-    fail(what + ": " + message_with_advice(error) +
-         "; the server stops to protect its data. Start the server again when the cause is fixed");
+    fail(formatted("{}: {}; the server stops to protect its data. Start the server again when the "
+                   "cause is fixed",
+                   what, message_with_advice(error)));
   }
   void fail_on_bug(const std::string& what) const {
     fail(what + "; this is a bug in Troupe, please report it");

@@ -3,6 +3,7 @@
 #include <span>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -139,11 +140,11 @@ void directory_opener::wait_for_space(std::uint64_t new_instance, const sdk::io_
 void directory_opener::watch(directory_watch::segment_source segment) {
   watch_.emplace(context_.ports, std::move(segment), [this](const std::string& loss) {
     context_.jobs.post([this, loss] {
-      context_.fail("the data directory " + context_.ports.disk.full_path("") +
-                    " was changed while the server was using it: " + loss +
-                    ". The server stops, because a later start might not find its writes. Choices: "
-                    "if the files were only moved, move the originals back; " +
-                    usual_choices);
+      context_.fail(
+          formatted("the data directory {} was changed while the server was using it: {}. The "
+                    "server stops, because a later start might not find its writes. Choices: if "
+                    "the files were only moved, move the originals back; {}",
+                    context_.ports.disk.full_path(""), loss, usual_choices));
     });
   });
 }

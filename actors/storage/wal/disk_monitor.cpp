@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -72,8 +73,9 @@ void disk_monitor::refresh_usage() {
           usage_ = *found;
           if (usage_.volume) resize_log(*usage_.volume);
         } else if (!found.error().may_pass()) {
-          context_.fail("the data directory cannot be read: " + found.error().message +
-                        ". The server stops; start it again when the cause is fixed");
+          context_.fail(formatted("the data directory cannot be read: {}. The server stops; start "
+                                  "it again when the cause is fixed",
+                                  found.error().message));
         }
       });
 }
@@ -156,7 +158,7 @@ void disk_monitor::report_usage(status_fields& fields) const {
                 "`retain`; lower `retain`, or set `retain_bytes` to " +
                 power_of_two_size(needed);
     if (free_space_ && free_space_->bytes < 2 * needed)
-      text += " and provide " + power_of_two_size(2 * needed) + " of free disk space";
+      text += formatted(" and provide {} of free disk space", power_of_two_size(2 * needed));
     fields.emplace_back("warning", std::move(text));
   }
   report_replaced_data(context_.ports.disk, replaced_, fields);

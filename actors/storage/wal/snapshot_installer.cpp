@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/storage/core/file_names.hpp"
@@ -40,9 +41,9 @@ void snapshot_installer::add(const blob& chunk) {
     return context_.fail_on_bug(
         "storage received install_chunk while the history was being changed");
   if (chunk.size() > largest_chunk) {
-    return context_.fail_on_bug("the leader's snapshot has a chunk of " +
-                                std::to_string(chunk.size()) + " bytes; the limit is " +
-                                std::to_string(largest_chunk));
+    return context_.fail_on_bug(
+        formatted("the leader's snapshot has a chunk of {} bytes; the limit is {}", chunk.size(),
+                  largest_chunk));
   }
   context_.jobs.run(
       lane::files, [file = file_, chunk] { return file->add(chunk.view()); },

@@ -6,6 +6,8 @@
 #include <optional>
 #include <type_traits>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/tree/codec/level_code.hpp"
 
 namespace troupe::tree::codec {
@@ -396,8 +398,7 @@ std::string read(std::string_view bytes, snapshot::record& out) {
     // Snapshots written before version 0.1.0 was complete end here.
     if (in.left() >= sizeof r.nodes) in.get(r.nodes);
     if (version != format)
-      return "the snapshot has format " + std::to_string(version) +
-             ", but this release reads only format 1";
+      return formatted("the snapshot has format {}, but this release reads only format 1", version);
     out = r;
     break;
   }
@@ -438,11 +439,11 @@ std::string read(std::string_view bytes, snapshot::record& out) {
     break;
   }
   default:
-    return "the snapshot has a record of the unknown type " + std::to_string(which);
+    return formatted("the snapshot has a record of the unknown type {}", which);
   }
   if (!in.ok()) return "the snapshot has a record that is too short";
   if (kind > static_cast<std::uint8_t>(node_kind::ttl))
-    return "the snapshot has a node of the unknown kind " + std::to_string(kind);
+    return formatted("the snapshot has a node of the unknown kind {}", kind);
   return {};
 }
 

@@ -13,6 +13,8 @@
 #include <kj/exception.h>
 #include <txn.capnp.h>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/tree/codec/level_code.hpp"
 
 namespace troupe::tree::codec {
@@ -198,8 +200,7 @@ struct not_understood : std::runtime_error {
 template <class To, class From>
 To enumerant(From value, To last, const char* what) {
   if (static_cast<std::uint16_t>(value) > static_cast<std::uint16_t>(last))
-    throw not_understood{std::string{"unknown "} + what + ": " +
-                         std::to_string(static_cast<std::uint16_t>(value))};
+    throw not_understood{formatted("unknown {}: {}", what, static_cast<std::uint16_t>(value))};
   return static_cast<To>(value);
 }
 

@@ -4,6 +4,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/session_password.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/tree/core/applier.hpp"
 #include "actors/tree/core/deciding/reaper.hpp"
@@ -46,7 +47,7 @@ void tree::deliver(const txn& decided) {
   std::vector<write_result> results;
   applier apply{state_, watches_, changes_, effects_};
   const auto wrong = ours ? apply.apply(decided, results) : apply.apply(decided);
-  TROUPE_CHECK(wrong.empty(), "a committed transaction must be valid, but " + std::string{wrong});
+  TROUPE_CHECK(wrong.empty(), formatted("a committed transaction must be valid, but {}", wrong));
   preparer_.applied(decided.zxid);
   if (ours) answer(decided, std::move(results));
   if (was_ending) {

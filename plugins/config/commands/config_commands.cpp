@@ -2,6 +2,7 @@
 #include <memory>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
@@ -89,8 +90,7 @@ int show_diff(recipe_client& client, const arguments& given) {
                                        "revisions, name two as FROM and TO"};
   const auto from = given.revision != 0 ? given.revision : to - 1;
   const auto before = client.call("get", {{"key", given.key}, {"revision", from}});
-  auto text =
-      "--- revision " + std::to_string(from) + "\n+++ revision " + std::to_string(to) + "\n";
+  auto text = troupe::formatted("--- revision {}\n+++ revision {}\n", from, to);
   auto lines = json_value::array();
   for (const auto& line : line_diff(cli::data_in(before), cli::data_in(after))) {
     lines.push_back(cli::harmless(line));
@@ -208,10 +208,11 @@ int export_files(recipe_client& client, const arguments& given) {
       files[entry.at("key").get<std::string>().substr(with_slash(given.prefix).size())] =
           cli::data_in(entry);
   if (files.empty())
-    throw cli::recipe_refusal{troupe::error_code::no_node,
-                              "there is no readable value to export" +
-                                  (given.prefix.empty() ? "" : " below " + given.prefix) +
-                                  "; `troupe config list` shows the keys"};
+    throw cli::recipe_refusal{
+        troupe::error_code::no_node,
+        troupe::formatted(
+            "there is no readable value to export{}; `troupe config list` shows the keys",
+            given.prefix.empty() ? "" : " below " + given.prefix)};
   write_value_files(given.path, files);
   return client.print_fields({{"files", files.size()}});
 }
@@ -295,7 +296,7 @@ int show_status(recipe_client& client, const arguments& given) {
   if (!left.empty())
     text += "\nThese subscribers got the staged value, and left without confirming it:\n";
   for (const auto& name : left)
-    text += "  " + cli::harmless(name.get<std::string>()) + "\n";
+    text += troupe::formatted("  {}\n", cli::harmless(name.get<std::string>()));
   return client.print(results, text);
 }
 

@@ -4,6 +4,7 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_hints.hpp>
 
@@ -94,9 +95,10 @@ private:
   void wait_for_value() {
     acknowledged_ = -1;  // A purge also removes the key's subscribers.
     if (!std::exchange(is_missing_, true))
-      client_.at.err << "troupe: the key " + cli::harmless(key_) +
-                            " has no value; waiting for one" +
-                            (handled_ == 0 ? cli::name_hint(key_, known_keys(client_)) : "") + "\n"
+      client_.at.err << troupe::formatted("troupe: the key {} has no value; waiting for one{}\n",
+                                          cli::harmless(key_),
+                                          handled_ == 0 ? cli::name_hint(key_, known_keys(client_))
+                                                        : "")
                      << std::flush;
     life_.wait_for_event(-1, missing_key_interval);
   }

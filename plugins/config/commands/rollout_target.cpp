@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
+
 namespace configuration {
 namespace {
 
@@ -56,7 +58,7 @@ std::string unconfirmed_leavers(cli::recipe_client& client, const std::string& k
   std::string names;
   for (std::size_t i = 0; i < std::min(left.size(), max_named); ++i)
     names += (i == 0 ? "" : ", ") + left[i].get<std::string>();
-  if (left.size() > max_named) names += " and " + std::to_string(left.size() - max_named) + " more";
+  if (left.size() > max_named) names += troupe::formatted(" and {} more", left.size() - max_named);
   return names;
 } catch (const cli::recipe_refusal& refusal) {
   if (refusal.error != troupe::error_code::no_auth) throw;

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <iterator>
 
+#include <troupe/base/text.hpp>
+
 #include "validation_limits.hpp"
 
 namespace configuration {
@@ -15,9 +17,10 @@ std::int64_t parse_exponent(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
   std::int32_t exponent = 0;
   if (std::from_chars(text.data(), text.data() + text.size(), exponent).ec != std::errc{})
-    throw validation_error{"a number has the exponent " + excerpt(text) +
-                               "; write an exponent of at most 9 digits",
-                           true};
+    throw validation_error{
+        troupe::formatted("a number has the exponent {}; write an exponent of at most 9 digits",
+                          excerpt(text)),
+        true};
   return exponent;
 }
 

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace configuration {
 namespace {
 
@@ -49,8 +51,8 @@ public:
     if (dynamic_cast<const json::out_of_range*>(&error) != nullptr)
       throw validation_error{
           subject_ + " has a number that is too large; keep numbers between -1e308 and 1e308"};
-    throw validation_error{subject_ + " is not JSON: " +
-                           excerpt(reason.substr(reason.find(' ') + 1)) + "; correct the syntax"};
+    throw validation_error{troupe::formatted("{} is not JSON: {}; correct the syntax", subject_,
+                                             excerpt(reason.substr(reason.find(' ') + 1)))};
   }
 
 private:
@@ -65,9 +67,10 @@ private:
 
   bool open(json container) {
     if (open_.size() > max_depth_)
-      throw validation_error{subject_ + " has more levels than the limit of " +
-                                 std::to_string(max_depth_) + "; reduce the nesting",
-                             true};
+      throw validation_error{
+          troupe::formatted("{} has more levels than the limit of {}; reduce the nesting", subject_,
+                            max_depth_),
+          true};
     add(std::move(container));
     open_.push_back(slot_);
     return true;

@@ -9,6 +9,8 @@
 #include <set>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "exact_json.hpp"
 #include "schema_evaluator.hpp"
 #include "schema_keywords.hpp"
@@ -25,7 +27,9 @@ constexpr std::size_t max_value_depth = 32, max_schema_depth = 64;
 constexpr std::uint64_t steps_per_compiled_schema = 20;
 
 void expect(bool holds, const std::string& keyword, const char* form) {
-  if (!holds) throw validation_error{excerpt(keyword) + " in the schema must be " + form};
+  if (!holds)
+    throw validation_error{
+        troupe::formatted("{} in the schema must be {}", excerpt(keyword), form)};
 }
 
 /// Appends a text that is equal exactly for equal JSON values. Members come in order of their
@@ -105,8 +109,8 @@ private:
     compile(schema, rules_.at(&schema));
   } catch (const validation_error& error) {
     if (error.is_limit) throw;
-    throw validation_error{"at #" + excerpt(pointer_to(schema, root_).value_or("")) + ": " +
-                           error.what()};
+    throw validation_error{troupe::formatted(
+        "at #{}: {}", excerpt(pointer_to(schema, root_).value_or("")), error.what())};
   }
 
   void compile(const json& schema, rule_list& rules) {
@@ -195,7 +199,8 @@ private:
     expect(keyword != "multipleOf" || operand.is_positive(), keyword, "above 0");
     const auto divisor_digits = keyword == "multipleOf" ? operand.digit_count() : 0;
     rules.push_back(
-        {"the number violates " + keyword + " " + numbers_.text(argument.get<double>()),
+        {troupe::formatted("the number violates {} {}", keyword,
+                           numbers_.text(argument.get<double>())),
          [this, check = found->second, operand, divisor_digits](const json_view& value) {
            if (!value.isNumber()) return true;
            const auto& number = numbers_.value(value.getNumber());
@@ -215,7 +220,7 @@ private:
         argument.is_number() ? numbers_.value(argument.get<double>()).as_count() : std::nullopt;
     expect(count.has_value(), keyword, "an integer of at least 0");
     const auto limit = count.value();
-    const auto reason = "the size violates " + keyword + " " + std::to_string(limit);
+    const auto reason = troupe::formatted("the size violates {} {}", keyword, limit);
     const auto add = [&]<class Constraint>(void (Constraint::*set)(std::uint64_t)) {
       Constraint constraint;
       (constraint.*set)(limit);
@@ -329,7 +334,7 @@ private:
       expect(element.is_string(), keyword, "an array of names");
       const auto& name = element.get_ref<const std::string&>();
       budget_.spend(steps_per_compiled_schema);
-      const auto reason = "the required property " + excerpt(name) + " is missing";
+      const auto reason = troupe::formatted("the required property {} is missing", excerpt(name));
       const auto steps = name.size() / work_budget::bytes_per_step;
       if (condition == nullptr) {
         constraints::RequiredConstraint constraint;
@@ -338,8 +343,8 @@ private:
       } else {
         constraints::DependenciesConstraint constraint;
         constraint.addPropertyDependency(*condition, name);
-        rules.push_back(
-            library_rule(reason + " (it must accompany " + *condition + ")", constraint, steps));
+        rules.push_back(library_rule(
+            troupe::formatted("{} (it must accompany {})", reason, *condition), constraint, steps));
       }
     }
   }
@@ -489,8 +494,8 @@ schema_info check_schema(std::string_view schema) {
 void validate(std::string_view schema, std::string_view value, work_budget& budget) {
   const auto mismatch = compiled_schema{schema, budget}.mismatch_of(value);
   if (!mismatch.empty())
-    throw validation_error{"the value does not match the schema " + mismatch +
-                           "; change the value or the schema"};
+    throw validation_error{troupe::formatted(
+        "the value does not match the schema {}; change the value or the schema", mismatch)};
 }
 
 }  // namespace configuration

@@ -8,6 +8,8 @@
 
 #include <valijson/validation_visitor.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace configuration {
 namespace {
 
@@ -110,7 +112,7 @@ std::string schema_evaluator::describe_mismatch() const {
   std::string place = "<root>";
   for (auto part = mismatch_.places.rbegin(); part != mismatch_.places.rend(); ++part)
     place += *part;
-  return "at " + excerpt(place) + ": " + excerpt(mismatch_.rule->reason);
+  return troupe::formatted("at {}: {}", excerpt(place), excerpt(mismatch_.rule->reason));
 }
 
 }  // namespace configuration

@@ -8,6 +8,8 @@
 
 #include <re2/re2.h>
 
+#include <troupe/base/text.hpp>
+
 namespace configuration {
 namespace {
 
@@ -131,15 +133,15 @@ schema_pattern::schema_pattern(std::string_view pattern, work_budget& budget) {
   options.set_max_mem(max_pattern_memory);
   compiled_ = std::make_shared<const re2::RE2>(translated, options);
   if (compiled_->error_code() == re2::RE2::ErrorPatternTooLarge)
-    throw validation_error{"the pattern " + excerpt(pattern) +
-                               " is too large; shorten it, or replace its repetition counts with "
-                               "minLength and maxLength",
+    throw validation_error{troupe::formatted("the pattern {} is too large; shorten it, or replace "
+                                             "its repetition counts with minLength and maxLength",
+                                             excerpt(pattern)),
                            true};
   if (!compiled_->ok())
-    throw validation_error{"the pattern " + excerpt(pattern) + " is not supported (" +
-                           excerpt(compiled_->error()) +
-                           "); check its syntax, and write it without lookarounds, backreferences "
-                           "and counts above 1000"};
+    throw validation_error{
+        troupe::formatted("the pattern {} is not supported ({}); check its syntax, and write it "
+                          "without lookarounds, backreferences and counts above 1000",
+                          excerpt(pattern), excerpt(compiled_->error()))};
   budget.spend(steps_per_instruction * static_cast<std::uint64_t>(compiled_->ProgramSize()));
 }
 

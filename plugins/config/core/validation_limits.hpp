@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 namespace configuration {
 
 class validation_error : public std::runtime_error {
@@ -28,8 +30,9 @@ struct work_budget {
   void spend(std::uint64_t amount) {
     if (amount > steps)
       throw validation_error{
-          "the validation takes more than " + std::to_string(steps_per_call) +
-              " steps; use a smaller value or a simpler schema, or set fewer keys at once",
+          troupe::formatted("the validation takes more than {} steps; use a smaller value or a "
+                            "simpler schema, or set fewer keys at once",
+                            steps_per_call),
           true};
     steps -= amount;
   }

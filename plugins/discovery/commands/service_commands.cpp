@@ -1,6 +1,7 @@
 /// `troupe service` (docs/recipes/discovery.md).
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
@@ -110,8 +111,9 @@ private:
     const auto results = life_.try_call("register", params);
     if (!results) return;
     if (results->at("token") == registered_.at("token"))
-      return report_once("another registration has the id " + cli::harmless(id()) +
-                         "; this instance returns when that one ends");
+      return report_once(troupe::formatted(
+          "another registration has the id {}; this instance returns when that one ends",
+          cli::harmless(id())));
     registered_ = *results;
     registered_in_ = life_.sessions().session_number();
     last_problem_.clear();
@@ -197,9 +199,10 @@ int register_command(recipe_client& client, const arguments& given) {
 int deregister_command(recipe_client& client, const arguments& given) {
   const auto results = client.call("deregister", subject_of(given));
   if (results.at("removed") == false)
-    throw cli::recipe_refusal{troupe::error_code::no_node,
-                              "the service " + given.service + " has no instance " + given.id +
-                                  "; see `troupe service list " + given.service + "`"};
+    throw cli::recipe_refusal{
+        troupe::error_code::no_node,
+        troupe::formatted("the service {} has no instance {}; see `troupe service list {}`",
+                          given.service, given.id, given.service)};
   return client.print(results, "");
 }
 
@@ -282,7 +285,7 @@ int watch_command(recipe_client& client, const arguments& given) {
       text.append(listed.at("state").get<std::string>() + " ")
           .append(cli::harmless(listed.at("id").get<std::string>()) + "\n");
     for (const auto& id : results.at("removed"))
-      text.append("removed " + cli::harmless(id.get<std::string>()) + "\n");
+      text.append(troupe::formatted("removed {}\n", cli::harmless(id.get<std::string>())));
     client.print(results, text);
     if (client.at.show.failed()) return cli::exit_failure;
     params.update({{"version", results.at("version")}, {"wait_ms", -1}});

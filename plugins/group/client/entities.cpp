@@ -12,6 +12,7 @@
 #include <caf/send.hpp>
 
 #include <troupe/adapter/exception_text.hpp>
+#include <troupe/base/text.hpp>
 
 #include "../core/key_hash.hpp"
 #include "failures.hpp"
@@ -137,8 +138,9 @@ private:
     // CAF drops all values of a message if it cannot deserialise one of them.
     if (content.empty()) return refuse(promise_if_request(), unreadable_request_error(setup()));
     refuse(promise_if_request(),
-           bad_request("a request to the entities " + setup().group +
-                       " must be a key, as a std::string, and further values"));
+           bad_request(formatted(
+               "a request to the entities {} must be a key, as a std::string, and further values",
+               setup().group)));
   }
 
   void deliver(request_id id, routing::actor_ref actor) override {
@@ -265,8 +267,9 @@ private:
   }
 
   [[nodiscard]] call_error not_an_entity(const std::string& message) const {
-    return bad_request("the sender of a `" + message + "` is no running entity of the group " +
-                       setup().group + "; send it from the entity's own actor");
+    return bad_request(formatted("the sender of a `{}` is no running entity of the group {}; send "
+                                 "it from the entity's own actor",
+                                 message, setup().group));
   }
 
   void on_passivate(routing::actor_ref sender) {
@@ -282,8 +285,9 @@ private:
     auto promise = promise_if_request();
     if (!is_entity(sender)) return refuse(std::move(promise), not_an_entity("save"));
     if (!setup().durable)
-      return refuse(std::move(promise), bad_request("the group " + setup().group +
-                                                    " keeps no states; set the option `durable`"));
+      return refuse(std::move(promise),
+                    bad_request(formatted("the group {} keeps no states; set the option `durable`",
+                                          setup().group)));
     if (changes.wake_after) changes.wake_after = std::max(*changes.wake_after, milliseconds{0});
     const bool changes_alarm = changes.wake_after || changes.cancel_wake;
     const auto id = next_id();
@@ -403,7 +407,7 @@ private:
 caf::actor spawn_member(const std::string& function, caf::actor_system& system, endpoint servers,
                         entities_options options, entity_factory spawn_entity) {
   const auto require = [&](bool holds, const std::string& rule) {
-    if (!holds) throw std::invalid_argument{function + ": " + rule};
+    if (!holds) throw std::invalid_argument{formatted("{}: {}", function, rule)};
   };
   const bool has_address = !options.address.empty() || !spawn_entity;
   require(!options.group.empty() && (options.network || (has_address && options.connect)),
@@ -411,7 +415,7 @@ caf::actor spawn_member(const std::string& function, caf::actor_system& system, 
               ? "set the options `group`, `address` and `connect`, or `group` and `network`"
               : "set the option `group`, and `network` or `connect`");
   require(options.partitions > 0 && options.partitions <= max_partitions,
-          "`partitions` must be between 1 and " + std::to_string(max_partitions));
+          formatted("`partitions` must be between 1 and {}", max_partitions));
   require(options.max_unanswered > 0, "`max_unanswered` must be positive");
   for (auto* timeout : {&options.idle_timeout, &options.request_timeout, &options.stop_timeout}) {
     require(timeout->count() > 0, "each timeout must be positive");

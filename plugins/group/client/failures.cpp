@@ -7,6 +7,7 @@
 #include <caf/sec.hpp>
 
 #include <troupe/adapter/messages.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::groups {
 namespace {
@@ -69,16 +70,17 @@ std::optional<call_error> check_size(const size_limit& limit, std::size_t size) 
   if (size <= limit.max_bytes) return std::nullopt;
   return call_error{.kind = troupe::client::fault::limit_exceeded,
                     .code = "limit_exceeded",
-                    .message = std::to_string(size) + " is more than " + std::string{limit.name} +
-                               " (" + std::to_string(limit.max_bytes) + "); stay within this limit",
+                    .message = formatted("{} is more than {} ({}); stay within this limit", size,
+                                         limit.name, limit.max_bytes),
                     .limit = limit.max_bytes,
                     .size = size};
 }
 
 std::optional<call_error> check_save(const save& changes) {
   if (changes.wake_after > std::chrono::years{100})
-    return bad_request("wake_after is " + std::to_string(changes.wake_after->count()) +
-                       " ms, which is more than 100 years; for no alarm, use cancel_wake");
+    return bad_request(formatted(
+        "wake_after is {} ms, which is more than 100 years; for no alarm, use cancel_wake",
+        changes.wake_after->count()));
   return check_size(state_limit, changes.state ? changes.state->size() : 0);
 }
 
@@ -93,11 +95,11 @@ std::string key_as_text(std::string_view key) {
 call_error failure_error(const entities_options& options, const std::string& subject,
                          failure reason, const std::string& detail) {
   const auto& text = text_of(reason);
-  auto message = subject + " of the group " + options.group + " has failed";
+  auto message = formatted("{} of the group {} has failed", subject, options.group);
   // A member has no address until it listens.
   if (!options.address.empty()) message += " at " + options.address;
   message.append(": ").append(text.cause);
-  if (!detail.empty()) message += " (" + detail + ")";
+  if (!detail.empty()) message += formatted(" ({})", detail);
   return {.kind = troupe::client::fault::refused,
           .code = std::string{text.code},
           .message = message.append("; ").append(text.remedy),
@@ -120,27 +122,28 @@ call_error failed_save_error(const entities_options& options, const std::string&
 
 call_error wake_error(const entities_options& options, std::string_view key,
                       const std::string& cause, bool lacks_handler) {
-  return {troupe::client::fault::refused, "entity_failed",
-          "the wake of the key " + key_as_text(key) + " of the group " + options.group +
-              " has failed (" + cause + "), so its alarm repeats; " +
-              (lacks_handler ? "give the entity a handler for groups::wake"
-                             : "correct that cause, or delete the key's state")};
+  return {
+      troupe::client::fault::refused, "entity_failed",
+      formatted("the wake of the key {} of the group {} has failed ({}), so its alarm repeats; {}",
+                key_as_text(key), options.group, cause,
+                lacks_handler ? "give the entity a handler for groups::wake"
+                              : "correct that cause, or delete the key's state")};
 }
 
 call_error plain_message_error(const entities_options& options, call_error cause) {
-  cause.message =
-      "an entity of the group " + options.group +
-      " has answered with an error, but the message's sender awaits no answer: " + cause.message;
+  cause.message = formatted("an entity of the group {} has answered with an error, but the "
+                            "message's sender awaits no answer: {}",
+                            options.group, cause.message);
   return cause;
 }
 
 call_error unreadable_request_error(const entities_options& options) {
-  return bad_request(
-      "a request to the entities " + options.group + " has arrived empty at " + options.address +
-      ", because one of its types has other fields in that process than in the sender, or is not "
-      "registered there; instead of changing the fields of a deployed message, add a new type, "
-      "and upgrade all hosts before a caller sends it; for any request, register each of its types "
-      "with CAF in every process");
+  return bad_request(formatted(
+      "a request to the entities {} has arrived empty at {}, because one of its types has other "
+      "fields in that process than in the sender, or is not registered there; instead of changing "
+      "the fields of a deployed message, add a new type, and upgrade all hosts before a caller "
+      "sends it; for any request, register each of its types with CAF in every process",
+      options.group, options.address));
 }
 
 bool is_returned(const caf::error& error) {

@@ -5,6 +5,8 @@
 #include <mutex>
 #include <random>
 
+#include <troupe/base/text.hpp>
+
 #include "failures.hpp"
 
 namespace troupe::groups {
@@ -177,8 +179,9 @@ void group_member::join_group() {
          if (!outcome) return rejoin_or_fail(outcome.error());
          if (is_stopping()) return;
          if (!outcome->joined) {
-           join_obstacle_ = "another session has the address " + setup_.address +
-                            "; wait until it expires, or give each process its own address";
+           join_obstacle_ = formatted("another session has the address {}; wait until it expires, "
+                                      "or give each process its own address",
+                                      setup_.address);
            warn({troupe::client::fault::node_exists, "node_exists", join_obstacle_});
            return join_group();
          }
@@ -287,8 +290,9 @@ void group_member::send_report() {
     if (next.stuck_keys.size() < max_reported) next.stuck_keys.push_back(printable(key));
   if (!next.stuck_keys.empty())
     warn({troupe::client::fault::refused, "entity_stuck",
-          "the actor of the key " + next.stuck_keys.front() +
-              " has not ended after a kill; look for a blocking call or an `await` in it"});
+          formatted("the actor of the key {} has not ended after a kill; look for a blocking call "
+                    "or an `await` in it",
+                    next.stuck_keys.front())});
   if (incarnation_ == 0 || stop_phase_ != stop_phase::serving ||
       (next.entities == reported_.entities && next.unreachable == reported_.unreachable &&
        next.stuck_keys == reported_.stuck_keys))

@@ -14,6 +14,7 @@
 #include <caf/send.hpp>
 
 #include <troupe/adapter/relay.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/embed/supervisor.hpp>
 #include <troupe/patterns/entities.hpp>
 #include <troupe/recipes/group.hpp>
@@ -69,7 +70,7 @@ protected:
         else
           outcome.error = "it returned " + adapter::error_text(returned.error());
       } catch (const std::exception& error) {
-        outcome.error = std::string{"it has thrown: "} + error.what();
+        outcome.error = formatted("it has thrown: {}", error.what());
       }
       if (const auto handle = caf::actor_cast<caf::actor>(parent))
         caf::anon_send(handle, std::move(outcome));

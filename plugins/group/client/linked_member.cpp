@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "failures.hpp"
 
 namespace troupe::groups {
@@ -179,11 +181,13 @@ void linked_member::report_and_leave() {
   for (std::size_t i = 0; i < std::min(stuck.size(), max_named_keys); ++i)
     names += (names.empty() ? "" : ", ") + last.stuck_keys.emplace_back(key_as_text(stuck[i]));
   if (stuck.size() > max_named_keys)
-    names += " and " + std::to_string(stuck.size() - max_named_keys) + " more";
+    names += formatted(" and {} more", stuck.size() - max_named_keys);
   if (!stuck.empty())
-    warn({troupe::client::fault::refused, "entity_stuck",
-          "this process cannot end, because the actors of these keys have outlived a kill: " +
-              names + "; kill the process, and look for a blocking call or an `await` in them"});
+    warn(
+        {troupe::client::fault::refused, "entity_stuck",
+         formatted("this process cannot end, because the actors of these keys have outlived a "
+                   "kill: {}; kill the process, and look for a blocking call or an `await` in them",
+                   names)});
   if (incarnation() == 0) return leave_group();
   // The servers keep this report after the departure.
   call(std::move(last), [this](const call_result<report_result>&) { leave_group(); });

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
@@ -116,16 +117,16 @@ int join_group(recipe_client& client, const arguments& given) {
     if (life.sessions().session_number() > 1) request["wait_ms"] = -1;
     std::optional<cli::wait_notice> notice;
     if (life.sessions().session_number() <= 1)
-      notice.emplace(client.at.err,
-                     "the other member " + given.member + " to leave the group " + given.group);
+      notice.emplace(client.at.err, troupe::formatted("the other member {} to leave the group {}",
+                                                      given.member, given.group));
     const auto joined = life.wait("join", request);
     notice.reset();
     if (!joined) continue;
     if (joined->at("joined") == false) {
       throw cli::recipe_refusal{troupe::error_code::node_exists,
-                                "the group " + given.group + " already has a member " +
-                                    given.member +
-                                    "; choose another name, or wait longer with --wait"};
+                                troupe::formatted("the group {} already has a member {}; choose "
+                                                  "another name, or wait longer with --wait",
+                                                  given.group, given.member)};
     }
     if (member.contains("incarnation"))
       client.at.err << "troupe: the member " << given.member << " has rejoined the group "
@@ -137,12 +138,14 @@ int join_group(recipe_client& client, const arguments& given) {
 }
 
 std::string view_line(const json_value& view) {
-  auto line = "view " + view.at("number").dump() + ": [" + words_of(view.at("members"), "member") +
-              "], " + view.at("partitions").dump() + " partitions";
+  auto line =
+      troupe::formatted("view {}: [{}], {} partitions", view.at("number").dump(),
+                        words_of(view.at("members"), "member"), view.at("partitions").dump());
   for (const auto& departure : view.at("departed"))
-    line += ", " + departure.value("member", "") + " " + departure.value("reason", "");
+    line +=
+        troupe::formatted(", {} {}", departure.value("member", ""), departure.value("reason", ""));
   for (const auto& member : view.at("joined"))
-    line += ", " + member.get<std::string>() + " joined";
+    line += troupe::formatted(", {} joined", member.get<std::string>());
   return cli::harmless(line) + "\n";
 }
 
@@ -176,9 +179,13 @@ std::string trouble_lines(const json_value& member) {
   const auto name = member.at("member").get<std::string>();
   std::string lines;
   for (const auto& other : member.value("unreachable", json_value::array()))
-    lines += cli::harmless(name + " cannot reach " + other.get<std::string>()) + "\n";
+    lines +=
+        cli::harmless(troupe::formatted("{} cannot reach {}", name, other.get<std::string>())) +
+        "\n";
   for (const auto& key : member.value("stuck_keys", json_value::array()))
-    lines += cli::harmless(name + " cannot stop the entity " + key.get<std::string>()) + "\n";
+    lines += cli::harmless(
+                 troupe::formatted("{} cannot stop the entity {}", name, key.get<std::string>())) +
+             "\n";
   return lines;
 }
 
@@ -245,10 +252,10 @@ json_value key_params(const recipe_client& client, const arguments& given) {
 int show_state(recipe_client& client, const arguments& given) {
   const auto results = client.call("load_state", key_params(client, given));
   if (results.at("version") == "0")
-    throw cli::recipe_refusal{troupe::error_code::no_node,
-                              "the group " + given.group +
-                                  " stores nothing for this key; see `troupe group states " +
-                                  given.group + "`"};
+    throw cli::recipe_refusal{
+        troupe::error_code::no_node,
+        troupe::formatted("the group {} stores nothing for this key; see `troupe group states {}`",
+                          given.group, given.group)};
   json_value message{{"version", results.at("version")}, {"alarm", results.at("alarm")}};
   for (const std::string suffix : {"", "_base64"})
     if (results.contains("state" + suffix)) message["data" + suffix] = results.at("state" + suffix);

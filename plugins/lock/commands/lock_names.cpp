@@ -1,5 +1,6 @@
 #include "commands/lock_names.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/workplace.hpp>
@@ -26,8 +27,9 @@ result<lock_address> resolve_lock(const std::string& name, const std::string& ch
   if (is_path && chosen.empty() && !mounts.empty()) {
     for (const auto& mount : mounts)
       if (is_at_or_below(name, mount)) return lock_address{mount, name};
-    return failure{config::quoted(name) + " is not below a lock mount; the server has " +
-                   config::all_of(mounts) + ". Write the path as MOUNT/NAME"};
+    return failure{
+        formatted("{} is not below a lock mount; the server has {}. Write the path as MOUNT/NAME",
+                  config::quoted(name), config::all_of(mounts))};
   }
   const auto mount = lock_mount(chosen, configured);
   if (!mount) return mount.error();

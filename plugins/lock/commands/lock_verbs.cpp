@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/ending_signals.hpp>
 #include <troupe/commands/held_command.hpp>
 #include <troupe/commands/plugin.hpp>
@@ -58,7 +59,9 @@ milliseconds milliseconds_of(double seconds) {
 int print_refusal(workplace& at, const std::string& path, std::string kind,
                   const std::string& text) {
   std::ranges::replace(kind, '_', ' ');
-  const auto words = text.empty() ? kind : kind == "failed" ? text : kind + ": " + text;
+  const auto words = text.empty()       ? kind
+                     : kind == "failed" ? text
+                                        : formatted("{}: {}", kind, text);
   at.err << "troupe: " << harmless(path) << ": " << harmless(words) << '\n';
   return exit_refused;
 }
@@ -94,7 +97,7 @@ int show_claims(const lock_wish& wish, lock_calls& door, workplace& at) {
 
 int revoke(const lock_wish& wish, lock_calls& door, workplace& at) {
   const auto grace = wish.wait_s < 0 ? milliseconds{0} : milliseconds_of(wish.wait_s);
-  const wait_notice notice{at.err, "the holder of " + wish.path + " to release it"};
+  const wait_notice notice{at.err, formatted("the holder of {} to release it", wish.path)};
   const auto revoked = door.call(locks::revoke{wish.path, wish.revoke, wish.force, grace});
   if (!revoked) return refused(at, wish.path, revoked.error());
   if (!wish.force && grace == milliseconds{0})
@@ -113,9 +116,9 @@ std::string describe_held_lock(const std::string& path, lock_calls& calls) {
   for (const auto& claim : listed->claims) {
     if (!claim.holds || ++holders > 1) continue;
     text += ", held by session " + to_string(session_id{claim.session});
-    if (!claim.data.empty()) text += " (" + claim.data.substr(0, max_data_bytes) + ")";
+    if (!claim.data.empty()) text += formatted(" ({})", claim.data.substr(0, max_data_bytes));
   }
-  return holders > 1 ? text + " and " + std::to_string(holders - 1) + " more" : text;
+  return holders > 1 ? formatted("{} and {} more", text, holders - 1) : text;
 }
 
 /// This is no error, because a command in the background gets the lock when its parent has ended.

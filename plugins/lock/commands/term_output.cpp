@@ -2,14 +2,15 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 namespace troupe::cli {
 
 std::string term_as_text(const std::string& event, const std::string& path,
                          const locks::observe_result& term) {
-  auto text = term.overrun ? "overrun " + path + "\n" : "";
-  text += event + " " + path + " " + std::to_string(term.token);
+  auto text = term.overrun ? formatted("overrun {}\n", path) : "";
+  text += formatted("{} {} {}", event, path, term.token);
   if (term.session != 0) text += " " + to_string(session_id{term.session});
   if (!term.data.empty()) text += " " + harmless(term.data);
   return text + "\n";

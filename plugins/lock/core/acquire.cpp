@@ -5,6 +5,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/restore_info.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/folders.hpp"
@@ -38,10 +39,10 @@ struct plan {
 };
 
 refusal cannot_change(const wanted_lock& want, claim_kind has) {
-  return {refusal_kind::wrong_kind, "the caller already holds or waits for " + want.path +
-                                        " as kind " + std::string{to_string(has)} +
-                                        ": release it or cancel the wait before asking for kind " +
-                                        std::string{to_string(want.kind)}};
+  return {refusal_kind::wrong_kind,
+          troupe::formatted("the caller already holds or waits for {} as kind {}: release it or "
+                            "cancel the wait before asking for kind {}",
+                            want.path, to_string(has), to_string(want.kind))};
 }
 
 /// The claim of the party on this lock, if it is really of its session.
@@ -94,9 +95,11 @@ answer_or_refusal<plan> plan_for(troupe::decision_tree& tree, const mount_rules&
   const auto* const own = own_claim(tree, want.path, *queue, who, kind);
   const bool has_claim = own != nullptr && own->parsed.kind == kind;
   if (!has_claim && crowd >= rules.max_claims)
-    return refusal{refusal_kind::over_limit,
-                   want.path + " has reached max_claims with " + std::to_string(crowd) +
-                       " holders and waiters: retry when some have left"};
+    return refusal{
+        refusal_kind::over_limit,
+        troupe::formatted(
+            "{} has reached max_claims with {} holders and waiters: retry when some have left",
+            want.path, crowd)};
   if (want.as.is_special() || is_ranked(tree, want.path)) {
     if (own != nullptr && !has_claim) return cannot_change(want, own->parsed.kind);
     return plan_to_stand(tree, want, *std::move(queue), own, std::move(next));
@@ -137,9 +140,9 @@ std::optional<refusal> plan_replacement(troupe::decision_tree& tree, dialect how
     next.place = parse_claim(how, next.now.name)->sequence;
     next.stood.reset();
     if (auto wrong = cannot_pass(tree, path, *next.passed)) {
-      wrong->why = "the caller holds " + path + " with the token " +
-                   std::to_string(next.now.token.value) +
-                   " from before a restore, and needs a new token, but " + wrong->why;
+      wrong->why = troupe::formatted("the caller holds {} with the token {} from before a restore, "
+                                     "and needs a new token, but {}",
+                                     path, next.now.token.value, wrong->why);
       return wrong;
     }
   }
@@ -203,7 +206,7 @@ refusal busy(const mount_rules& rules, const std::vector<plan>& plans) {
                 : "is held by session " + to_string(first.session);
   }
   return {refusal_kind::busy,
-          "the lock " + lock.path + " " + state + "; retry, or let the call wait"};
+          troupe::formatted("the lock {} {}; retry, or let the call wait", lock.path, state)};
 }
 
 void carry_out(troupe::decision_tree& tree, const mount_rules& rules, const acquire_ask& ask,
@@ -287,9 +290,9 @@ void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::nod
   const auto made = tree.create(std::move(op), {});
   if (made.error != troupe::error_code::ok)
     throw troupe::decision_refused(
-        made.error, "cannot create the znode " + std::string{path} + ": " +
-                        std::string{to_string(made.error)} +
-                        "; check that the parent is not ephemeral");
+        made.error,
+        troupe::formatted("cannot create the znode {}: {}; check that the parent is not ephemeral",
+                          path, to_string(made.error)));
 }
 
 std::optional<refusal> check_size(std::string_view path) {
@@ -298,11 +301,10 @@ std::optional<refusal> check_size(std::string_view path) {
     return std::nullopt;
   constexpr std::size_t shown = 60;
   return refusal{refusal_kind::bad_path,
-                 "a path in this call may have at most " + std::to_string(most_path_bytes) +
-                     " bytes and " + std::to_string(most_path_components) +
-                     " components; a path below \"" +
-                     std::string{path.substr(0, path.rfind('/', shown) + 1)} +
-                     "\" has more: use a shorter path"};
+                 troupe::formatted("a path in this call may have at most {} bytes and {} "
+                                   "components; a path below \"{}\" has more: use a shorter path",
+                                   most_path_bytes, most_path_components,
+                                   path.substr(0, path.rfind('/', shown) + 1))};
 }
 
 }  // namespace
@@ -318,9 +320,10 @@ bool is_below(const mount_rules& rules, std::string_view path) {
 
 std::optional<refusal> check_below(const mount_rules& rules, std::string_view path) {
   if (is_below(rules, path)) return std::nullopt;
-  return refusal{refusal_kind::bad_path,
-                 "\"" + std::string{path} + "\" is not a valid path below the mount " + rules.path +
-                     ": use one such as " + rules.path + "/orders"};
+  return refusal{
+      refusal_kind::bad_path,
+      troupe::formatted("\"{}\" is not a valid path below the mount {}: use one such as {}/orders",
+                        path, rules.path, rules.path)};
 }
 
 std::optional<refusal> check_path(const mount_rules& rules, std::string_view path) {
@@ -331,10 +334,11 @@ std::optional<refusal> check_path(const mount_rules& rules, std::string_view pat
 
 std::optional<refusal> check_claimant(const party& who, std::string_view data) {
   if (who.owner.size() <= most_owner_bytes && data.size() <= most_data_bytes) return std::nullopt;
-  return refusal{refusal_kind::over_limit,
-                 "an owner's name may have at most " + std::to_string(most_owner_bytes) +
-                     " bytes, and its data at most " + std::to_string(most_data_bytes) +
-                     ": send less"};
+  return refusal{
+      refusal_kind::over_limit,
+      troupe::formatted(
+          "an owner's name may have at most {} bytes, and its data at most {}: send less",
+          most_owner_bytes, most_data_bytes)};
 }
 
 namespace {
@@ -346,9 +350,10 @@ std::optional<refusal> check_apart(const std::vector<wanted_lock>& locks) {
     const auto inner = std::partition_point(
         one, locks.end(), [&](const wanted_lock& other) { return other.path < folder; });
     if (inner != locks.end() && inner->path.starts_with(folder))
-      return refusal{refusal_kind::bad_request,
-                     inner->path + " is below the lock " + one->path +
-                         ": locks cannot be nested, so use another path"};
+      return refusal{
+          refusal_kind::bad_request,
+          troupe::formatted("{} is below the lock {}: locks cannot be nested, so use another path",
+                            inner->path, one->path)};
   }
   return std::nullopt;
 }
@@ -356,14 +361,16 @@ std::optional<refusal> check_apart(const std::vector<wanted_lock>& locks) {
 std::optional<refusal> check(const wanted_lock& one) {
   if (auto wrong = check_size(one.as.eligible_if)) return wrong;
   if (one.as.is_special() && one.kind != claim_kind::leader)
-    return refusal{refusal_kind::bad_request,
-                   "only election candidates can set priority, preempt or eligible_if, but " +
-                       one.path + " is requested as kind " + std::string{to_string(one.kind)} +
-                       ": ask for kind leader, or omit these fields"};
+    return refusal{
+        refusal_kind::bad_request,
+        troupe::formatted("only election candidates can set priority, preempt or eligible_if, but "
+                          "{} is requested as kind {}: ask for kind leader, or omit these fields",
+                          one.path, to_string(one.kind))};
   if (one.as.eligible_if.empty() || troupe::is_valid_path(one.as.eligible_if)) return std::nullopt;
   return refusal{refusal_kind::bad_path,
-                 "eligible_if \"" + one.as.eligible_if +
-                     "\" is not a valid znode path: write one such as /ready/db-1"};
+                 troupe::formatted(
+                     "eligible_if \"{}\" is not a valid znode path: write one such as /ready/db-1",
+                     one.as.eligible_if)};
 }
 
 }  // namespace
@@ -478,15 +485,17 @@ std::string make_claim(troupe::decision_tree& tree, std::string path, bool seque
   auto made = tree.create(std::move(op), owner);
   if (made.error != troupe::error_code::ok)
     throw troupe::decision_refused(
-        made.error, "cannot create " + path + ": " + std::string{to_string(made.error)} +
-                        "; check that the parent is not ephemeral, "
-                        "and that the session does not own too many ephemeral znodes");
+        made.error,
+        troupe::formatted("cannot create {}: {}; check that the parent is not ephemeral, and that "
+                          "the session does not own too many ephemeral znodes",
+                          path, to_string(made.error)));
   // Clients sort the numbers as texts, or as numbers: they disagree once these are negative.
   if (sequential && made.path.size() > path.size() && made.path[path.size()] == '-')
     throw troupe::decision_refused(
         troupe::error_code::bad_arguments,
-        std::string{troupe::parent_path(path)} +
-            " has exhausted its sequence numbers: delete that znode when it has no children");
+        troupe::formatted(
+            "{} has exhausted its sequence numbers: delete that znode when it has no children",
+            troupe::parent_path(path)));
   return std::move(made.path);
 }
 

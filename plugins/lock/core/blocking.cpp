@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "core/semaphore.hpp"
 
 namespace locks {
@@ -32,15 +34,16 @@ bool permits_are_so(troupe::decision_tree& tree, const mount_rules& rules, const
 }  // namespace
 
 std::string to_text(const blocking& what) {
-  if (what.count == 0) return what.waiter + " waits for " + what.holder + " (" + what.path + ")";
+  if (what.count == 0)
+    return troupe::formatted("{} waits for {} ({})", what.waiter, what.holder, what.path);
   if (!what.holder.empty())
-    return what.waiter + " waits behind " + what.holder + " (" + what.path + ")";
-  auto text = what.waiter + " waits for " + std::to_string(what.count) +
-              (what.count == 1 ? " permit (" : " permits (") + what.path +
-              "), but permits are held by " + what.leases.front();
+    return troupe::formatted("{} waits behind {} ({})", what.waiter, what.holder, what.path);
+  auto text = troupe::formatted("{} waits for {}{}{}), but permits are held by {}", what.waiter,
+                                what.count, what.count == 1 ? " permit (" : " permits (", what.path,
+                                what.leases.front());
   if (what.leases.size() > 1)
-    text += " and " + std::to_string(what.leases.size() - 1) +
-            (what.leases.size() == 2 ? " other lease" : " other leases");
+    text += troupe::formatted(" and {}{}", what.leases.size() - 1,
+                              what.leases.size() == 2 ? " other lease" : " other leases");
   return text;
 }
 

@@ -4,6 +4,8 @@
 #include <limits>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "core/invariants.hpp"
 
 namespace locks {
@@ -43,10 +45,10 @@ answer_or_refusal<claims> claims::read(troupe::tree_view& tree, dialect how, std
   if (!kind) return found;
   for (const auto& one : found.all_)
     if (!fit_together(how, one.parsed.kind, *kind))
-      return refusal{refusal_kind::wrong_kind, std::string{path} + " is in use as a lock of kind " +
-                                                   std::string{to_string(one.parsed.kind)} +
-                                                   " by " + one.name +
-                                                   ": use that kind, or another path"};
+      return refusal{refusal_kind::wrong_kind,
+                     troupe::formatted(
+                         "{} is in use as a lock of kind {} by {}: use that kind, or another path",
+                         path, to_string(one.parsed.kind), one.name)};
   return found;
 }
 

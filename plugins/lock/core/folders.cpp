@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace locks {
@@ -28,18 +29,20 @@ std::optional<refusal> site_check::cannot_use(std::string_view path) {
   auto there = path;
   while (there != "/" && !tree_.node(there)) {
     if (parse_claim(rules_.how, troupe::base_name(there)))
-      return refusal{refusal_kind::bad_path,
-                     std::string{there} +
-                         " is named like a lock's holder or waiter: use another path"};
+      return refusal{
+          refusal_kind::bad_path,
+          troupe::formatted("{} is named like a lock's holder or waiter: use another path", there)};
     there = troupe::parent_path(there);
     if (passed_.contains(there)) return std::nullopt;
   }
   tree_.require(object_.empty() ? path : object_, there, troupe::permission_create, rights_);
   if (there == path) return std::nullopt;
   if (is_in_use(tree_, rules_, there))
-    return refusal{refusal_kind::bad_path,
-                   std::string{path} + " would be below " + std::string{there} +
-                       ", which is in use as a lock or semaphore: use another path"};
+    return refusal{
+        refusal_kind::bad_path,
+        troupe::formatted(
+            "{} would be below {}, which is in use as a lock or semaphore: use another path", path,
+            there)};
   passed_.emplace(there);
   return std::nullopt;
 }
@@ -47,9 +50,11 @@ std::optional<refusal> site_check::cannot_use(std::string_view path) {
 void remove(troupe::decision_tree& tree, const std::string& path) {
   const auto error = tree.remove(path, troupe::any_version);
   if (error != troupe::error_code::ok)
-    throw troupe::decision_refused(error,
-                                   path + " cannot be deleted: " + std::string{to_string(error)} +
-                                       "; delete its child znodes, or report a bug if it has none");
+    throw troupe::decision_refused(
+        error,
+        troupe::formatted(
+            "{} cannot be deleted: {}; delete its child znodes, or report a bug if it has none",
+            path, to_string(error)));
 }
 
 }  // namespace locks

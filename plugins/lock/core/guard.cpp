@@ -1,5 +1,6 @@
 #include "core/guard.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
@@ -76,27 +77,30 @@ std::optional<std::string> dialect_guard::check_claim(troupe::tree_view& tree,
   const auto parsed = parse_claim(rules_.how, name);
   if (!parsed && parse_lease(rules_.how, name)) return std::nullopt;
   if (!parsed)
-    return std::string{what.path} + " is not named like a holder or waiter in the dialect " +
-           std::string{to_string(rules_.how)} + " of the locks at " + rules_.path +
-           ": use a client of that dialect, or a path outside of " + rules_.path;
+    return troupe::formatted("{} is not named like a holder or waiter in the dialect {} of the "
+                             "locks at {}: use a client of that dialect, or a path outside of {}",
+                             what.path, to_string(rules_.how), rules_.path, rules_.path);
   if (!what.sequential && !copies_own_place(tree, what, *parsed))
-    return std::string{what.path} +
-           " would choose its own place in the lock's queue: create it as a sequential znode";
+    return troupe::formatted(
+        "{} would choose its own place in the lock's queue: create it as a sequential znode",
+        what.path);
   const bool stale = has_stale(tree, rules_.how, std::string{path});
   if (stale && is_ranked(tree, std::string{path}))
-    return std::string{path} + " is an election whose candidates have priorities, which ZooKeeper "
-                               "clients do not support: use another path, or a Troupe client";
+    return troupe::formatted("{} is an election whose candidates have priorities, which ZooKeeper "
+                             "clients do not support: use another path, or a Troupe client",
+                             path);
   if (stale)
-    return std::string{path} +
-           " was just granted ahead of its waiters, whose tokens are being renewed: retry";
+    return troupe::formatted(
+        "{} was just granted ahead of its waiters, whose tokens are being renewed: retry", path);
   const auto lock = tree.node(path);
   if (!lock || lock->stat.pzxid != tree.next_zxid()) return std::nullopt;
   for (const auto& other : tree.children(path)) {
     if (other == name || !parse_claim(rules_.how, other)) continue;
     const auto node = tree.node(below(path, other));
     if (node && node->stat.czxid == tree.next_zxid())
-      return std::string{path} +
-             " would get two lock znodes with the same token: create them in two transactions";
+      return troupe::formatted(
+          "{} would get two lock znodes with the same token: create them in two transactions",
+          path);
   }
   return std::nullopt;
 }
@@ -112,9 +116,9 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
   if (what.what == write::kind::set_data) {
     const auto node = tree.node(what.path);
     if (!node || !parse_floor(node->data.view())) return std::nullopt;
-    return std::string{what.path} +
-           " holds the lock's internal state and cannot be written: store the data in another "
-           "znode";
+    return troupe::formatted(
+        "{} holds the lock's internal state and cannot be written: store the data in another znode",
+        what.path);
   }
   if (what.what != write::kind::create) return std::nullopt;
   const auto name = troupe::base_name(what.path);
@@ -122,8 +126,8 @@ std::optional<std::string> dialect_guard::objection(troupe::tree_view& tree,
                           parse_claim(rules_.how, name).has_value();
   if (claim_like) return check_claim(tree, what);
   if (!is_in_use(tree, rules_, troupe::parent_path(what.path))) return std::nullopt;
-  return std::string{what.path} +
-         " would be a child of a lock or semaphore that is in use: create it elsewhere";
+  return troupe::formatted(
+      "{} would be a child of a lock or semaphore that is in use: create it elsewhere", what.path);
 }
 
 std::optional<bool> dialect_guard::is_holder(troupe::tree_view& tree, std::string_view path,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/folders.hpp"
@@ -55,7 +56,8 @@ std::optional<refusal> cannot_rank(troupe::decision_tree& tree, const std::strin
     // Several may have it together, of whom the election would know one.
     if (one.parsed.kind == claim_kind::read)
       return refusal{refusal_kind::wrong_kind,
-                     path + " is used as a read/write lock by " + one.name + ": use another path"};
+                     troupe::formatted("{} is used as a read/write lock by {}: use another path",
+                                       path, one.name)};
     if (!one.holds && !is_native(one.parsed.id))
       return refusal{refusal_kind::foreign_waits,
                      below(path, one.name) +

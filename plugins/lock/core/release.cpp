@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
@@ -16,8 +17,9 @@ namespace {
 
 refusal not_held(const std::string& path, troupe::zxid token) {
   return {refusal_kind::not_held,
-          path + " is not held with the token " + std::to_string(token.value) +
-              ", or another session holds it: list the lock's holders to check the token"};
+          troupe::formatted("{} is not held with the token {}, or another session holds it: list "
+                            "the lock's holders to check the token",
+                            path, token.value)};
 }
 
 /// A holder, and the line in which it stands.
@@ -200,10 +202,10 @@ std::optional<refusal> cannot_part(const std::string& path, const claims& queue)
   const auto& all = queue.all();
   if (all.size() < 2 || all[0].parsed.kind == claim_kind::read || !all[1].holds)
     return std::nullopt;
-  return refusal{
-      refusal_kind::wrong_kind,
-      "the caller holds " + path +
-          " as a writer and as a reader: release one of the two before transferring the other"};
+  return refusal{refusal_kind::wrong_kind,
+                 troupe::formatted("the caller holds {} as a writer and as a reader: release one "
+                                   "of the two before transferring the other",
+                                   path)};
 }
 
 /// A transfer that is asked for again finds that the other party has it.
@@ -241,8 +243,9 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
   if (!now) return now.error();
   if (now.value().session != ask.from.session) return not_held(path, ask.from.token);
   if (!tree.is_open(ask.to.session))
-    return refusal{refusal_kind::session_lost,
-                   "the session that should receive " + path + " is not open: choose another"};
+    return refusal{
+        refusal_kind::session_lost,
+        troupe::formatted("the session that should receive {} is not open: choose another", path)};
   const auto queue = claims::read(tree, rules.how, path);
   const auto digits = party_digits(ask.to);
   transfer_done done;
@@ -253,17 +256,18 @@ answer_or_refusal<transfer_done> transfer(troupe::decision_tree& tree, const mou
     if (one.name == now.value().name) place = one.parsed;
     if (!made_by(one.parsed.id, digits)) continue;
     if (one.holds)
-      return refusal{refusal_kind::bad_request,
-                     "the receiver already holds " + path + ": choose another receiver"};
+      return refusal{
+          refusal_kind::bad_request,
+          troupe::formatted("the receiver already holds {}: choose another receiver", path)};
     waits_for = one.parsed.kind;
     done.replaced = one.name;
     id = one.parsed.id;  // by which a retry of its own request looks for it
   }
   if (waits_for && *waits_for != place.kind)
-    return refusal{refusal_kind::wrong_kind, "the receiver waits for " + path + " as kind " +
-                                                 std::string{to_string(*waits_for)} + ", not " +
-                                                 std::string{to_string(place.kind)} +
-                       ": cancel that wait first, or choose another receiver"};
+    return refusal{refusal_kind::wrong_kind,
+                   troupe::formatted("the receiver waits for {} as kind {}, not {}: cancel that "
+                                     "wait first, or choose another receiver",
+                                     path, to_string(*waits_for), to_string(place.kind))};
   if (auto wrong = cannot_part(path, queue.value())) return *std::move(wrong);
   if (auto wrong = cannot_pass(tree, path, queue.value())) return *std::move(wrong);
   remove_holder(tree, rules, path, now.value());
@@ -295,9 +299,10 @@ answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules&
   const bool is_ghost = is_ghost_claim(rules.how, now.name);
   if (is_ghost && force) return now;
   if (is_ghost)
-    return refusal{refusal_kind::bad_request, "the session that held " + path +
-                                                  " has expired, and lock_delay keeps the lock "
-                                                  "unavailable: wait, or revoke it with `force`"};
+    return refusal{refusal_kind::bad_request,
+                   troupe::formatted("the session that held {} has expired, and lock_delay keeps "
+                                     "the lock unavailable: wait, or revoke it with `force`",
+                                     path)};
   demand(tree, below(path, now.name), troupe::permission_write, rights);
   // Only a ZooKeeper client can miss an earlier request. A second write would look like sharing.
   const auto node = below(path, now.name);
@@ -327,8 +332,10 @@ answer_or_refusal<holder> proclaim(troupe::decision_tree& tree, const mount_rule
       tree.set_data(below(by.path, now->name), troupe::blob{value}, troupe::any_version);
   if (error != troupe::error_code::ok)
     throw troupe::decision_refused(
-        error, below(by.path, now->name) + " cannot be written: " + std::string{to_string(error)} +
-                   "; send a smaller value, or check the quotas on this path");
+        error,
+        troupe::formatted(
+            "{} cannot be written: {}; send a smaller value, or check the quotas on this path",
+            below(by.path, now->name), to_string(error)));
   return now;
 }
 

@@ -6,6 +6,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/expired_names.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
@@ -42,8 +43,9 @@ std::optional<refusal> cannot_set(troupe::decision_tree& tree, const mount_rules
   if (!node) return site_check{tree, rules, rights}.cannot_use(path);
   demand(tree, path, troupe::permission_write, rights);
   if (node->data.view().empty() || permits_of(tree, path) != 0) return std::nullopt;
-  return refusal{refusal_kind::wrong_kind,
-                 "the data of " + path + " is not a number of permits: use another path"};
+  return refusal{
+      refusal_kind::wrong_kind,
+      troupe::formatted("the data of {} is not a number of permits: use another path", path)};
 }
 
 /// Why the caller cannot get permits there. Curator's folder for them comes and goes, so the list
@@ -62,8 +64,8 @@ void set_permits(troupe::decision_tree& tree, const std::string& path, std::int3
       tree.set_data(path, troupe::blob{std::to_string(permits)}, troupe::any_version);
   if (error != troupe::error_code::ok)
     throw troupe::decision_refused(
-        error, path + " cannot be written: " + std::string{to_string(error)} +
-                   "; check the quotas on this path");
+        error, troupe::formatted("{} cannot be written: {}; check the quotas on this path", path,
+                                 to_string(error)));
 }
 
 /// Marks the semaphore and its parents, as far as this decision has created them.
@@ -142,14 +144,16 @@ answer_or_refusal<std::int32_t> agreed_permits(troupe::decision_tree& tree, cons
                    ask.path + " has no number of permits yet: pass permits in the call"};
   if (has != 0 && ask.permits != 0 && ask.permits != has)
     return refusal{refusal_kind::wrong_permits,
-                   ask.path + " has " + std::to_string(has) + (has == 1 ? " permit" : " permits") +
-                       ", not " + std::to_string(ask.permits) +
-                       ": resize it, or pass 0 as permits"};
+                   troupe::formatted("{} has {}{}, not {}: resize it, or pass 0 as permits",
+                                     ask.path, has, has == 1 ? " permit" : " permits",
+                                     ask.permits)};
   const auto permits = has == 0 ? ask.permits : has;
   if (ask.count > permits)
-    return refusal{refusal_kind::over_limit,
-                   "the call requests " + std::to_string(ask.count) + " permits of " + ask.path +
-                       ", more than the total of " + std::to_string(permits) + ": request fewer"};
+    return refusal{
+        refusal_kind::over_limit,
+        troupe::formatted(
+            "the call requests {} permits of {}, more than the total of {}: request fewer",
+            ask.count, ask.path, permits)};
   return permits;
 }
 
@@ -244,9 +248,10 @@ std::optional<refusal> check(const mount_rules& rules, const permits_ask& ask) {
     return refusal{refusal_kind::bad_request,
                    "count must be at least 1, and permits must not be negative"};
   if (ask.count > rules.max_permits || ask.permits > rules.max_permits)
-    return refusal{refusal_kind::over_limit, "a semaphore of this mount can have at most " +
-                                                 std::to_string(rules.max_permits) +
-                                                 " permits (max_permits)"};
+    return refusal{
+        refusal_kind::over_limit,
+        troupe::formatted("a semaphore of this mount can have at most {} permits (max_permits)",
+                          rules.max_permits)};
   return std::nullopt;
 }
 
@@ -281,8 +286,9 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
   const bool free = first && ask.count <= room;
   if (!free && !ask.wait && own == nullptr)
     return refusal{refusal_kind::busy,
-                   "too few permits of " + ask.path +
-                       " are free, or other calls wait for them; retry, or let the call wait"};
+                   troupe::formatted("too few permits of {} are free, or other calls wait for "
+                                     "them; retry, or let the call wait",
+                                     ask.path)};
   if (!free && own == nullptr)
     if (auto wrong = sites.cannot_use(line_path)) return *std::move(wrong);
   if (auto wrong = store_size(tree, rules, ask, recalled)) return *std::move(wrong);
@@ -297,8 +303,10 @@ answer_or_refusal<permits_taken> acquire_permits(troupe::decision_tree& tree,
     return permits_taken{
         false, {}, {}, below(line_path, own->name), permits.value(), all.value().taken};
   if (line.value().all().size() >= rules.max_claims)
-    return refusal{refusal_kind::over_limit, "too many calls wait for permits of " + ask.path +
-                                                 " (max_claims): retry later"};
+    return refusal{
+        refusal_kind::over_limit,
+        troupe::formatted("too many calls wait for permits of {} (max_claims): retry later",
+                          ask.path)};
   tree.let_linger();  // until others have given back
   ensure_path(tree, line_path, troupe::node_kind::container);
   const auto prefix = claim_prefix(rules.how, claim_kind::mutex, claim_id(ask.who, ask.request));
@@ -329,9 +337,10 @@ answer_or_refusal<bool> release_permits(troupe::decision_tree& tree, const mount
   if (found) return true;
   const auto node = tree.node(folder);
   if (ask.token.value == 0 || (node && ask.token > node->stat.pzxid))
-    return refusal{refusal_kind::not_held,
-                   "no permits of " + ask.path + " are held with token " +
-                       std::to_string(ask.token.value) + ": pass the token of the grant"};
+    return refusal{
+        refusal_kind::not_held,
+        troupe::formatted("no permits of {} are held with token {}: pass the token of the grant",
+                          ask.path, ask.token.value)};
   return false;
 }
 
@@ -361,9 +370,10 @@ std::optional<refusal> resize(troupe::decision_tree& tree, const mount_rules& ru
                               const troupe::identities& rights) {
   if (auto wrong = check_path(rules, path)) return wrong;
   if (permits < 1 || permits > rules.max_permits)
-    return refusal{refusal_kind::over_limit, "a semaphore of this mount must have 1 to " +
-                                                 std::to_string(rules.max_permits) +
-                                                 " permits (max_permits)"};
+    return refusal{
+        refusal_kind::over_limit,
+        troupe::formatted("a semaphore of this mount must have 1 to {} permits (max_permits)",
+                          rules.max_permits)};
   require_admin(tree, path, rights);
   if (auto wrong = cannot_set(tree, rules, path, rights)) return wrong;
   if (!tree.node(path)) tree.spare_reserve();  // Only a new semaphore is new work.

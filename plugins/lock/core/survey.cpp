@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/access.hpp"
@@ -82,8 +83,8 @@ void add_long_line(troupe::decision_tree& tree, const mount_rules& rules,
   auto& lock = to.locks[semaphore.value_or(line.path)];
   lock.is_semaphore = semaphore.has_value();
   if (semaphore) lock.permits = permits_of(tree, *semaphore);
-  lock.problem = line.path + " has " + std::to_string(line.size) +
-                 " children, too many to list; `troupe ls PATH` shows them";
+  lock.problem = troupe::formatted(
+      "{} has {} children, too many to list; `troupe ls PATH` shows them", line.path, line.size);
 }
 
 /// Follows who waits for whom. Whoever does for ever comes to a ring, and each ring is told once:

@@ -5,6 +5,7 @@
 #include <set>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/acquire.hpp"
 #include "core/sharing.hpp"
@@ -45,8 +46,10 @@ void make_anew(troupe::decision_tree& tree, const std::string& node) {
   const auto error = tree.remove(node, troupe::any_version);
   if (error != troupe::error_code::ok)
     throw troupe::decision_refused(
-        error, node + " cannot be recreated: " + std::string{to_string(error)} +
-                   "; delete its child znodes, or report a bug if it has none");
+        error,
+        troupe::formatted(
+            "{} cannot be recreated: {}; delete its child znodes, or report a bug if it has none",
+            node, to_string(error)));
   recreate_claim(tree, node, *before);
 }
 
@@ -66,7 +69,7 @@ bool somebody_waits(const claims& queue) {
 }  // namespace
 
 std::string to_text(const token_floor& what) {
-  return std::string{floor_mark} + to_string(what.token) + " behind " + std::to_string(what.place);
+  return troupe::formatted("{}{} behind {}", floor_mark, to_string(what.token), what.place);
 }
 
 std::optional<token_floor> parse_floor(std::string_view text) {
@@ -92,8 +95,8 @@ void set_content(troupe::decision_tree& tree, const std::string& path, std::stri
   const auto error = tree.set_data(path, troupe::blob{text}, troupe::any_version);
   if (error != troupe::error_code::ok)
     throw troupe::decision_refused(
-        error, path + " cannot be written: " + std::string{to_string(error)} +
-                   "; check the quotas on this path");
+        error, troupe::formatted("{} cannot be written: {}; check the quotas on this path", path,
+                                 to_string(error)));
 }
 
 std::optional<std::int32_t> first_stale(troupe::tree_view& tree, const std::string& path,

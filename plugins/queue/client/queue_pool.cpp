@@ -9,6 +9,7 @@
 
 #include <caf/actor_system.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 #include <troupe/patterns/queue_pool.hpp>
 #include <troupe/sdk/log.hpp>
@@ -134,9 +135,9 @@ private:
     if (ended.is_lost) return core_.stopped(id);
     if (outcome) return core_.handled(id);
     const auto reason = ended.is_overdue
-                            ? "the worker has not answered within the answer_timeout of " +
-                                  std::to_string(pool_.answer_timeout->count()) +
-                                  " ms; raise that timeout, or make the worker faster"
+                            ? formatted("the worker has not answered within the answer_timeout of "
+                                        "{} ms; raise that timeout, or make the worker faster",
+                                        pool_.answer_timeout->count())
                             : outcome.error().message;
     sdk::log::warning("queue_worker_failed",
                       {{"queue", pool_.queue},
@@ -170,7 +171,7 @@ private:
 
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker) {
-  const auto subject = "troupe: the pool of queue \"" + options.queue + "\" ";
+  const auto subject = formatted("troupe: the pool of queue \"{}\" ", options.queue);
   if (options.concurrency == 0 || options.visibility <= milliseconds{0} ||
       options.answer_timeout.value_or(milliseconds{1}) <= milliseconds{0})
     throw std::invalid_argument{subject +

@@ -12,6 +12,7 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/time_limit.hpp>
@@ -128,9 +129,9 @@ private:
                  [this](const troupe::call_result<troupe::queues::stats_result>& results) {
                    // `take` reports the other refusals, if they concern it too.
                    if (!results && results.error().is(troupe::client::fault::no_node))
-                     report("the queue " + cli::harmless(queue_) +
-                            " does not exist yet; `troupe queue list` shows the queues" +
-                            cli::name_hint(queue_, known_queues(client_)));
+                     report(troupe::formatted(
+                         "the queue {} does not exist yet; `troupe queue list` shows the queues{}",
+                         cli::harmless(queue_), cli::name_hint(queue_, known_queues(client_))));
                  });
   }
 
@@ -166,7 +167,8 @@ private:
     else if (*code == 0)
       core_.handled(id);
     else
-      core_.failed(id, "the command exited with " + std::to_string(*code), std::random_device{}());
+      core_.failed(id, troupe::formatted("the command exited with {}", *code),
+                   std::random_device{}());
     if (exit_code_ == cli::exit_ok) drain_if_broken(code.value_or(0));
   }
 
@@ -186,7 +188,7 @@ private:
     for (const auto& next : effects.calls)
       std::visit([&](const auto& params) { send_call(next.id, params); }, next.params);
     for (const auto& notice : effects.notices)
-      report(cli::harmless(notice.message_id) + ": " + text_of(notice));
+      report(troupe::formatted("{}: {}", cli::harmless(notice.message_id), text_of(notice)));
     for (const auto id : effects.aborts)
       if (const auto found = commands_.find(id); found != commands_.end())
         found->second.command.stop();
@@ -224,7 +226,7 @@ private:
   }
 
   void report(const std::string& text) const {
-    client_.at.err << "troupe: " + text + "\n" << std::flush;
+    client_.at.err << troupe::formatted("troupe: {}\n", text) << std::flush;
   }
 
   cli::recipe_client& client_;

@@ -75,7 +75,8 @@ public:
       } else if (kj::str(before.get(field)) != kj::str(after.get(field))) {
         const auto old_text = value_in_log(name, before.get(field));
         const auto new_text = value_in_log(name, after.get(field));
-        add(key + (old_text && new_text ? ": " + *old_text + " -> " + *new_text : " changed"));
+        add(key + (old_text && new_text ? troupe::formatted(": {} -> {}", *old_text, *new_text)
+                                        : " changed"));
       }
     }
   }
@@ -83,7 +84,7 @@ public:
   [[nodiscard]] std::string text() const {
     if (count_ == 0) return "the order of the tasks changed";
     if (count_ <= max_changes) return text_;
-    return text_ + "; and " + std::to_string(count_ - max_changes) + " more";
+    return troupe::formatted("{}; and {} more", text_, count_ - max_changes);
   }
 
 private:
@@ -115,7 +116,7 @@ std::string describe_changes(const job_definition& before, const job_definition&
       changes.add_fields(subject + ": ", old_job.getTasks()[old.mapped()], new_job.getTasks()[i]);
   }
   for (const auto& [name, position] : unmatched)
-    changes.add("task " + name + " removed");
+    changes.add(troupe::formatted("task {} removed", name));
   return changes.text();
 }
 

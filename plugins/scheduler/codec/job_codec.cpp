@@ -5,6 +5,8 @@
 #include <capnp/any.h>
 #include <schemas/scheduler.capnp.h>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_reader.hpp"
@@ -266,9 +268,9 @@ std::optional<std::string> definition_size_error(const job_definition& job) {
   constexpr std::size_t max_definition_bytes = 0xfffff;
   const auto bytes = encode(job).size();
   if (bytes <= max_definition_bytes) return std::nullopt;
-  return "job \"" + job.name + "\": its definition takes " + std::to_string(bytes) +
-         " bytes, but the limit is " + std::to_string(max_definition_bytes) +
-         "; move long commands and payloads to files, or split the job";
+  return troupe::formatted("job \"{}\": its definition takes {} bytes, but the limit is {}; move "
+                           "long commands and payloads to files, or split the job",
+                           job.name, bytes, max_definition_bytes);
 }
 
 std::optional<job_definition> decode_job(std::string_view bytes) {

@@ -15,9 +15,9 @@ namespace scheduler {
 inline std::string checked_name(const std::string& what, capnp::Text::Reader text) {
   auto name = string_of(text);
   if (is_name(name)) return name;
-  throw troupe::sdk::bad_call(
-      "the " + what + " \"" + name.substr(0, 80) +
-      "\" is not a valid name; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
+  throw troupe::sdk::bad_call(troupe::formatted(
+      "the {} \"{}\" is not a valid name; use 1 to 64 of the characters a-z A-Z 0-9 _ -", what,
+      name.substr(0, 80)));
 }
 
 std::string job_param(auto params) { return checked_name("job", params.getJob()); }
@@ -26,10 +26,10 @@ std::string job_param(auto params) { return checked_name("job", params.getJob())
 inline std::string checked_run(capnp::Text::Reader text) {
   auto name = resolve_run(string_of(text));
   if (is_run(name)) return name;
-  throw troupe::sdk::bad_call(
-      "the run \"" + std::string{troupe::utf8_prefix(name, 80)} +
-      "\" is not a valid name; write a fire time, such as 20261122T050000Z, or k-KEY "
-      "for a run that was started with a key of 1 to 256 bytes");
+  throw troupe::sdk::bad_call(troupe::formatted(
+      "the run \"{}\" is not a valid name; write a fire time, such as 20261122T050000Z, or k-KEY "
+      "for a run that was started with a key of 1 to 256 bytes",
+      troupe::utf8_prefix(name, 80)));
 }
 
 std::string run_param(auto params) { return checked_run(params.getRun()); }
@@ -38,9 +38,9 @@ task_name task_param(auto params) {
   task_name name{job_param(params), run_param(params), string_of(params.getTask())};
   if (task_of(entry_of(name))) return name;
   throw troupe::sdk::bad_call(
-      "the task \"" + name.task.substr(0, 80) +
-      "\" is not a valid name; write the name from the job's definition, or NAME~NUMBER "
-      "for a task of a fan-out");
+      troupe::formatted("the task \"{}\" is not a valid name; write the name from the job's "
+                        "definition, or NAME~NUMBER for a task of a fan-out",
+                        name.task.substr(0, 80)));
 }
 
 }  // namespace scheduler

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/masked_url.hpp>
+#include <troupe/base/text.hpp>
 
 #include "codec/job_codec.hpp"
 #include "commands/codec/job_file.hpp"
@@ -94,7 +95,7 @@ std::vector<std::string> job_differences(const scheduler::job_definition& before
     const bool was_set = removed.contains(path), is_set = added.contains(path);
     if (was_set && is_set && removed.at(path) == added.at(path)) continue;
     const auto shown = [&path](const std::string& value) {
-      return path + ": " + (path == "on_failure.webhook" ? masked_url(value) : value);
+      return formatted("{}: {}", path, path == "on_failure.webhook" ? masked_url(value) : value);
     };
     if (was_set) lines.push_back("- " + shown(removed.at(path)));
     if (is_set) lines.push_back("+ " + shown(added.at(path)));
@@ -120,12 +121,12 @@ std::string foreign_job_errors(foreign_jobs sets) {
     for (const auto& [set, jobs] : sets)
       if (job_set_covers(root, set)) count += jobs.size();
     std::erase_if(sets, [&](const auto& entry) { return job_set_covers(root, entry.first); });
-    errors += source.error(
-        "the job " + source.job.name +
-        (count == 1 ? " belongs" : " and " + std::to_string(count - 1) + " more belong") +
-        " to the set " + root + ", not to " + source.job.job_set + "; rename the job" +
-        (count == 1 ? "" : "s") + (source.tree.is_null() ? " with --prefix NAME" : "") +
-        ", or pass --job-set with that set if these are its files");
+    errors += source.error(formatted(
+        "the job {}{} to the set {}, not to {}; rename the job{}{}, or pass --job-set with that "
+        "set if these are its files",
+        source.job.name, count == 1 ? " belongs" : formatted(" and {} more belong", count - 1),
+        root, source.job.job_set, count == 1 ? "" : "s",
+        source.tree.is_null() ? " with --prefix NAME" : ""));
   }
   return errors;
 }
@@ -151,10 +152,10 @@ void plan_deletions(const std::vector<sourced_job>& wanted, definitions_by_name 
   for (const auto& source : wanted)
     for (const auto& name : referenced_jobs(source.job))
       if (orphans.contains(name))
-        plan.errors += source.error((name == source.job.on_failure.job ? "on_failure" : "follows") +
-                                    (" names the job " + name) +
-                                    ", which --prune would delete; restore its file, or remove "
-                                    "the reference");
+        plan.errors += source.error(
+            formatted("{}{}, which --prune would delete; restore its file, or remove the reference",
+                      name == source.job.on_failure.job ? "on_failure" : "follows",
+                      " names the job " + name));
   const auto order = in_reference_order(std::move(orphans));
   for (auto name = order.rbegin(); name != order.rend(); ++name)
     plan.changes.push_back({job_change::kind::remove, *name});
@@ -166,9 +167,9 @@ std::string outside_reference_errors(const scheduler::job_definition& job,
   std::string errors;
   for (const auto& name : referenced_jobs(job))
     if (orphans.contains(name))
-      errors += "troupe: --prune would delete the job " + name + ", but the job " + job.name +
-                " names it in `" + (name == job.on_failure.job ? "on_failure" : "follows") +
-                "`; restore its file, or remove the reference first\n";
+      errors += formatted("troupe: --prune would delete the job {}, but the job {} names it in "
+                          "`{}`; restore its file, or remove the reference first\n",
+                          name, job.name, name == job.on_failure.job ? "on_failure" : "follows");
   return errors;
 }
 
@@ -179,8 +180,8 @@ std::string duplicate_job_errors(const std::vector<sourced_job>& jobs) {
   std::string errors;
   for (const auto& source : jobs)
     if (const auto [known, is_new] = first.emplace(source.job.name, &source); !is_new)
-      errors += source.error("the job " + source.job.name + " is also defined in " +
-                             known->second->place() + "; rename one of them");
+      errors += source.error(formatted("the job {} is also defined in {}; rename one of them",
+                                       source.job.name, known->second->place()));
   return errors;
 }
 
@@ -205,8 +206,9 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
     for (const auto& name : *cycle)
       path += (path.empty() ? "" : " -> ") + name;
     plan.errors = sources.at(cycle->front())
-                      ->error("jobs would start each other in a cycle: " + path +
-                              "; remove one entry of `follows` or `on_failure`");
+                      ->error(formatted("jobs would start each other in a cycle: {}; remove one "
+                                        "entry of `follows` or `on_failure`",
+                                        path));
     return plan;
   }
   foreign_jobs foreign;
@@ -217,9 +219,9 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
     unordered.erase(name);
     if (const auto& handler = source.job.on_failure.job;
         unordered.contains(handler) && !stored.contains(handler))
-      plan.errors += source.error("on_failure names the new job " + handler +
-                                  ", which needs this job to exist first; apply the files once "
-                                  "without this key");
+      plan.errors += source.error(formatted("on_failure names the new job {}, which needs this job "
+                                            "to exist first; apply the files once without this key",
+                                            handler));
   }
   plan.errors += foreign_job_errors(std::move(foreign));
   for (const auto& [name, job] : stored) {

@@ -7,6 +7,8 @@
 #include <set>
 #include <span>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "commands/apply_plan.hpp"
@@ -31,8 +33,9 @@ public:
   void add_path(const std::string& path) {
     const bool is_directory = std::filesystem::is_directory(path);
     if (wish_.prune && !is_directory)
-      throw usage_error("--prune needs whole directories, but " + harmless(path) +
-                        " is none; name the directory of the job files");
+      throw usage_error(formatted(
+          "--prune needs whole directories, but {} is none; name the directory of the job files",
+          harmless(path)));
     if (!is_directory) {
       if (const auto text = text_of_file(path))
         add_file(path, *text, add_set_of(std::filesystem::path{path}.parent_path()));
@@ -49,9 +52,9 @@ public:
     const auto text = text_of_file(path);
     if (!text) return;
     if (wish_.prune && wish_.job_set.empty() && is_piped_crontab(path))
-      throw usage_error("--prune cannot tell one piped crontab from another, because all have the "
-                        "set " +
-                        job_set_of_crontab(path) + "; name the set with --job-set");
+      throw usage_error(formatted("--prune cannot tell one piped crontab from another, because all "
+                                  "have the set {}; name the set with --job-set",
+                                  job_set_of_crontab(path)));
     const auto name = path == "-" ? "stdin" : path;
     const auto first = loaded.jobs.size();
     load_crontab(name, *text, wish_.user_column, loaded);
@@ -79,7 +82,7 @@ private:
   std::optional<std::string> text_of_file(const std::string& path) {
     auto text = read_job_input(path);
     if (text) return std::move(*text);
-    loaded.errors += "troupe: " + harmless(text.error().message) + "\n";
+    loaded.errors += formatted("troupe: {}\n", harmless(text.error().message));
     return std::nullopt;
   }
 
@@ -177,10 +180,10 @@ std::string hidden_follower_errors(const apply_plan& plan,
     if (node.error != error_code::ok || !scheduler::decode(node.data.view(), record)) continue;
     for (const auto& follower : record.followers)
       if (!stored.contains(follower))
-        errors += "troupe: --prune would delete the job " + change.job + ", but the job " +
-                  harmless(follower) +
-                  ", which you cannot read, follows it; restore its file, or have that job's "
-                  "`follows` changed first\n";
+        errors += formatted(
+            "troupe: --prune would delete the job {}, but the job {}, which you cannot read, "
+            "follows it; restore its file, or have that job's `follows` changed first\n",
+            change.job, harmless(follower));
   }
   return errors;
 }
@@ -211,7 +214,7 @@ std::string plan_text(const apply_plan& plan) {
       text += ": its running command finishes, and the next --prune deletes the job";
     text += '\n';
     for (const auto& line : change.differences)
-      text += "  " + harmless(line) + '\n';
+      text += formatted("  {}\n", harmless(line));
   }
   return text;
 }
@@ -221,13 +224,13 @@ std::string plan_summary(const apply_plan& plan, bool dry_run) {
     return std::to_string(std::ranges::count(plan.changes, action, &job_change::action));
   };
   const auto unscheduled = count(job_change::kind::unschedule);
-  return count(job_change::kind::create) + (dry_run ? " to create, " : " created, ") +
-         count(job_change::kind::update) + (dry_run ? " to update, " : " updated, ") +
-         count(job_change::kind::remove) + (dry_run ? " to delete, " : " deleted, ") +
-         (unscheduled == "0" ? ""
-                             : unscheduled + (dry_run ? " to unschedule, " : " unscheduled, ")) +
-         std::to_string(plan.unchanged.size()) + " unchanged" +
-         (dry_run ? "; this dry run changed nothing\n" : "\n");
+  return formatted(
+      "{}{}{}{}{}{}{}{} unchanged{}", count(job_change::kind::create),
+      dry_run ? " to create, " : " created, ", count(job_change::kind::update),
+      dry_run ? " to update, " : " updated, ", count(job_change::kind::remove),
+      dry_run ? " to delete, " : " deleted, ",
+      unscheduled == "0" ? "" : unscheduled + (dry_run ? " to unschedule, " : " unscheduled, "),
+      plan.unchanged.size(), dry_run ? "; this dry run changed nothing\n" : "\n");
 }
 
 json_value plan_json(const apply_plan& plan, bool dry_run) {
@@ -253,7 +256,7 @@ std::string as_job_files(const std::vector<sourced_job>& jobs, const std::string
   for (const auto& source : jobs) {
     auto shown = show_job(job_bytes(source.job), key_style::standard);
     shown.erase("job_set");
-    text += "---\n# " + harmless(source.place()) + "\n" + yaml_of(shown) + "\n";
+    text += formatted("---\n# {}\n{}\n", harmless(source.place()), yaml_of(shown));
   }
   text += '\n';
   for (const char c : comment) {
@@ -297,10 +300,11 @@ void execute_plan(const apply_plan& plan,
     if (source->job.on_failure == scheduler::failure_action{}) continue;
     try {
       door.define(wish.mount, job_bytes(stored.at(source->job.name)));
-      tell_terminal(at, "the `on_failure` of " + source->job.name + " now acts with your login");
+      tell_terminal(at,
+                    formatted("the `on_failure` of {} now acts with your login", source->job.name));
     } catch (const call_refused& refusal) {
-      at.err << harmless(source->place() +
-                         ": warning: `on_failure` keeps its earlier login: " + refusal.what())
+      at.err << harmless(formatted("{}: warning: `on_failure` keeps its earlier login: {}",
+                                   source->place(), refusal.what()))
              << '\n';
     }
   }
@@ -317,7 +321,8 @@ void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& a
     if (change.source == nullptr) continue;
     changed.push_back(change.source->job);
     for (const auto& warning : job_warnings(change.source->job))
-      at.err << harmless(change.source->place(warning) + ": warning: " + warning) << '\n';
+      at.err << harmless(formatted("{}: warning: {}", change.source->place(warning), warning))
+             << '\n';
   }
   warn_of_missing_workers(changed, mount, at);
   for (const auto& name : plan.orphans)
@@ -328,8 +333,8 @@ void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& a
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   if (wish.paths.empty() && wish.crontab.empty())
-    throw usage_error(std::string{"name a directory or job files, or pass --crontab FILE\n"} +
-                      job_file_sample);
+    throw usage_error(
+        formatted("name a directory or job files, or pass --crontab FILE\n{}", job_file_sample));
   if (at.in_shell && (wish.crontab == "-" || std::ranges::count(wish.paths, "-") > 0))
     throw usage_error("the shell reads its commands from stdin; name a FILE instead of -");
   job_collector files{wish};
@@ -338,9 +343,9 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
       files.add_path(path);
     if (!wish.crontab.empty()) files.add_crontab(wish.crontab);
   } catch (const std::filesystem::filesystem_error& error) {
-    files.loaded.errors += "troupe: " + harmless(error.path1().string()) +
-                           " cannot be read: " + error.code().message() +
-                           "; check the path and its permissions\n";
+    files.loaded.errors +=
+        formatted("troupe: {} cannot be read: {}; check the path and its permissions\n",
+                  harmless(error.path1().string()), error.code().message());
   }
   const auto& jobs = files.loaded.jobs;
   at.err << files.loaded.warnings;
@@ -392,7 +397,7 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
 
 void show_revision(const std::string& job, std::int64_t revision, workplace& at) {
   const auto number = std::to_string(revision);
-  const auto sentence = "job " + job + " is defined as revision " + number;
+  const auto sentence = formatted("job {} is defined as revision {}", job, number);
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;
   at.show.record(R"({"revision":)" + number + '}',
                  (is_terminal ? harmless(sentence) : number) + '\n');

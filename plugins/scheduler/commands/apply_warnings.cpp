@@ -18,7 +18,7 @@ std::string shortened_job_list(std::vector<std::string> names) {
   constexpr std::size_t max_names = 20;
   if (const auto count = names.size(); count > max_names) {
     names.resize(max_names);
-    names.push_back(std::to_string(count - max_names) + " more");
+    names.push_back(formatted("{} more", count - max_names));
   }
   return config::all_of(names);
 }
@@ -90,10 +90,11 @@ std::string likely_copies_warning(const applied_path& path, const std::vector<st
     other_set = old.job_set;
   }
   if (copies.empty()) return {};
-  return harmless("troupe: warning: likely copies from an earlier deployment keep running: " +
-                  shortened_job_list(copies) + ". --prune does not reach other sets, such as " +
-                  other_set + ". Remove each copy with `troupe tasks delete JOB`, and pass " +
-                  "`--job-set " + path.set + "` in every deployment") +
+  return harmless(
+             formatted("troupe: warning: likely copies from an earlier deployment keep running: "
+                       "{}. --prune does not reach other sets, such as {}. Remove each copy with "
+                       "`troupe tasks delete JOB`, and pass `--job-set {}` in every deployment",
+                       shortened_job_list(copies), other_set, path.set)) +
          '\n';
 }
 
@@ -107,20 +108,22 @@ std::string lost_pause_warnings(const apply_plan& plan,
     if (!old.paused || !gone.contains(old.job)) continue;
     const auto names = likely_successors(old, plan);
     if (names.empty()) continue;
-    warnings += "troupe: warning: the job " + old.job + " is paused, but the new " +
-                (names.size() == 1 ? "job " + names.front() + " is not; if it"
-                                   : "jobs " + shortened_job_list(names) + " are not; if one") +
-                " replaces that job, run `troupe tasks pause " +
-                (names.size() == 1 ? names.front() : "JOB") + "`\n";
+    warnings += formatted("troupe: warning: the job {} is paused, but the new {} replaces that "
+                          "job, run `troupe tasks pause {}`\n",
+                          old.job,
+                          names.size() == 1
+                              ? formatted("job {} is not; if it", names.front())
+                              : formatted("jobs {} are not; if one", shortened_job_list(names)),
+                          names.size() == 1 ? names.front() : "JOB");
   }
   return warnings;
 }
 
 std::string takeover_warning(const std::string& job) {
-  return "troupe: warning: a program has defined the job " + job +
-         ", and after this change its `define` fails unless it gives the same definition; `troupe "
-         "tasks hand-over " +
-         job + "` returns the job to the program\n";
+  return formatted("troupe: warning: a program has defined the job {}, and after this change its "
+                   "`define` fails unless it gives the same definition; `troupe tasks hand-over "
+                   "{}` returns the job to the program\n",
+                   job, job);
 }
 
 }  // namespace troupe::cli

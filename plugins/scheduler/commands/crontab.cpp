@@ -247,7 +247,8 @@ private:
       if (!is_account_name(first_word) || rest.empty())
         return fail("the line needs a user and a command, because this is a system crontab; "
                     "write a user such as root after the schedule");
-      warn_once("the user " + first_word + " is ignored: a command runs as its worker's user");
+      warn_once(
+          formatted("the user {} is ignored: a command runs as its worker's user", first_word));
       line = rest;
     } else if (may_be_user(first_word) && !rest.empty() && !rest.starts_with('-')) {
       warn_once(first_word + " is run as the command; if it is a user, pass --user-column");
@@ -269,8 +270,8 @@ private:
     split_at_percent(command, task);
     if (const auto shell = pattern_.env.find("SHELL");
         shell != pattern_.env.end() && !shell->second.empty() && shell->second != "/bin/sh")
-      task.command = "exec " + single_quoted_for_sh(shell->second) + " -c " +
-                     single_quoted_for_sh(task.command);
+      task.command = formatted("exec {} -c {}", single_quoted_for_sh(shell->second),
+                               single_quoted_for_sh(task.command));
     return task;
   }
 

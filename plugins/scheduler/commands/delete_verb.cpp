@@ -4,6 +4,8 @@
 #include <string>
 #include <thread>
 
+#include <troupe/base/text.hpp>
+
 #include "commands/task_verbs.hpp"
 
 namespace troupe::cli {
@@ -46,9 +48,9 @@ void add_backlog_deletion(command_spec& command, task_wish& wish) {
 
 std::string backlog_loss_error(const tasks::job_facts& job) {
   if (!job.backlog || job.backlog->runs == 0) return "";
-  return "troupe: deleting the job " + job.job + " would drop " +
-         count_of(job.backlog->runs, "run") + " in its backlog; see `troupe tasks runs " + job.job +
-         " --backlog`, and pass --force to delete the job anyway\n";
+  return formatted("troupe: deleting the job {} would drop {} in its backlog; see `troupe tasks "
+                   "runs {} --backlog`, and pass --force to delete the job anyway\n",
+                   job.job, count_of(job.backlog->runs, "run"), job.job);
 }
 
 int delete_job_or_run(const task_wish& wish, task_door& door, workplace& at) {

@@ -74,8 +74,9 @@ public:
     std::size_t width = 0;
     for (const auto& entry : keys)
       if (has_word(entry.key)) width = std::max(width, entry.key.size());
-    auto text = harmless(name) + ": error: this is " + format + ", not a job file; " +
-                (width == 0 ? "write a job file\n" : "for its settings, a job file has:\n");
+    auto text =
+        formatted("{}: error: this is {}, not a job file; {}", harmless(name), format,
+                  width == 0 ? "write a job file\n" : "for its settings, a job file has:\n");
     for (const auto& [key, advice] : keys)
       if (has_word(key))
         text.append("  ").append(key).append(width - key.size() + 2, ' ').append(advice) += '\n';
@@ -106,7 +107,7 @@ std::optional<std::string> foreign_format_error(const std::string& name, std::st
 std::string foreign_key_hint(std::string_view key) {
   const auto advice_in = [key](std::span<const foreign_key> keys) {
     const auto found = std::ranges::find(keys, key, &foreign_key::key);
-    return found == keys.end() ? std::string{} : "use " + std::string{found->advice};
+    return found == keys.end() ? std::string{} : formatted("use {}", found->advice);
   };
   return advice_in(kubernetes_keys) + advice_in(systemd_keys);
 }

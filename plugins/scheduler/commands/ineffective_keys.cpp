@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 namespace troupe::cli {
@@ -14,17 +15,18 @@ std::string key_duration_text(scheduler::duration ms) {
 void add_task_key_warnings(const scheduler::task_definition& task,
                            std::vector<std::string>& warnings) {
   const scheduler::task_definition defaults{};
-  const auto subject = "the task " + task.name + " has ";
+  const auto subject = formatted("the task {} has ", task.name);
   const auto& retry = task.retry;
   if (retry.backoff > retry.longest_backoff && retry.backoff != defaults.retry.backoff) {
-    warnings.push_back(subject + "a backoff of " + key_duration_text(retry.backoff) +
-                       ", but its retries wait at most " +
-                       key_duration_text(retry.longest_backoff) + "; raise max_backoff");
+    warnings.push_back(
+        formatted("{}a backoff of {}, but its retries wait at most {}; raise max_backoff", subject,
+                  key_duration_text(retry.backoff), key_duration_text(retry.longest_backoff)));
   }
   const auto total = task.limits.schedule_to_close;
   if (total > 0 && task.limits.start_to_close > total) {
-    warnings.push_back(subject + "a timeout of " + key_duration_text(task.limits.start_to_close) +
-                       ", but it ends after " + key_duration_text(total) + "; raise total_timeout");
+    warnings.push_back(formatted("{}a timeout of {}, but it ends after {}; raise total_timeout",
+                                 subject, key_duration_text(task.limits.start_to_close),
+                                 key_duration_text(total)));
   }
   if (task.each_of.empty() && task.most_items != defaults.most_items) {
     warnings.push_back(subject + "max_items, which has no effect without for_each; set it on the "
@@ -38,7 +40,8 @@ std::vector<std::string> ineffective_key_warnings(const scheduler::job_definitio
   const scheduler::job_definition defaults{};
   std::vector<std::string> warnings;
   const auto needs = [&](bool is_ineffective, const std::string& key, const char* condition) {
-    if (is_ineffective) warnings.push_back(key + " has no effect without " + condition);
+    if (is_ineffective)
+      warnings.push_back(formatted("{} has no effect without {}", key, condition));
   };
   if (job.schedule.empty()) {
     needs(job.spread != defaults.spread, "jitter", "a schedule");

@@ -3,6 +3,7 @@
 #include <map>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
@@ -45,9 +46,9 @@ std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
   const auto warn = [&](const std::string& subject, std::size_t count, std::size_t limit) {
     if (count <= limit) return;
     warnings.push_back(
-        "max_items allows " + std::to_string(count) + " tasks " + subject + ", but the limit is " +
-        std::to_string(limit) +
-        "; a task that produces too many items fails, so produce fewer and lower max_items");
+        formatted("max_items allows {} tasks {}, but the limit is {}; a task that produces too "
+                  "many items fails, so produce fewer and lower max_items",
+                  count, subject, limit));
   };
   warn("in one run", tasks, scheduler::most_tasks_of_run);
   for (const auto& [source, count] : items_by_source)
@@ -111,20 +112,21 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
 std::string preview_text(const schedule_preview& preview) {
   std::string text = preview.times.empty() ? "" : "next fire times:\n";
   for (const auto& time : preview.times)
-    text += "  " + time.utc + (preview.zone.empty() ? "" : "  " + time.local + " " + preview.zone) +
-            "\n";
+    text += formatted("  {}{}\n", time.utc,
+                      preview.zone.empty() ? "" : formatted("  {} {}", time.local, preview.zone));
   for (const auto& warning : preview.warnings)
-    text += "warning: " + warning + "\n";
+    text += formatted("warning: {}\n", warning);
   return text;
 }
 
 void print_job(const std::string& name, const scheduler::job_definition& job,
                const schedule_preview& preview, printer& show) {
-  auto text = name + ": ok, job " + job.name + " with " + std::to_string(job.tasks.size()) +
-              (job.tasks.size() == 1 ? " task\n" : " tasks\n");
+  auto text = formatted("{}: ok, job {} with {}{}", name, job.name, job.tasks.size(),
+                        job.tasks.size() == 1 ? " task\n" : " tasks\n");
   if (job.schedule.empty())
-    text += "the job has no schedule; once it is defined, `troupe tasks run " + job.name +
-            "` starts a run\n";
+    text += formatted(
+        "the job has no schedule; once it is defined, `troupe tasks run {}` starts a run\n",
+        job.name);
   json_value object{{"file", name},
                     {"job", job.name},
                     {"tasks", job.tasks.size()},
@@ -146,11 +148,10 @@ int check_crontab(const std::string& name, const std::string& text, standalone_w
   json_value object{{"file", name}, {"format", "crontab"}, {"jobs", json_value::array()}};
   for (const auto& source : loaded.jobs)
     object["jobs"].push_back(source.job.name);
-  at.show.record(json_line(object), name + ": ok, crontab with " +
-                                        std::to_string(loaded.jobs.size()) +
-                                        (loaded.jobs.size() == 1 ? " job" : " jobs") +
-                                        "\n`troupe tasks apply --crontab " + name +
-                                        " --dry-run` shows it as job files\n");
+  at.show.record(json_line(object), formatted("{}: ok, crontab with {}{}\n`troupe tasks apply "
+                                              "--crontab {} --dry-run` shows it as job files\n",
+                                              name, loaded.jobs.size(),
+                                              loaded.jobs.size() == 1 ? " job" : " jobs", name));
   return exit_ok;
 }
 
@@ -176,8 +177,9 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
     auto preview = *preview_schedule(job);
     if (preview.pauses_for_dst)
       preview.warnings.push_back(
-          "when the clocks go back in " + preview.zone +
-          ", the job does not fire in the repeated hour; set `repeat_dst: true` to keep it firing");
+          formatted("when the clocks go back in {}, the job does not fire in the repeated hour; "
+                    "set `repeat_dst: true` to keep it firing",
+                    preview.zone));
     print_job(name, job, preview, at.show);
   }
   return exit_ok;
@@ -194,8 +196,8 @@ std::string describe_schedule(const std::string& encoded_job) {
   if (job->schedule.empty()) return preview_text({{}, task_warnings(*job), {}});
   const auto preview = preview_schedule(*job);
   if (preview) return preview_text(*preview);
-  return "warning: this machine cannot compute the fire times: " +
-         harmless(preview.error().message) + "\n";
+  return formatted("warning: this machine cannot compute the fire times: {}\n",
+                   harmless(preview.error().message));
 }
 
 }  // namespace troupe::cli

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli {
 namespace {
 
@@ -48,8 +50,7 @@ result<std::vector<job_document>> parse_job_documents(std::string_view text) {
   // The reader explains these two cases.
   if (sources.empty() || text.size() > job_file_limits.max_bytes) sources = {{0, text}};
   if (sources.size() > max_job_documents)
-    return failure{"the file has more than " + std::to_string(max_job_documents) +
-                   " documents; split it"};
+    return failure{formatted("the file has more than {} documents; split it", max_job_documents)};
   std::vector<job_document> documents;
   expanded_size size;
   std::size_t invalid = 0;
@@ -64,11 +65,11 @@ result<std::vector<job_document>> parse_job_documents(std::string_view text) {
     }
     size.add(*tree);
     if (size.values > max_expanded_values || size.bytes > max_expanded_bytes)
-      return failure{"with its aliases expanded, the file has more than " +
-                     (size.values > max_expanded_values
-                          ? std::to_string(max_expanded_values) + " values"
-                          : std::to_string(max_expanded_bytes) + " bytes") +
-                     "; use fewer aliases, or split the file"};
+      return failure{formatted("with its aliases expanded, the file has more than {}; use fewer "
+                               "aliases, or split the file",
+                               size.values > max_expanded_values
+                                   ? formatted("{} values", max_expanded_values)
+                                   : formatted("{} bytes", max_expanded_bytes))};
     shift_lines(*tree, static_cast<std::uint32_t>(source.lines_before));
     document.tree = std::move(tree);
   }

@@ -107,9 +107,7 @@ std::string crontab_messages(const std::string& name, const std::string& severit
                              const std::vector<crontab::message>& messages) {
   std::string text;
   for (const auto& message : messages)
-    text += harmless(name + ":" + std::to_string(message.line) + ": " + severity + ": " +
-                     message.text) +
-            "\n";
+    text += harmless(formatted("{}:{}: {}: {}", name, message.line, severity, message.text)) + "\n";
   return text;
 }
 
@@ -121,7 +119,7 @@ std::string sourced_job::place(const std::string& problem) const {
 }
 
 std::string sourced_job::error(const std::string& problem) const {
-  return harmless(place(problem) + ": error: " + problem) + "\n";
+  return harmless(formatted("{}: error: {}", place(problem), problem)) + "\n";
 }
 
 result<std::string> read_job_input(const std::string& path) {
@@ -137,8 +135,8 @@ result<std::string> read_job_input(const std::string& path) {
   }
   if (!input.bad() && (from_stdin || file.is_open())) return text;
   const std::string reason = std::strerror(errno);
-  return failure{(from_stdin ? "stdin" : path) + " cannot be read: " + reason +
-                 "; check the path and its permissions"};
+  return failure{formatted("{} cannot be read: {}; check the path and its permissions",
+                           from_stdin ? "stdin" : path, reason)};
 }
 
 bool looks_like_job_file(const std::string& text) {
@@ -177,8 +175,8 @@ void load_job_file(const std::string& name, const std::string& text, loaded_jobs
 void load_crontab(const std::string& name, const std::string& text, bool has_user_column,
                   loaded_jobs& into) {
   if (text.size() > job_file_limits.max_bytes) {
-    into.errors += harmless(name) + ": error: the file is larger than " +
-                   std::to_string(job_file_limits.max_bytes) + " bytes; split it\n";
+    into.errors += formatted("{}: error: the file is larger than {} bytes; split it\n",
+                             harmless(name), job_file_limits.max_bytes);
     return;
   }
   std::error_code no_directory;

@@ -127,7 +127,7 @@ struct logged_attempt {
 
 /// A worker that enforces the timeout itself reports it as an error.
 std::string failure_heading(const std::string& reason, const std::string& error) {
-  if (reason.ends_with("_timeout")) return ", failed: timed out (" + harmless(reason) + ")";
+  if (reason.ends_with("_timeout")) return formatted(", failed: timed out ({})", harmless(reason));
   constexpr std::size_t max_error_bytes = 200;
   const auto text = utf8_prefix(error.empty() ? reason : error, max_error_bytes);
   return ", failed: " + harmless(text.substr(0, text.find('\n')));
@@ -196,9 +196,9 @@ void print_run_logs(task_wish options, reconnector& sessions, task_door& door, w
     for (const auto& [task, number, has_failed, reason, error] : run.attempts) {
       if (at.show.failed()) return;
       if (std::exchange(printed[task], number) == number) continue;
-      at.show.record("", std::exchange(gap, "\n") + "==> " + harmless(options.on.run + ' ' + task) +
-                             ", attempt " + std::to_string(number) +
-                             (has_failed ? failure_heading(reason, error) : "") + " <==\n");
+      at.show.record("", formatted("{}==> {}, attempt {}{} <==\n", std::exchange(gap, "\n"),
+                                   harmless(formatted("{} {}", options.on.run, task)), number,
+                                   has_failed ? failure_heading(reason, error) : ""));
       options.on.task = task;
       options.attempt = number;
       print_task_log(options, sessions, door, at);

@@ -6,6 +6,7 @@
 #include <map>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "client/codec/task_records.hpp"
@@ -81,12 +82,11 @@ void warn_of_missing_workers(const std::vector<scheduler::job_definition>& jobs,
     for (const auto& task : job.tasks) {
       const auto needed = scheduler::needed_kind(task.command, task.needs.labels);
       if (needed != scheduler::worker_kind::any && !has_worker_of_kind(*workers, job.name, needed))
-        unserved[needed].push_back("the task " + task.name + " of job " + job.name);
+        unserved[needed].push_back(formatted("the task {} of job {}", task.name, job.name));
     }
   }
   for (const auto& [needed, names] : unserved) {
-    const auto more =
-        names.size() > 1 ? ", and " + std::to_string(names.size() - 1) + " more," : "";
+    const auto more = names.size() > 1 ? formatted(", and {} more,", names.size() - 1) : "";
     at.err << "troupe: " << names.front() << more
            << " will wait for a worker: " << scheduler::to_string(scheduler::kind_obstacle(needed))
            << '\n';

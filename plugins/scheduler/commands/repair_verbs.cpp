@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "codec/job_codec.hpp"
@@ -22,8 +23,9 @@ scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
   if (!is_date_word(wish.from) && !is_date_word(wish.until)) return {};
   const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
   if (!job)
-    throw call_refused("there is no readable job " + wish.on.job +
-                       "; `troupe tasks jobs` lists the jobs that you may read");
+    throw call_refused(formatted(
+        "there is no readable job {}; `troupe tasks jobs` lists the jobs that you may read",
+        wish.on.job));
   if (job->zone.empty()) return {};
   const auto zone = scheduler::read_zone(job->zone);
   if (!zone) throw usage_error(zone.error().message);
@@ -70,23 +72,25 @@ void print_backfill(const tasks::check_backfill_result& reply, const std::string
   const std::size_t left_out = wish.force ? 0 : reply.left_out;
   const auto started =
       reply.fire_times - std::min<std::size_t>(reply.fire_times, existing + left_out);
-  auto text = wish.on.job + " has " + (reply.more ? "more than " : "") +
-              count_of(reply.fire_times, "fire time") + " " + range + "\nstarting " +
-              (reply.more ? "at least " : "") + count_of(started, "run") +
-              (started > 1 ? ", " + std::to_string(wish.at_a_time) + " at a time\n" : "\n");
+  auto text = formatted("{} has {}{} {}\nstarting {}{}{}", wish.on.job,
+                        reply.more ? "more than " : "", count_of(reply.fire_times, "fire time"),
+                        range, reply.more ? "at least " : "", count_of(started, "run"),
+                        started > 1 ? formatted(", {} at a time\n", wish.at_a_time) : "\n");
   if (existing > 0)
-    text += count_of(existing, "run") + (existing == 1 ? " exists" : " exist") + " already:\n";
+    text += formatted("{}{} already:\n", count_of(existing, "run"),
+                      existing == 1 ? " exists" : " exist");
   auto runs = json_value::array();
   bool has_failed = false;
   for (const auto& run : reply.existing) {
     const std::string state{name_of(run.state).empty() ? "unknown" : name_of(run.state)};
     has_failed = has_failed || state == "failed" || state == "cancelled";
-    text += "  " + harmless(run.run) + "  " + state + "\n";
+    text += formatted("  {}  {}\n", harmless(run.run), state);
     runs.push_back(json_value{{"run", run.run}, {"state", state}});
   }
   if (has_failed)
-    text += "a backfill repeats no run; use `troupe tasks rerun " + wish.on.job +
-            " RUN`, or delete the run first\n";
+    text += formatted(
+        "a backfill repeats no run; use `troupe tasks rerun {} RUN`, or delete the run first\n",
+        wish.on.job);
   const json_value object{{"fire_times", reply.fire_times},
                           {"started", started},
                           {"existing", runs},
@@ -126,7 +130,8 @@ std::uint32_t dismiss_in_job(const task_wish& wish, const std::string& job, bool
   const auto reply = door.call(request);
   if (reply.tasks > 0)
     at.err << "troupe: job " << job << ": cancelled " << count_of(reply.tasks, "held run") << '\n';
-  tell_terminal(at, "job " + job + ": dismissed " + (run.empty() ? "all held fire times" : run));
+  tell_terminal(at,
+                formatted("job {}: dismissed {}", job, run.empty() ? "all held fire times" : run));
   return reply.tasks;
 }
 
@@ -174,7 +179,7 @@ int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
     at.err << "troupe: the backfill waits its turn: a run is active, and the job's runs must not "
               "overlap\n";
   const auto end = std::min(until, wall_clock_ms());
-  const auto range = "from " + utc_text(from) + " to " + utc_text(end - end % 1000);
+  const auto range = formatted("from {} to {}", utc_text(from), utc_text(end - end % 1000));
   print_backfill(reply, range, wish, at);
   return exit_ok;
 }
@@ -219,10 +224,11 @@ int rerun_tasks(const task_wish& wish, task_door& door, workplace& at) {
                                             .now = starts_now(wish)});
   const bool waits = wish.wait || wish.max_wait_s >= 0;
   if (!waits) at.show.number("tasks", reply.tasks);
-  tell_terminal(at, "repeating " + count_of(reply.tasks, "task") + " of the run " + wish.on.run +
-                        (wish.latest ? " with revision " + std::to_string(reply.revision) : ""));
+  tell_terminal(at, formatted("repeating {} of the run {}{}", count_of(reply.tasks, "task"),
+                              wish.on.run,
+                              wish.latest ? formatted(" with revision {}", reply.revision) : ""));
   if (reply.tasks != 0 && reply.revision != reply.newest_revision) {
-    const auto run = wish.on.job + " " + wish.on.run;
+    const auto run = formatted("{} {}", wish.on.job, wish.on.run);
     at.err << "troupe: the rerun has started with the run's old definition (revision "
            << reply.revision << "); to use revision " << reply.newest_revision
            << ", run `troupe tasks cancel " << run

@@ -6,6 +6,7 @@
 #include <ostream>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -153,8 +154,8 @@ std::vector<tasks::run_facts> newest_candidates(const task_wish& wish, task_door
   if (auto newest = newest_of_each_job(wish, door)) return *std::move(newest);
   auto all = collect_runs(runs_request(wish), std::max(wish.limit, max_runs_sorted), door);
   if (!all.next.empty())
-    tell_terminal(at, "over " + std::to_string(all.runs.size()) +
-                          " runs match, so the newest ones may be missing");
+    tell_terminal(
+        at, formatted("over {} runs match, so the newest ones may be missing", all.runs.size()));
   return std::move(all.runs);
 }
 

@@ -6,6 +6,7 @@
 
 #include <absl/time/time.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
@@ -29,7 +30,7 @@ std::int64_t reported_ms(const json_value& object, const std::string& event) {
 /// Returns an indented line, or nothing for an empty value.
 std::string report_line(std::string label, const std::string& value) {
   label.resize(std::max<std::size_t>(label.size() + 1, 13), ' ');
-  return value.empty() ? "" : "  " + label + harmless(value) + '\n';
+  return value.empty() ? "" : formatted("  {}{}\n", label, harmless(value));
 }
 
 std::string reason_in_words(const json_value& object) {
@@ -48,14 +49,14 @@ bool is_failing_task(const json_value& task) {
 /// `run` is "JOB RUN".
 std::string failure_report(const std::string& run, const json_value& task) {
   const auto name = task.value("name", "");
-  auto text = '\n' + harmless("task " + name + " failed: " + reason_in_words(task)) + '\n';
+  auto text = '\n' + harmless(formatted("task {} failed: {}", name, reason_in_words(task))) + '\n';
   const auto& attempts = task.at("attempts");
   for (const auto& attempt : attempts)
     text += report_line("attempt " + attempt.at("number").dump(),
                         attempt.value("error", reason_in_words(attempt)));
   if (attempts.empty()) return text;
   return text + report_line("log file", attempts.back().value("log", "")) +
-         report_line("output", "troupe tasks logs " + run + ' ' + name);
+         report_line("output", formatted("troupe tasks logs {} {}", run, name));
 }
 
 json_value task_report_row(const json_value& task) {
@@ -92,7 +93,7 @@ std::string run_report(const std::string& job, const json_value& fields) {
   const auto name = run.value("name", ""), waiting = run.value("waiting", "");
   const auto state = waiting.empty() ? run.value("state", "") : "waiting";
   auto text =
-      harmless("run " + name + " of " + job + ": " + state) +
+      harmless(formatted("run {} of {}: {}", name, job, state)) +
       (run.at("overdue") == true ? ", overdue\n" : "\n") + report_line("reason", waiting) +
       report_line("waiting", waiting.empty() ? fields.value("waiting", "") : "") +
       report_line("key", name.starts_with("k-") ? "" : run.value("key", "")) +
@@ -107,21 +108,21 @@ std::string run_report(const std::string& job, const json_value& fields) {
       report_line("revision",
                   run.contains("in_backlog") ? "" : std::to_string(run.value("revision", 0)));
   if (fields.contains("tasks"))
-    text += tasks_report(job + ' ' + name, fields.at("tasks").get<json_value::array_t>());
+    text +=
+        tasks_report(formatted("{} {}", job, name), fields.at("tasks").get<json_value::array_t>());
   if (fields.contains("truncated"))
-    text += "this list is incomplete: the run has " + std::to_string(run.value("tasks", 0)) +
-            " tasks\n";
+    text += formatted("this list is incomplete: the run has {} tasks\n", run.value("tasks", 0));
   return text;
 }
 
 std::string job_report(const json_value& job) {
-  return "job " + harmless(job.value("name", "")) +
-         (job.at("paused") == true ? ": paused\n" : "\n") +
-         report_line("last run", report_time(reported_ms(job, "last"))) +
-         report_line("next run", report_time(reported_ms(job, "next"))) +
-         report_line("active runs", std::to_string(job.value("active", 0))) +
-         report_line("queued", std::to_string(job.value("queued", 0))) +
-         report_line("backfill at", report_time(reported_ms(job, "backfill")));
+  return formatted("job {}{}{}{}{}{}{}", harmless(job.value("name", "")),
+                   job.at("paused") == true ? ": paused\n" : "\n",
+                   report_line("last run", report_time(reported_ms(job, "last"))),
+                   report_line("next run", report_time(reported_ms(job, "next"))),
+                   report_line("active runs", std::to_string(job.value("active", 0))),
+                   report_line("queued", std::to_string(job.value("queued", 0))),
+                   report_line("backfill at", report_time(reported_ms(job, "backfill"))));
 }
 
 }  // namespace
@@ -140,13 +141,14 @@ std::string explanation_report(const std::string& job, const json_value& fields)
   for (const auto& line : fields.value("backlog", json_value::array()))
     text += report_line("backlog", line.get<std::string>());
   if (fields.contains("job") && fields.contains("no_runs")) {
-    text += "\nThe scheduler dropped or held these runs. `troupe tasks runs " + harmless(job) +
-            "` shows any that a backfill has started since.\n";
+    text += formatted("\nThe scheduler dropped or held these runs. `troupe tasks runs {}` shows "
+                      "any that a backfill has started since.\n",
+                      harmless(job));
   }
   for (const auto& range : fields.value("no_runs", json_value::array())) {
     auto line = "no run " + range.value("first", "");
     if (range.at("last") != range.at("first")) line += " to " + range.value("last", "");
-    text += harmless(line + ": " + range.value("reason", "")) + '\n';
+    text += harmless(formatted("{}: {}", line, range.value("reason", ""))) + '\n';
   }
   return text;
 }

@@ -4,6 +4,7 @@
 #include <random>
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -43,9 +44,9 @@ std::string ending_of_run(const tasks::describe_run& request, task_door& door) t
   const auto summary = door.call(request).summary;
   if (!summary || summary->state == tasks::state::active) return "";
   if (summary->state == tasks::state::succeeded) return "; that run has succeeded";
-  return std::string{"; that run "} +
-         (summary->state == tasks::state::failed ? "has failed" : "was cancelled") +
-         ", and `troupe tasks delete " + request.job + " " + request.run + "` frees its key";
+  return formatted("; that run {}, and `troupe tasks delete {} {}` frees its key",
+                   summary->state == tasks::state::failed ? "has failed" : "was cancelled",
+                   request.job, request.run);
 } catch (const std::runtime_error&) {
   return "";  // The start itself has succeeded.
 }
@@ -81,8 +82,8 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
   else
     report_waiting(reply.run, reply.waiting, at);
   if (!reply.waiting.empty())
-    tell_terminal(at, "`troupe tasks run " + request.job + " --key " + typed_word(request.key) +
-                          " --now` starts it");
+    tell_terminal(at, formatted("`troupe tasks run {} --key {} --now` starts it", request.job,
+                                typed_word(request.key)));
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/ending_signals.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -98,10 +99,10 @@ std::string task_status(const task_record& task) {
   if (task.state == task_state::ready) return text + ", waiting to be assigned";
   if (attempt == nullptr) return text;
   if (scheduler::is_held(task.state))
-    return text + " on " + attempt->worker + ", attempt " + std::to_string(attempt->number);
+    return formatted("{} on {}, attempt {}", text, attempt->worker, attempt->number);
   if (task.state != task_state::dead && task.state != task_state::retry_wait) return text;
-  return text + ": " +
-         (attempt->error.empty() ? std::string{to_string(attempt->why)} : attempt->error);
+  return formatted("{}: {}", text,
+                   attempt->error.empty() ? std::string{to_string(attempt->why)} : attempt->error);
 }
 
 /// Returns JOB.RUN.TASK if this process is part of a task's command, or else an empty text.
@@ -217,15 +218,17 @@ private:
     reporter_.update(name, task);
     if (task.state == task_state::blocked || task.state == task_state::assigned) return;
     const auto status = task_status(task);
-    if (std::exchange(printed_[name], status) != status) print_line(name + ' ' + status);
+    if (std::exchange(printed_[name], status) != status)
+      print_line(formatted("{} {}", name, status));
   }
 
   /// Says that the run continues, and lets the pending signal take effect on the calling thread.
   void end_by_signal(const task_wish& wish) {
-    const auto run = wish.on.job + ' ' + wish.on.run;
-    const auto next = wish.key.empty() ? "check it with `troupe tasks explain " + run
-                                       : "wait again with `troupe tasks run " + wish.on.job +
-                                             " --key " + typed_word(wish.key) + " --wait";
+    const auto run = formatted("{} {}", wish.on.job, wish.on.run);
+    const auto next = wish.key.empty()
+                          ? "check it with `troupe tasks explain " + run
+                          : formatted("wait again with `troupe tasks run {} --key {} --wait",
+                                      wish.on.job, typed_word(wish.key));
     {
       const std::lock_guard lock{printing_};
       at_.err << "troupe: the run continues; " << harmless(next)
@@ -258,7 +261,7 @@ private:
 
 int no_result(const task_wish& wish, const std::string& reason, workplace& at) {
   at.err << "troupe: "
-         << (wish.on.task.empty() ? "" : "the task " + harmless(wish.on.task) + " of ")
+         << (wish.on.task.empty() ? "" : formatted("the task {} of ", harmless(wish.on.task)))
          << "the run " << wish.on.run << " has no result: " << harmless(reason) << '\n';
   return exit_refused;
 }
@@ -286,10 +289,11 @@ int missing_task(const task_wish& wish, task_door& door, workplace& at) {
   if (const auto error = at.with.read(get_data_op{child_path(run, wish.on.task)}).error;
       error == error_code::no_auth)
     return refused(at, child_path(run, wish.on.task), error);
-  return no_result(wish,
-                   "the run has no such task; `troupe tasks explain " + wish.on.job + " " +
-                       wish.on.run + "` lists its tasks",
-                   at);
+  return no_result(
+      wish,
+      formatted("the run has no such task; `troupe tasks explain {} {}` lists its tasks",
+                wish.on.job, wish.on.run),
+      at);
 }
 
 /// Returns the only task on which no other depends, or an empty text if the run has no tasks.
@@ -306,8 +310,9 @@ std::string only_final_task(const task_wish& wish, task_door& door) {
     for (const auto& upstream : task.depends_on)
       names.erase(upstream);
   if (names.size() > 1)
-    throw usage_error("the run has " + count_of(names.size(), "final task") +
-                      "; name a TASK, such as " + *names.begin() + " or " + *names.rbegin());
+    throw usage_error(formatted("the run has {}; name a TASK, such as {} or {}",
+                                count_of(names.size(), "final task"), *names.begin(),
+                                *names.rbegin()));
   return names.empty() ? "" : *names.begin();
 }
 
@@ -402,12 +407,12 @@ int show_result(const task_wish& wish, task_door& door, workplace& at) {
   if (task->expanded && task->items == 0)
     return no_result(wish, "its fan-out has no items; check the task that its for_each names", at);
   if (task->expanded || (task->items > 0 && task->state == task_state::succeeded))
-    return no_result(wish,
-                     "it is fanned out; name one of its tasks, such as " + wish.on.task + "~0", at);
+    return no_result(
+        wish, formatted("it is fanned out; name one of its tasks, such as {}~0", wish.on.task), at);
   if (task->state != task_state::succeeded)
     return no_result(wish,
-                     "its state is " + task_status(*task) + "; see `troupe tasks explain " +
-                         wish.on.job + " " + wish.on.run + "`",
+                     formatted("its state is {}; see `troupe tasks explain {} {}`",
+                               task_status(*task), wish.on.job, wish.on.run),
                      at);
   json_value object{{"job", wish.on.job}, {"run", wish.on.run}, {"task", wish.on.task}};
   const auto encoded = base64_if_binary(task->result);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli {
 namespace {
 
@@ -18,8 +20,9 @@ std::optional<std::string> script_warning(const std::string& task, std::string_v
   while (rest.starts_with('#') && !rest.starts_with("#!"))
     rest = skip_white_space(rest.substr(std::min(rest.find('\n'), rest.size())));
   if (!rest.starts_with("#!")) return std::nullopt;
-  return "the task \"" + task + "\" has " + obstacle +
-         " before the #! line of its command, so /bin/sh runs the command; move #! to the start";
+  return formatted("the task \"{}\" has {} before the #! line of its command, so /bin/sh runs the "
+                   "command; move #! to the start",
+                   task, obstacle);
 }
 
 }  // namespace troupe::cli

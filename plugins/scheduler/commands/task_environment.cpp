@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/token.hpp>
 #include <troupe/config/diagnostic.hpp>
 
@@ -79,9 +80,9 @@ void task_environment::check_security_directory(const client::settings& connecti
 
 void task_environment::warn_if_readable(const std::string& key) {
   if (::access(key.c_str(), R_OK) != 0) return;
-  warnings_.push_back("tasks can read the key " + config::quoted(key) +
-                      ", which is not this worker's, and log in with it; run the worker as a user "
-                      "that cannot read that file");
+  warnings_.push_back(formatted("tasks can read the key {}, which is not this worker's, and log in "
+                                "with it; run the worker as a user that cannot read that file",
+                                config::quoted(key)));
 }
 
 }  // namespace troupe::cli

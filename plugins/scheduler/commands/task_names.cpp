@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/command_spec.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
@@ -48,11 +49,14 @@ std::string run_of_date(const std::string& date, const scheduler::job_definition
     times =
         scheduler::oldest_within(*when, *range_start(date, *zone) - 1, *range_end(date, *zone), 2);
   if (times.size() == 1) return scheduler::run_of(times.front());
-  throw call_refused("there is no run with the key " + date + ", and the job " + job.name +
-                     (times.empty() ? " has no fire time on that date; name the run"
-                                    : " has several fire times on that date; name one, such as " +
-                                          utc_text(times.front()) + ", or name the run") +
-                     " as `troupe tasks runs " + job.name + "` lists it");
+  throw call_refused(formatted(
+      "there is no run with the key {}, and the job {}{} as `troupe tasks runs {}` lists it", date,
+      job.name,
+      times.empty()
+          ? " has no fire time on that date; name the run"
+          : formatted(" has several fire times on that date; name one, such as {}, or name the run",
+                      utc_text(times.front())),
+      job.name));
 }
 
 /// Whether the word has the form k-KEY, h-HASH or that of a fire time.
@@ -137,9 +141,11 @@ std::string run_named(const std::string& word, const std::string& job_name,
   auto of_key = scheduler::run_of_key(word);
   if (!scheduler::is_run(name)) {
     if (scheduler::is_key(word) && run_exists(of_key, job_name, mount, door)) return of_key;
-    throw usage_error(config::quoted(word) + " names no run of the job; write a run's name, its " +
-                      "time, such as 2026-11-22T05:00:00Z, or its key of up to 256 bytes as " +
-                      (scheduler::is_key(word) ? harmless(typed_word("k-" + word)) : "k-KEY"));
+    throw usage_error(
+        formatted("{} names no run of the job; write a run's name, its time, such as "
+                  "2026-11-22T05:00:00Z, or its key of up to 256 bytes as {}",
+                  config::quoted(word),
+                  scheduler::is_key(word) ? harmless(typed_word("k-" + word)) : "k-KEY"));
   }
   if (is_date_word(word)) {
     const auto definition = scheduler::decode_job(stored_definition(mount, job_name, at));
@@ -163,11 +169,13 @@ std::string newest_run_of(const std::string& job, const std::string& mount, task
   const auto summary = described.summary.value_or(tasks::job_facts{});
   const auto& runs = summary.runs;
   if (runs.empty() && summary.backlog)
-    throw call_refused("no run of the job " + job + " has started; `troupe tasks runs " + job +
-                       " --backlog` lists those that wait");
+    throw call_refused(formatted(
+        "no run of the job {} has started; `troupe tasks runs {} --backlog` lists those that wait",
+        job, job));
   if (runs.empty())
-    throw call_refused("the job " + job + " has no run; `troupe tasks explain " + job +
-                       "` shows its state, and `troupe tasks run " + job + "` starts one");
+    throw call_refused(formatted("the job {} has no run; `troupe tasks explain {}` shows its "
+                                 "state, and `troupe tasks run {}` starts one",
+                                 job, job, job));
   if (preference == run_preference::none) return runs.front().run;
   const auto started =
       std::ranges::find_if(runs, [](const tasks::run_facts& run) { return run.waiting.empty(); });

@@ -7,6 +7,7 @@
 #include <ostream>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -58,14 +59,16 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   const auto text = read_job_input(wish.file);
   if (!text) return wrong(at, text.error().message + '\n' + job_file_sample);
   if (text->empty())
-    return wrong(at, name + " is empty; a job needs `name` and `tasks`\n" + job_file_sample);
+    return wrong(
+        at, formatted("{} is empty; a job needs `name` and `tasks`\n{}", name, job_file_sample));
   const auto file = read_job_file(name, *text);
   if (const auto error = file.jobs.empty() ? foreign_file_error(name, *text) : std::nullopt) {
     at.err << *error << job_file_sample << '\n';
     return exit_usage;
   }
   if (file.jobs.empty() && looks_like_crontab(*text))
-    return wrong(at, name + " is a crontab; use `troupe tasks apply --crontab " + wish.file + "`");
+    return wrong(
+        at, formatted("{} is a crontab; use `troupe tasks apply --crontab {}`", name, wish.file));
   at.err << file.errors;
   if (file.jobs.empty()) at.err << job_file_sample << '\n';
   std::vector<scheduler::job_definition> defined;
@@ -148,7 +151,7 @@ std::string hint_for_refusal(const std::string& message, const task_wish& wish,
                              const std::string& typed_run, workplace& at) {
   if (typed_run != wish.on.run && wish.on.run.starts_with("h-") &&
       message.find(wish.on.run) != std::string::npos)
-    return "; " + wish.on.run + " is the name of the run " + harmless(typed_run);
+    return formatted("; {} is the name of the run {}", wish.on.run, harmless(typed_run));
   return message.find("there is no job ") == std::string::npos ? "" : job_name_hint(wish, at);
 }
 
@@ -187,7 +190,7 @@ std::string problem_of_prefix(const std::string& word) {
 
 std::string problem_of_key(const std::string& word) {
   if (word.empty() || scheduler::is_key(word)) return not_empty_word(word);
-  return "write UTF-8 text of at most " + std::to_string(scheduler::max_key_bytes) + " bytes";
+  return formatted("write UTF-8 text of at most {} bytes", scheduler::max_key_bytes);
 }
 
 std::string problem_of_time(const std::string& word) {
@@ -216,7 +219,7 @@ public:
   command_spec& add(const std::string& name, const char* summary, task_job how,
                     const std::string& example) {
     auto& command = *under_.add_subcommand(name, summary);
-    command.example("tasks " + name + (example.empty() ? "" : " " + example));
+    command.example(formatted("tasks {}{}", name, example.empty() ? "" : " " + example));
     command.callback([take = take_, wish = wish_, how, &command] {
       if (how == backfill_runs && command.get_option("--at-a-time")->given()) wish->now = true;
       take([wish, how](workplace& at) { return with_door(how, *wish, at); });
@@ -457,7 +460,8 @@ bool starts_now(const task_wish& wish) {
 
 void report_waiting(const std::string& run, const std::string& reason, workplace& at) {
   if (!reason.empty())
-    at.err << "troupe: the run " << harmless(run + " waits its turn: " + reason) << '\n';
+    at.err << "troupe: the run " << harmless(formatted("{} waits its turn: {}", run, reason))
+           << '\n';
 }
 
 void add_task_verbs(command_spec& app, const take_job& take) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/command_spec.hpp>
 #include <troupe/commands/reconnector.hpp>
 #include <troupe/commands/workplace.hpp>
@@ -59,7 +60,7 @@ void tell_terminal(workplace& at, const std::string& sentence);
 void show_revision(const std::string& job, std::int64_t revision, workplace& at);
 /// Returns "1 run" or "2 runs".
 inline std::string count_of(std::size_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+  return formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 /// Returns an empty summary for a job that is missing, corrupt, or closed to the caller.
 tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door);

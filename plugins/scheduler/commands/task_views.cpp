@@ -10,6 +10,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
@@ -280,7 +281,7 @@ void print_jobs(table_line columns, const std::vector<table_line>& lines, const 
     auto& line = shown.emplace_back(row);
     if (found != known.end()) line["last"] = last_run_ms == 0 ? "-" : utc_text(last_run_ms);
     const bool has_zone = !job.schedule.empty() && !job.timezone.empty();
-    line["schedule"] = has_zone ? job.schedule + " (" + job.timezone + ")" : job.schedule;
+    line["schedule"] = has_zone ? formatted("{} ({})", job.schedule, job.timezone) : job.schedule;
   }
   // Scripts rely on the released columns.
   const bool is_terminal = ::isatty(STDOUT_FILENO) != 0;

@@ -3,6 +3,8 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "client/codec/task_records.hpp"
 #include "commands/missing_workers.hpp"
 
@@ -19,10 +21,9 @@ std::string pool_reason(const std::string& name, const blob& data) {
   if (pool->paused && name.empty())
     return "all jobs are paused; `troupe tasks resume --all` resumes them";
   const auto subject = name.empty() ? "the pool of all tasks" : "the pool " + name;
-  const auto command = "`troupe tasks pool " + (name.empty() ? "" : name + " ") + "--limit N`";
-  if (pool->paused) return subject + " is paused; " + command + " resumes it";
-  return subject + " is full (limit " + std::to_string(pool->limit) + "); " + command +
-         " changes the limit";
+  const auto command = formatted("`troupe tasks pool {}--limit N`", name.empty() ? "" : name + " ");
+  if (pool->paused) return formatted("{} is paused; {} resumes it", subject, command);
+  return formatted("{} is full (limit {}); {} changes the limit", subject, pool->limit, command);
 }
 
 }  // namespace
@@ -74,7 +75,7 @@ std::set<std::string> wait_reporter::find_reasons(const std::set<std::string>& q
   if (queues.empty()) return {};
   std::set<std::string> reasons{pool_reason("", read(paths_.pool(scheduler::all_tasks)))};
   if (job_state_in(read(paths_.job(job_)).view()).value_or(job_state{}).paused)
-    reasons.insert("the job is paused; `troupe tasks resume " + job_ + "` resumes it");
+    reasons.insert(formatted("the job is paused; `troupe tasks resume {}` resumes it", job_));
   for (const auto& queue : queues) {
     reasons.insert(read_missing_worker(session_, paths_.root(), queue));
     const auto kind = queue.empty() ? std::nullopt : waiting_kind_in(read(queue).view());

@@ -1,5 +1,6 @@
 #include "commands/worker_output.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "commands/json_output.hpp"
@@ -11,7 +12,7 @@ void worker_output::print(const std::string& event, const json_value& fields,
   const auto time = utc_text(wall_clock_ms());
   json_value object{{"time", time}, {"event", event}};
   object.update(fields);
-  log_.record(json_line(object), time + " " + event + " " + harmless(text) + "\n");
+  log_.record(json_line(object), formatted("{} {} {}\n", time, event, harmless(text)));
 }
 
 void worker_output::print_task(const std::string& event, const scheduler::assignment_text& task,
@@ -24,26 +25,26 @@ void worker_output::print_task(const std::string& event, const scheduler::assign
   if (hides_key) fields["key"] = key;
   if (!error.empty()) fields["error"] = error;
   print(event, fields,
-        entry_of(task.task) + " attempt " + std::to_string(task.attempt) +
-            (hides_key ? " (key " + json_line(key) + ")" : "") +
-            (error.empty() ? "" : ": " + error));
+        formatted("{} attempt {}{}{}", entry_of(task.task), task.attempt,
+                  hides_key ? formatted(" (key {})", json_line(key)) : "",
+                  error.empty() ? "" : ": " + error));
 }
 
 void worker_output::registered() {
   print("registered",
         {{"worker", settings_.name}, {"mount", settings_.mount}, {"slots", settings_.record.slots}},
-        settings_.name + " at " + settings_.mount + " with " +
-            std::to_string(settings_.record.slots) +
-            (settings_.record.slots == 1 ? " slot" : " slots"));
+        formatted("{} at {} with {}{}", settings_.name, settings_.mount, settings_.record.slots,
+                  settings_.record.slots == 1 ? " slot" : " slots"));
 }
 
 void worker_output::connection_changed(const std::string& message) {
-  log_.error("troupe: " + harmless(message) + "\n");
+  log_.error(formatted("troupe: {}\n", harmless(message)));
 }
 
 void worker_output::output_dropped(const std::string& reason) {
-  log_.error("troupe: warning: the tasks go on, but the scheduler does not store their output: " +
-             harmless(reason) + "; --log-dir keeps the output on this worker\n");
+  log_.error(formatted("troupe: warning: the tasks go on, but the scheduler does not store their "
+                       "output: {}; --log-dir keeps the output on this worker\n",
+                       harmless(reason)));
 }
 
 void worker_output::started(const scheduler::assignment_text& task, const std::string& key) {
@@ -61,7 +62,7 @@ void worker_output::ended(const scheduler::assignment_text& task, const std::str
 }
 
 void worker_output::signalled(const std::string& event, const std::string& explanation) {
-  print(event, {{"worker", settings_.name}}, settings_.name + ": " + explanation);
+  print(event, {{"worker", settings_.name}}, formatted("{}: {}", settings_.name, explanation));
 }
 
 }  // namespace troupe::cli

@@ -18,6 +18,7 @@
 #include <kj/async-io.h>
 #include <kj/async-unix.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/recipe.hpp>
 #include <troupe/client/unfiltered_network.hpp>
 #include <troupe/commands/connecting.hpp>
@@ -135,11 +136,10 @@ std::size_t require_resources(std::uint32_t slots) {
   rlimit limit{};
   or_throw(::getrlimit(RLIMIT_NOFILE, &limit), "getrlimit");
   if (limit.rlim_max < needed)
-    throw usage_error("--slots", std::to_string(slots) +
-                                     (slots == 1 ? " slot needs " : " slots need ") +
-                                     std::to_string(needed) + " open files, and the limit is " +
-                                     std::to_string(limit.rlim_max) +
-                                     "; lower --slots, or raise the hard limit (`ulimit -Hn`)");
+    throw usage_error("--slots", formatted("{}{}{} open files, and the limit is {}; lower --slots, "
+                                           "or raise the hard limit (`ulimit -Hn`)",
+                                           slots, slots == 1 ? " slot needs " : " slots need ",
+                                           needed, limit.rlim_max));
   const auto background =
       std::min({max_background, max_slots - slots, (limit.rlim_max - needed) / files_per_slot});
   limit.rlim_cur = std::max(limit.rlim_cur, needed + files_per_slot * background);
@@ -149,8 +149,8 @@ std::size_t require_resources(std::uint32_t slots) {
     inputs.parameters = "a trial, which needs space";
     const workers::task_directory trial{{}, inputs};
   } catch (const std::system_error& error) {
-    throw usage_error(std::string{error.what()} +
-                      "; set TMPDIR to a writable directory with free space");
+    throw usage_error(
+        formatted("{}; set TMPDIR to a writable directory with free space", error.what()));
   }
   return background;
 }
@@ -163,8 +163,8 @@ std::string prepare_log_directory(const std::string& chosen) {
   if (!error && ::access(chosen.c_str(), W_OK | X_OK) != 0)
     error = {errno, std::generic_category()};
   if (error)
-    throw usage_error("--log-dir", "cannot write to " + config::quoted(chosen) + ": " +
-                                       error.message() + "; name a writable directory");
+    throw usage_error("--log-dir", formatted("cannot write to {}: {}; name a writable directory",
+                                             config::quoted(chosen), error.message()));
   return std::filesystem::absolute(chosen).string();
 }
 
@@ -174,8 +174,10 @@ std::string checked_secrets_directory(const std::string& chosen) {
   if (chosen.empty()) return {};
   if (::access((chosen + "/").c_str(), X_OK) != 0) {
     const auto reason = std::generic_category().message(errno);
-    throw usage_error("--secrets-dir", "cannot open " + config::quoted(chosen) + ": " + reason +
-                                           "; name a directory with one file for each secret");
+    throw usage_error(
+        "--secrets-dir",
+        formatted("cannot open {}: {}; name a directory with one file for each secret",
+                  config::quoted(chosen), reason));
   }
   return std::filesystem::absolute(chosen).string();
 }
@@ -199,12 +201,12 @@ std::vector<std::string> allowed_env_of(const worker_options& options) {
 /// Every user that may define or start a job could otherwise act as the administrator.
 void require_own_login(const client::settings& connection) {
   if (!connection.tls || !has_implicit_certificate()) return;
-  throw usage_error(
-      "a worker does not take the administrator's certificate " +
-      config::quoted(connection.tls->certificate) +
-      " from TROUPE_SECURITY_DIR, because its tasks would have that login. Give it a token "
-      "(`troupe token create USER`) with --token-file, or a certificate of its own (`troupe "
-      "init-security DIR --issue-client NAME`) with --tls-certificate and --tls-key");
+  throw usage_error(formatted(
+      "a worker does not take the administrator's certificate {} from TROUPE_SECURITY_DIR, because "
+      "its tasks would have that login. Give it a token (`troupe token create USER`) with "
+      "--token-file, or a certificate of its own (`troupe init-security DIR --issue-client NAME`) "
+      "with --tls-certificate and --tls-key",
+      config::quoted(connection.tls->certificate)));
 }
 
 /// A team owns only the names that begin with its own. Returns the default name with the user's in
@@ -234,10 +236,11 @@ void complete_from_server(workers::worker_settings& settings, const worker_optio
     if (session.state() == client::session_state::lost)
       throw not_admitted(rejection_text(connection, reason));
     if (settings.max_outage && clock::now() - started < *settings.max_outage) continue;
-    throw not_connected("no session at " + config::one_of(connection.servers) + ": " + reason +
-                        ". Check the servers with `troupe doctor`, or name another one with "
-                        "--server HOST:PORT or TROUPE_SERVER" +
-                        (settings.max_outage ? "" : ". To wait for it, pass --max-outage TIME"));
+    throw not_connected(
+        formatted("no session at {}: {}. Check the servers with `troupe doctor`, or name another "
+                  "one with --server HOST:PORT or TROUPE_SERVER{}",
+                  config::one_of(connection.servers), reason,
+                  settings.max_outage ? "" : ". To wait for it, pass --max-outage TIME"));
   }
   const auto mounts = session.call([](client::session& one) { return one.mounts(); });
   const auto closing = kj::defer([&session] { session.close(); });
@@ -283,8 +286,9 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   auto fault = kj::newPromiseAndFulfiller<void>();
   int code = exit_ok;
   const auto on_fault = [&](const std::string& reason) {
-    log.error("troupe: this worker drains, because it cannot start commands: " + reason +
-              "; check TMPDIR and the limits on processes and open files, then restart it\n");
+    log.error(formatted("troupe: this worker drains, because it cannot start commands: {}; check "
+                        "TMPDIR and the limits on processes and open files, then restart it\n",
+                        reason));
     code = exit_failure;
     fault.fulfiller->fulfill();
   };
@@ -306,20 +310,21 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   try {
     const auto unreported = worker.run().wait(io.waitScope);
     if (const auto& reason = worker.rejection()) {
-      log.error("troupe: the worker has stopped: " + rejection_text(settings.connection, *reason) +
-                "\n");
+      log.error(formatted("troupe: the worker has stopped: {}\n",
+                          rejection_text(settings.connection, *reason)));
       return exit_refused;
     }
     if (const auto& message = worker.expiry()) {
-      log.error("troupe: " + *message + "\n");
+      log.error(formatted("troupe: {}\n", *message));
       code = exit_unreachable;
     }
     if (unreported == 0) return code;
-    log.error("troupe: the worker has lost its session, so the outcome of " +
-              std::to_string(unreported) +
-              (unreported == 1 ? " task is unreported; the scheduler may run it again"
-                               : " tasks is unreported; the scheduler may run them again") +
-              ". Check the servers with `troupe doctor`\n");
+    log.error(formatted("troupe: the worker has lost its session, so the outcome of {}{}. Check "
+                        "the servers with `troupe doctor`\n",
+                        unreported,
+                        unreported == 1
+                            ? " task is unreported; the scheduler may run it again"
+                            : " tasks is unreported; the scheduler may run them again"));
     return exit_unreachable;
   } catch (const kj::Exception& error) {
     const auto problem = client::problem_of(error);
@@ -328,8 +333,8 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
                                    ? "; check --name and the credentials"
                                : problem.what == client::fault::unimplemented ? "; check --mount"
                                                                               : "";
-    log.error("troupe: cannot register this worker at " + settings.mount + ": " +
-              harmless(problem.text) + advice + "\n");
+    log.error(formatted("troupe: cannot register this worker at {}: {}{}\n", settings.mount,
+                        harmless(problem.text), advice));
     return exit_refused;
   }
 }

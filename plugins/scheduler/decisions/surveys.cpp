@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "core/znodes/text.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
@@ -48,9 +50,9 @@ std::string hang_problem_of(book& with, const std::string& worker) try {
 void survey_backlog(book& with, const std::string& job, job_health& health) {
   const auto& backlog = health.backlog = status_of_backlog(with, job);
   if (const auto held = count_held_runs(with, job); held > 0) {
-    health.held += (health.held.empty() ? "" : ", and ") + std::to_string(held) +
-                   (held == 1 ? " run" : " runs") + " of the backlog, which " +
-                   release_command(with, job) + " releases";
+    health.held += troupe::formatted("{}{}{} of the backlog, which {} releases",
+                                     health.held.empty() ? "" : ", and ", held,
+                                     held == 1 ? " run" : " runs", release_command(with, job));
   }
   const auto& rules = newest_definition(with, job).overlap;
   const auto& trigger = trigger_of(with, job);

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/capnp_bytes.hpp"
 #include "codec/name_params.hpp"
 #include "decisions/calls/explaining.hpp"
@@ -22,8 +24,9 @@ constexpr std::size_t max_prepared_runs = 32;
 
 std::string awaited_text(capnp::Text::Reader text) {
   if (text.size() <= max_awaited_name_bytes) return string_of(text);
-  throw troupe::sdk::bad_call("the name \"" + string_of(text).substr(0, 80) + "\" has more than " +
-                              std::to_string(max_awaited_name_bytes) + " bytes; check the name");
+  throw troupe::sdk::bad_call(
+      troupe::formatted("the name \"{}\" has more than {} bytes; check the name",
+                        string_of(text).substr(0, 80), max_awaited_name_bytes));
 }
 
 awaited_name awaited_name_of(wire::AwaitedRun::Reader from) {
@@ -127,8 +130,8 @@ void put_ended_runs(const std::vector<ended_run>& runs, await_results::Builder r
 
 await_request await_request_of(wire::Scheduler::AwaitRunsParams::Reader params) {
   if (std::max(params.getAdd().size(), params.getRemove().size()) > max_awaited_changes) {
-    throw troupe::sdk::bad_call("`add` and `remove` may each have at most " +
-                                std::to_string(max_awaited_changes) + " runs; split the call");
+    throw troupe::sdk::bad_call(troupe::formatted(
+        "`add` and `remove` may each have at most {} runs; split the call", max_awaited_changes));
   }
   await_request request{checked_name("waiter", params.getWaiter()), params.getSerial(),
                         params.getReset()};

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "codec/capnp_bytes.hpp"
@@ -54,8 +55,9 @@ job_definition definition_param(call_context& in, wire::Job::Reader from) {
 /// needs the privilege.
 void require_privilege_for_commands(call_context& in, const job_definition& job) {
   if (std::ranges::all_of(job.tasks, [](const auto& task) { return task.command.empty(); })) return;
-  sdk::require_privilege(in.with.tree(), in.call, in.with.paths().job(job.name),
-                         "storing a `command` in job \"" + job.name.substr(0, 80) + "\"");
+  sdk::require_privilege(
+      in.with.tree(), in.call, in.with.paths().job(job.name),
+      troupe::formatted("storing a `command` in job \"{}\"", job.name.substr(0, 80)));
 }
 
 /// Asks the policy directly, so that the mode `audit-only` logs no denial.

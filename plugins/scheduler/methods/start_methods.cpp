@@ -1,5 +1,7 @@
 #include "methods/start_methods.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "codec/name_params.hpp"
 #include "core/runs/start_id.hpp"
 #include "decisions/calls/backlog_report.hpp"
@@ -95,16 +97,18 @@ void serve_start_run(call_context& in, start_params::Reader params,
 void plan_start_list(list_params::Reader params, call_plan& plan) {
   const auto runs = params.getRuns();
   if (runs.size() > max_runs_per_start) {
-    throw troupe::sdk::bad_call("the call has " + std::to_string(runs.size()) + " runs; at most " +
-                                std::to_string(max_runs_per_start) + " are allowed, so split it");
+    throw troupe::sdk::bad_call(
+        troupe::formatted("the call has {} runs; at most {} are allowed, so split it", runs.size(),
+                          max_runs_per_start));
   }
   std::size_t bytes = 0;
   for (const auto run : runs)
     bytes += run.getKey().size() + run.getTenant().size() + run.getParameters().size();
   if (bytes > max_bytes_per_start) {
-    throw troupe::sdk::bad_call("the keys, tenants and parameters of the call have " +
-                                std::to_string(bytes) + " bytes; at most " +
-                                std::to_string(max_bytes_per_start) + " are allowed, so split it");
+    throw troupe::sdk::bad_call(
+        troupe::formatted("the keys, tenants and parameters of the call have {} bytes; at most {} "
+                          "are allowed, so split it",
+                          bytes, max_bytes_per_start));
   }
   plan.starts_run = plan.adds_work = true;
   plan.listed_runs = runs.size();

@@ -4,6 +4,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace scheduler {
 namespace {
@@ -68,11 +69,12 @@ std::string waiter_sets::exceeded_limit(const waiter_set& set, const await_reque
   }
   constexpr const char* advice = "; wait for fewer runs at a time, or poll with describe_run";
   if (runs > limits_.runs)
-    return "a waiter may have at most " + std::to_string(limits_.runs) + " runs" + advice;
+    return troupe::formatted("a waiter may have at most {} runs{}", limits_.runs, advice);
   const bool leaves_room = bytes_of_client_.at(set.client) + bytes_ + 2 * growth <= limits_.bytes;
   if (leaves_room || (growth == 0 && !is_new)) return {};
-  return "the waits of " + set.client + " have used up its share of the scheduler's " +
-         std::to_string(limits_.bytes >> 20) + " MiB for waits" + advice;
+  return troupe::formatted(
+      "the waits of {} have used up its share of the scheduler's {} MiB for waits{}", set.client,
+      limits_.bytes >> 20, advice);
 }
 
 void waiter_sets::add_run(id waiter, const await_request::addition& added, std::uint64_t serial) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/amounts.hpp"
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
@@ -160,8 +162,9 @@ void serve_append_logs(call_context& in, wire::Scheduler::AppendLogsParams::Read
   for (const auto chunk : params.getChunks()) {
     bytes += chunk.getData().size();
     if (chunks.size() == max_log_chunks || bytes > max_log_call_bytes)
-      throw bad_call("a call may have at most " + std::to_string(max_log_chunks) + " chunks with " +
-                     std::to_string(max_log_call_bytes) + " bytes in all; split it");
+      throw bad_call(
+          troupe::formatted("a call may have at most {} chunks with {} bytes in all; split it",
+                            max_log_chunks, max_log_call_bytes));
     const auto task = task_of(string_of(chunk.getName()));
     if (!task || chunk.getOffset() >> 62 != 0)
       throw bad_call("a chunk needs the name of its assignment, and an offset below 2^62");

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/ensemble_finding.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
@@ -188,9 +189,9 @@ void job_monitor::add_job_finding(std::vector<std::pair<std::string, std::string
   for (const auto& [job, note] : jobs) {
     const auto known = jobs_.find(job);
     if (known == jobs_.end() || !known->second.health.is_open) continue;
-    const auto ending = note.empty() ? "" : " (" + note + ")";
+    const auto ending = note.empty() ? "" : troupe::formatted(" ({})", note);
     named.push_back({known->second.health.path, job + ending,
-                     "The job " + job + " " + predicate + ending + "."});
+                     troupe::formatted("The job {} {}{}.", job, predicate, ending)});
   }
   troupe::health::add_objects(facts, kind.name, named, jobs.size() + others - named.size());
 }
@@ -254,12 +255,13 @@ void job_monitor::add_backlog_findings(
   for (const auto& [job, entry] : jobs_) {
     const auto& backlog = entry.health.backlog;
     if (backlog.restored > 0) {
-      restored[job] = "runs at the restore: " + std::to_string(backlog.restored) +
-                      (backlog.has_restored_runs ? "; not all have left the backlog"
-                                                 : "; all have left the backlog");
+      restored[job] =
+          troupe::formatted("runs at the restore: {}{}", backlog.restored,
+                            backlog.has_restored_runs ? "; not all have left the backlog"
+                                                      : "; all have left the backlog");
     }
     if (!entry.health.is_backlog_full) continue;
-    auto& note = full[job] = "runs: " + std::to_string(backlog.total());
+    auto& note = full[job] = troupe::formatted("runs: {}", backlog.total());
     if (backlog.in_line > 0) note += "; oldest since " + local_time_text({}, backlog.oldest);
     if (const auto tenants = largest_tenants_text(backlog); !tenants.empty())
       note += "; " + tenants;
@@ -312,8 +314,8 @@ void job_monitor::add_worker_finding(
   std::vector<troupe::health::named_object> named;
   for (const auto& hung : hung_workers_) {
     if (!hung.is_open) continue;
-    named.push_back({hung.path, hung.worker + " (" + hung.problem + ")",
-                     "The worker " + hung.worker + " " + hung.problem + "."});
+    named.push_back({hung.path, troupe::formatted("{} ({})", hung.worker, hung.problem),
+                     troupe::formatted("The worker {} {}.", hung.worker, hung.problem)});
   }
   troupe::health::add_objects(facts, kind.name, named, hung_workers_.size() - named.size());
 }

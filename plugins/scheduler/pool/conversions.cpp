@@ -64,11 +64,10 @@ report_text report_of(const result<work_result>& answer) {
     item_bytes += item.size() + sizeof(std::uint64_t);
   if (answer->output.size() > ::scheduler::most_result || item_bytes > attempts::max_items_bytes) {
     auto report = attempts::failure_report(
-        "result-too-large", "the answer is too large; return a result of at most " +
-                                std::to_string(::scheduler::most_result) +
-                                " bytes, and items of at most " +
-                                std::to_string(attempts::max_items_bytes) +
-                                " bytes in all, counting 8 extra bytes for each item");
+        "result-too-large",
+        formatted("the answer is too large; return a result of at most {} bytes, and items of at "
+                  "most {} bytes in all, counting 8 extra bytes for each item",
+                  ::scheduler::most_result, attempts::max_items_bytes));
     report.retry = false;
     return report;
   }

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "core/znodes/text.hpp"
@@ -10,8 +11,7 @@
 namespace troupe::tasks::detail {
 
 inline std::string attempt_name(const ::scheduler::assignment_text& attempt) {
-  return "attempt " + std::to_string(attempt.attempt) + " of task " +
-         ::scheduler::entry_of(attempt.task);
+  return formatted("attempt {} of task {}", attempt.attempt, ::scheduler::entry_of(attempt.task));
 }
 
 inline void log_hung(const std::string& worker, const ::scheduler::assignment_text& attempt) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "core/znodes/layout.hpp"
@@ -30,7 +31,7 @@ public:
     if (job == first_job_ || std::exchange(has_several_jobs_, true)) return;
     sdk::log::warning("scheduler_pool_takes_all_jobs",
                       {{"worker", worker},
-                       {"jobs", first_job_ + ", " + job},
+                       {"jobs", formatted("{}, {}", first_job_, job)},
                        {"do", "set the pool's `jobs`; \"*\" takes all jobs on purpose"}});
   }
 

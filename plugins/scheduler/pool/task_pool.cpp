@@ -11,6 +11,7 @@
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/embed/worker_pool.hpp>
 #include <troupe/patterns/task_pool.hpp>
 #include <troupe/sdk/log.hpp>
@@ -422,8 +423,8 @@ private:
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker) {
   if (options.size == 0)
-    throw std::invalid_argument{"troupe: the pool of worker \"" + options.worker +
-                                "\" needs a positive size"};
+    throw std::invalid_argument{
+        formatted("troupe: the pool of worker \"{}\" needs a positive size", options.worker)};
   // Handlers that block may take all threads of CAF's scheduler, so the pool has its own.
   return system.spawn<task_pool, caf::detached>(std::move(servers), std::move(options),
                                                 std::move(spawn_worker));

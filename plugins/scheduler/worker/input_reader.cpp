@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "core/runs/job_inputs.hpp"
@@ -20,7 +22,7 @@ constexpr std::size_t results_per_round = 32;
 constexpr int max_input_repeats = 1'000;
 
 [[noreturn]] void cannot_read(const std::string& path, std::string_view reason) {
-  const auto text = "the worker cannot read " + path + ": " + std::string{reason};
+  const auto text = troupe::formatted("the worker cannot read {}: {}", path, reason);
   kj::throwFatalException(
       {kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(text.c_str())});
 }
@@ -82,8 +84,9 @@ private:
         .then([this, path, repeats](troupe::client::answer&& got) -> kj::Promise<std::string> {
           if (got.ok() || got.why.what == fault::no_node) return std::string{got.read.data.view()};
           if (got.why.what != fault::too_large)
-            cannot_read(path, std::string{to_string(troupe::client::to_error_code(got.why.what))} +
-                                  "; check the worker's permissions and its connection");
+            cannot_read(path,
+                        troupe::formatted("{}; check the worker's permissions and its connection",
+                                          to_string(troupe::client::to_error_code(got.why.what))));
           if (repeats == max_input_repeats)
             cannot_read(path, "it does not fit into a reply; raise native.max_reply_bytes");
           return get(path, repeats + 1);

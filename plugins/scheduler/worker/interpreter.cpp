@@ -8,6 +8,8 @@
 #include <sstream>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
+
 namespace scheduler::worker {
 namespace {
 
@@ -32,7 +34,8 @@ std::string program_after_env(const std::vector<std::string>& words) {
 }
 
 troupe::failure missing_interpreter(const std::string& name) {
-  return {"the interpreter \"" + name.substr(0, 80) + "\" is not installed on the worker"};
+  return {troupe::formatted("the interpreter \"{}\" is not installed on the worker",
+                            name.substr(0, 80))};
 }
 
 }  // namespace

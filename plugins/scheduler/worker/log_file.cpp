@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 namespace scheduler::worker {
@@ -35,15 +36,17 @@ std::string log_file::finish() {
   if (const auto reason = file_ ? writer_->error(file_) : std::nullopt)
     fail(*reason + "; check the log directory and its disk");
   if (file_ && writer_->has_unwritten(file_))
-    warn_("troupe: warning: the disk has stalled, so " + troupe::cli::harmless(path_) +
-          " is incomplete; check the disk\n");
+    warn_(troupe::formatted(
+        "troupe: warning: the disk has stalled, so {} is incomplete; check the disk\n",
+        troupe::cli::harmless(path_)));
   return file_ ? path_ : std::string{};
 }
 
 void log_file::fail(const std::string& reason) {
   file_ = nullptr;
-  warn_("troupe: warning: cannot write " + troupe::cli::harmless(path_) + ": " + reason +
-        "; the task goes on without this file\n");
+  warn_(troupe::formatted(
+      "troupe: warning: cannot write {}: {}; the task goes on without this file\n",
+      troupe::cli::harmless(path_), reason));
 }
 
 }  // namespace scheduler::worker

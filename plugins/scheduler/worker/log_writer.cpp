@@ -12,6 +12,8 @@
 #include <thread>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace scheduler::worker {
 namespace {
 
@@ -64,8 +66,8 @@ struct log_writer::queue {
   /// If the queue is full and will not drain, ends `target` and returns true.
   bool overflows(const handle& target) const {
     if (bytes < max_queued_bytes || !is_stalled()) return false;
-    target->error = "the disk has not finished a write for " +
-                    std::to_string(stall_timeout.count()) + " seconds";
+    target->error = troupe::formatted("the disk has not finished a write for {} seconds",
+                                      stall_timeout.count());
     return true;
   }
 

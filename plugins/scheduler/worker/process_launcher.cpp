@@ -12,6 +12,7 @@
 #include <optional>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/process_tree.hpp>
 
@@ -97,9 +98,10 @@ std::optional<std::string> find_forbidden_env(const process_settings& settings,
     names.push_back(name);
   for (const auto& name : names) {
     if (settings.program.empty() || std::ranges::count(settings.allowed_env, name) > 0) continue;
-    return "the task sets " + name.substr(0, 128) + ", which the worker " + settings.worker +
-           " does not pass to its program; add the name to the worker's --allow-env, or remove it "
-           "from the job's `env` and `secrets`";
+    return troupe::formatted(
+        "the task sets {}, which the worker {} does not pass to its program; add the name to the "
+        "worker's --allow-env, or remove it from the job's `env` and `secrets`",
+        name.substr(0, 128), settings.worker);
   }
   return std::nullopt;
 }
@@ -193,7 +195,8 @@ private:
     if (!termination_.empty()) add_to_logs(log_remark(termination_));
     for (const auto& remark : {fallback_, termination_})
       if (!remark.empty()) report.note += (report.note.empty() ? "" : "; ") + remark;
-    if (!report.note.empty()) owner_.settings_.log("troupe: " + name_ + ": " + report.note + "\n");
+    if (!report.note.empty())
+      owner_.settings_.log(troupe::formatted("troupe: {}: {}\n", name_, report.note));
     return report;
   }
 
@@ -277,7 +280,7 @@ private:
   }
 
   void log_line() {
-    owner_.settings_.log(name_ + ": " + troupe::cli::harmless(line_) + "\n");
+    owner_.settings_.log(troupe::formatted("{}: {}\n", name_, troupe::cli::harmless(line_)));
     line_.clear();
   }
 
@@ -308,8 +311,9 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
   // The inbox can hold the task of an earlier worker with this name.
   if (settings_.program.empty() && inputs.command.empty())
     return failure_report(
-        "no-command", "the task has no `command`, and the worker " + settings_.worker +
-                          " runs with --shell; add a command, or pick another worker by labels");
+        "no-command", troupe::formatted("the task has no `command`, and the worker {} runs with "
+                                        "--shell; add a command, or pick another worker by labels",
+                                        settings_.worker));
   if (const auto reason = find_forbidden_env(settings_, task))
     return failure_report("env_not_allowed", *reason);
   auto secrets = read_secrets(settings_.secrets_directory, task.secrets);
@@ -322,9 +326,9 @@ kj::Promise<report_text> process_launcher::run(const assignment_text& task,
   } catch (const std::system_error& error) {
     settings_.on_fault(error.what());
     return failure_report("cannot-start",
-                          "the worker " + settings_.worker +
-                              " cannot start the command: " + error.what() +
-                              "; check its TMPDIR and its limits on processes and open files");
+                          troupe::formatted("the worker {} cannot start the command: {}; check its "
+                                            "TMPDIR and its limits on processes and open files",
+                                            settings_.worker, error.what()));
   }
 }
 

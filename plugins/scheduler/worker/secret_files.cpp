@@ -7,6 +7,8 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "core/znodes/text.hpp"
 
 namespace scheduler::worker {
@@ -23,7 +25,7 @@ troupe::result<std::string> read_secret_file(const std::string& path) {
   if (!file && !file.eof()) return failure{std::generic_category().message(errno)};
   value.resize(static_cast<std::size_t>(file.gcount()));
   if (value.size() > max_secret_bytes)
-    return failure{"it has more than " + std::to_string(max_secret_bytes) + " bytes"};
+    return failure{troupe::formatted("it has more than {} bytes", max_secret_bytes)};
   if (value.find('\0') != std::string::npos) return failure{"it contains a zero byte"};
   if (value.ends_with('\n')) value.resize(value.size() - (value.ends_with("\r\n") ? 2 : 1));
   return value;
@@ -47,16 +49,19 @@ troupe::result<variables> read_secrets(const std::string& directory,
   variables secrets;
   for (const auto& name : names) {
     if (!is_env_name(name))
-      return failure{"\"" + name.substr(0, 80) +
-                     "\" is not a valid name of a secret; use letters, digits and underscores"};
+      return failure{troupe::formatted(
+          "\"{}\" is not a valid name of a secret; use letters, digits and underscores",
+          name.substr(0, 80))};
     if (directory.empty())
-      return failure{"the task needs the secret " + name +
-                     ", and the worker has no secrets directory; give it one"};
+      return failure{troupe::formatted(
+          "the task needs the secret {}, and the worker has no secrets directory; give it one",
+          name)};
     const auto path = (std::filesystem::path{directory} / name).string();
     auto value = read_secret_file(path);
     if (!value)
-      return failure{"the worker cannot read the secret " + name + " from " + path + ": " +
-                     value.error().message + "; put its value in a file that the worker may read"};
+      return failure{troupe::formatted("the worker cannot read the secret {} from {}: {}; put its "
+                                       "value in a file that the worker may read",
+                                       name, path, value.error().message)};
     secrets[name] = std::move(*value);
   }
   return secrets;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/recipe.hpp>
 
 #include "core/assignment/job_filter.hpp"
@@ -161,9 +162,10 @@ kj::Promise<void> worker::recover(kj::Exception&& error) {
   if (session_->state() == client::session_state::lost)
     note_lost_session();
   else if (was_registered_ && problem.what == client::fault::node_exists)
-    report(outage_.call_failed("the name " + settings_.name +
-                               " is still registered by another session; the worker registers "
-                               "again as soon as that session has ended"));
+    report(outage_.call_failed(
+        troupe::formatted("the name {} is still registered by another session; the worker "
+                          "registers again as soon as that session has ended",
+                          settings_.name)));
   else
     report(outage_.call_failed(problem.text));
   advance();
@@ -250,12 +252,13 @@ void worker::advance(const received_tasks& received) {
   for (const auto id : next.stop)
     stop(id);
   for (const auto id : next.hung)
-    report("warning: task " + describe(id) +
-           " is hung: its processes still run after their stop, and take a slot; if they outlast "
-           "--kill-after, look for a blocked disk or a process of another "
-           "user");
+    report(troupe::formatted(
+        "warning: task {} is hung: its processes still run after their stop, and take a slot; if "
+        "they outlast --kill-after, look for a blocked disk or a process of another user",
+        describe(id)));
   for (const auto id : next.overlapping)
-    report("warning: task " + describe(id) + " starts beside its earlier attempt, which is hung");
+    report(troupe::formatted("warning: task {} starts beside its earlier attempt, which is hung",
+                             describe(id)));
   if (wake_sender_.get() != nullptr) wake_sender_->fulfill();
 
   alarm_.cancel("replaced");
@@ -316,7 +319,8 @@ void worker::start(attempt_id id) {
           .then([this, id, key](report_text&& outcome) {
             log_.ended(table_.assignment(id), key, table_.was_stopped(id) ? nullptr : &outcome);
             if (table_.is_hung(id))
-              report("task " + describe(id) + " is no longer hung, so its slot is free again");
+              report(troupe::formatted("task {} is no longer hung, so its slot is free again",
+                                       describe(id)));
             stops_.erase(id);
             outbox_.ended(id);
             table_.ended(id, std::move(outcome));
@@ -328,19 +332,20 @@ void worker::stop(attempt_id id) {
   const auto& task = table_.assignment(id);
   auto reason = withdrawal_reason(is_offline_, table_.is_draining());
   if (table_.is_overdue(id, now()))
-    reason = "it has exceeded the task's timeout of " + std::to_string(task.limits.start_to_close) +
-             " ms; make the task faster, or raise its `timeout`";
+    reason = troupe::formatted(
+        "it has exceeded the task's timeout of {} ms; make the task faster, or raise its `timeout`",
+        task.limits.start_to_close);
   else if (rejection_)
     reason = "the server has rejected the worker's credentials";
   else if (expiry_)
     reason = "the outage has exceeded --max-outage";
-  report("stopping " + describe(id) + ": " + reason);
+  report(troupe::formatted("stopping {}: {}", describe(id), reason));
   stops_.at(id)->fulfill();
 }
 
 std::string worker::describe(attempt_id id) const {
   const auto& task = table_.assignment(id);
-  return entry_of(task.task) + " attempt " + std::to_string(task.attempt);
+  return troupe::formatted("{} attempt {}", entry_of(task.task), task.attempt);
 }
 
 void worker::add_output(attempt_id id, std::string_view bytes) {

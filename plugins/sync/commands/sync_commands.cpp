@@ -2,6 +2,7 @@
 #include <map>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -93,18 +94,21 @@ int barrier_set(recipe_client& client, const arguments& given) {
 int barrier_remove(recipe_client& client, const arguments& given) {
   const auto results = client.call("remove_barrier", named(given));
   if (results.at("removed") == false)
-    client.at.err << "troupe: the barrier " << cli::harmless(given.name) << " was already open"
-                  << (look_up(client, "double-barriers", given) == troupe::error_code::ok
-                          ? "; `troupe barrier delete " + cli::harmless(given.name) +
-                                "` deletes the double barrier of that name"
-                          : cli::name_hint(given.name, known_barriers(client)))
-                  << '\n';
+    client.at.err
+        << "troupe: the barrier " << cli::harmless(given.name) << " was already open"
+        << (look_up(client, "double-barriers", given) == troupe::error_code::ok
+                ? troupe::formatted(
+                      "; `troupe barrier delete {}` deletes the double barrier of that name",
+                      cli::harmless(given.name))
+                : cli::name_hint(given.name, known_barriers(client)))
+        << '\n';
   return client.print(results, "");
 }
 
 int barrier_wait(recipe_client& client, const arguments& given) {
-  const cli::wait_notice notice{client.at.err,
-                                "`troupe barrier remove " + given.name + "` to open the barrier"};
+  const cli::wait_notice notice{
+      client.at.err,
+      troupe::formatted("`troupe barrier remove {}` to open the barrier", given.name)};
   const auto results = wait_for_instance(client, "wait_barrier", given);
   return conclude(client, results, results.at("open") == true,
                   "the barrier is still closed after --wait; "
@@ -112,8 +116,8 @@ int barrier_wait(recipe_client& client, const arguments& given) {
 }
 
 int barrier_enter(recipe_client& client, const arguments& given) {
-  const cli::wait_notice notice{client.at.err, "all " + std::to_string(given.amount) +
-                                                   " parties of the barrier " + given.name};
+  const cli::wait_notice notice{client.at.err, troupe::formatted("all {} parties of the barrier {}",
+                                                                 given.amount, given.name)};
   auto results =
       client.call("enter", named(given, {{"parties", given.amount}, {"wait_ms", wait_ms(given)}}));
   if (results.at("entered") == false) {
@@ -165,9 +169,9 @@ int barrier_list(recipe_client& client, const arguments& /*given*/) {
 }
 
 int barrier_delete(recipe_client& client, const arguments& given) {
-  const auto advice = "the barrier " + cli::harmless(given.name) +
-                      " is closed; open it with `troupe barrier remove " +
-                      cli::harmless(given.name) + "`";
+  const auto advice =
+      troupe::formatted("the barrier {} is closed; open it with `troupe barrier remove {}`",
+                        cli::harmless(given.name), cli::harmless(given.name));
   const bool is_closed = look_up(client, "barriers", given) == troupe::error_code::ok;
   try {
     const auto results = client.call("delete_double_barrier", named(given));
@@ -202,12 +206,14 @@ int latch_list(recipe_client& client, const arguments& /*given*/) {
 }
 
 int latch_wait(recipe_client& client, const arguments& given) {
-  const cli::wait_notice notice{client.at.err, "`troupe latch count-down " + given.name +
-                                                   "` to bring the count to zero"};
+  const cli::wait_notice notice{
+      client.at.err,
+      troupe::formatted("`troupe latch count-down {}` to bring the count to zero", given.name)};
   const auto results = wait_for_instance(client, "wait_latch", given);
-  return conclude(client, results, results.at("count") == 0,
-                  "the latch's count is still " + results.at("count").dump() +
-                      " after --wait; wait again, or raise --wait");
+  return conclude(
+      client, results, results.at("count") == 0,
+      troupe::formatted("the latch's count is still {} after --wait; wait again, or raise --wait",
+                        results.at("count").dump()));
 }
 
 int latch_delete(recipe_client& client, const arguments& given) {
@@ -245,15 +251,16 @@ int counter_set(recipe_client& client, const arguments& given) {
   if (!given.expected) return client.print(client.call("set_counter", params), "");
   params["expected"] = *given.expected;
   const auto results = client.call("compare_and_set", params);
-  return conclude(
-      client, results, results.at("swapped") == true,
-      "the counter is " + results.at("previous").dump() +
-          ", not the value of --expect, so nothing was changed; retry with the current value");
+  return conclude(client, results, results.at("swapped") == true,
+                  troupe::formatted("the counter is {}, not the value of --expect, so nothing was "
+                                    "changed; retry with the current value",
+                                    results.at("previous").dump()));
 }
 
 int counter_reserve(recipe_client& client, const arguments& given) {
   const auto results = client.call("reserve", named(given, {{"count", given.amount}}));
-  return client.print(results, results.at("first").dump() + " " + results.at("last").dump() + "\n");
+  return client.print(
+      results, troupe::formatted("{} {}\n", results.at("first").dump(), results.at("last").dump()));
 }
 
 int counter_delete(recipe_client& client, const arguments& given) {
@@ -276,8 +283,8 @@ int limit_acquire(recipe_client& client, const arguments& given) {
       "acquire",
       named(given, {{"tokens", given.amount}, {"wait_ms", given.wait_s < 0 ? 0 : wait_ms(given)}}));
   return conclude(client, results, results.at("granted") == true,
-                  "the rate limit has too few tokens; retry in " +
-                      results.at("retry_after_ms").dump() + "ms");
+                  troupe::formatted("the rate limit has too few tokens; retry in {}ms",
+                                    results.at("retry_after_ms").dump()));
 }
 
 int limit_get(recipe_client& client, const arguments& given) {

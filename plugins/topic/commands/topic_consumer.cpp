@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/restore_info.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/batch_limit.hpp>
 #include <troupe/commands/lifecycle.hpp>
 #include <troupe/commands/name_hints.hpp>
@@ -125,8 +126,10 @@ private:
     if (joined && joined->at("active") == false) {
       client_.at.err << "troupe: the group has an active consumer; waiting for it to end\n";
       params["wait_ms"] = options_.wait_s < 0 ? -1 : options_.wait_ms();
-      const cli::wait_notice notice{client_.at.err, "the consumer of the group " + options_.group +
-                                                        ", which --takeover replaces"};
+      const cli::wait_notice notice{
+          client_.at.err,
+          troupe::formatted("the consumer of the group {}, which --takeover replaces",
+                            options_.group)};
       joined = life_.wait("join", params);
     }
     if (!joined) return std::nullopt;
@@ -273,7 +276,7 @@ private:
     if (!code && !limit.is_exceeded()) return cli::exit_ok;
     if (code == 0) return std::nullopt;
     client_.at.err << "troupe: the command "
-                   << (code ? "exited with " + std::to_string(*code) : "exceeded --time-limit")
+                   << (code ? troupe::formatted("exited with {}", *code) : "exceeded --time-limit")
                    << " for the offset " << offset
                    << "; that message is not committed, and the consumer stops; fix the cause, and "
                       "resume with the same --group or, without a group, with --from "

@@ -1,6 +1,7 @@
 /// `troupe trigger` (docs/recipes/triggers.md).
 #include <sstream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -49,7 +50,7 @@ json_value readable(json_value rule) {
   rule["on"] = changes;
   for (const std::string kind : {"queue", "topic", "job", "webhook", "receiver"}) {
     if (const auto target = rule.value(kind, ""); !target.empty())
-      rule["action"] = kind + " " + target;
+      rule["action"] = troupe::formatted("{} {}", kind, target);
     rule.erase(kind);
   }
   return rule;
@@ -104,7 +105,8 @@ int test_receiver(recipe_client& client, const arguments& given) {
   const auto error = results.value("error", "");
   client.print(results, error.empty() ? cli::harmless(results.value("answer", "")) + '\n' : "");
   if (error.empty()) return cli::exit_ok;
-  client.at.err << "troupe: receiver " << cli::harmless(given.name + ": " + error) << '\n';
+  client.at.err << "troupe: receiver "
+                << cli::harmless(troupe::formatted("{}: {}", given.name, error)) << '\n';
   return cli::exit_failure;
 }
 

@@ -22,10 +22,11 @@ constexpr std::string_view zero_width_space = "\xe2\x80\x8b";
 
 std::string chat_headline(const nlohmann::json& event) {
   if (auto text = text_field(event, "text"); !text.empty()) return text;
-  const auto rule = "Rule " + text_field(event, "rule") + ": ";
+  const auto rule = troupe::formatted("Rule {}: ", text_field(event, "rule"));
   const auto kind = text_field(event, "event");
-  return kind == "gap" ? rule + "changes may be missing: " + text_field(event, "reason")
-                       : rule + text_field(event, "path") + " was " + kind;
+  return kind == "gap"
+             ? troupe::formatted("{}changes may be missing: {}", rule, text_field(event, "reason"))
+             : troupe::formatted("{}{} was {}", rule, text_field(event, "path"), kind);
 }
 
 std::string chat_details(const nlohmann::json& event) {
@@ -167,7 +168,7 @@ chat_summary summarize(body_format format, const std::vector<std::string>& event
     lines += line;
   }
   if (count <= 1) return {format_event(format, events.front())};
-  return {chat_body(format, std::to_string(count) + " events:" + lines), count};
+  return {chat_body(format, troupe::formatted("{} events:{}", count, lines)), count};
 }
 
 }  // namespace triggers

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/json_text.hpp"
 
@@ -256,7 +257,7 @@ private:
     for (std::size_t i = 0; i < listed.size(); ++i) {
       const auto& sentence = told_.episodes.at(listed[i]).text;
       if (i > 0 && text.size() + sentence.size() > max_listing_bytes)
-        return text + " And " + std::to_string(listed.size() - i) + " more.";
+        return troupe::formatted("{} And {} more.", text, listed.size() - i);
       text += " " + sentence;
     }
     return text;

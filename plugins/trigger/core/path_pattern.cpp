@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace triggers {
@@ -25,8 +26,8 @@ std::vector<std::string> names_of(std::string_view path) {
 
 troupe::result<path_pattern> path_pattern::parse(std::string_view text) {
   if (text.size() > max_bytes)
-    return troupe::failure{"the path pattern is longer than " + std::to_string(max_bytes) +
-                           " bytes; shorten it"};
+    return troupe::failure{
+        troupe::formatted("the path pattern is longer than {} bytes; shorten it", max_bytes)};
   if (!troupe::is_valid_path(text)) {
     return troupe::failure{"a path pattern must be a valid znode path, which may contain "
                            "wildcards; write one such as /config/* or /config/**"};

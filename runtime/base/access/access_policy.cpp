@@ -225,17 +225,17 @@ std::string access_policy::describe(const identities& caller) const {
 std::string access_policy::denial(const identities& caller, std::int32_t wanted,
                                   std::string_view path) const {
   if (is_at_or_below(path, access_path))
-    return "only the commands `troupe user`, `role`, `token` and `auth` can use " +
-           std::string{access_path};
+    return formatted("only the commands `troupe user`, `role`, `token` and `auth` can use {}",
+                     access_path);
   if (grants(caller, wanted, path)) {
-    return describe(caller) + " lacks the permission " + acl_permission_name(wanted) + " on " +
-           shown_text(path) +
-           ": access control grants it, but an ACL denies it, and both must allow it";
+    return formatted("{} lacks the permission {} on {}: access control grants it, but an ACL "
+                     "denies it, and both must allow it",
+                     describe(caller), acl_permission_name(wanted), shown_text(path));
   }
-  return describe(caller) + " lacks the permission " + grant_permissions_text(wanted & -wanted) +
-         " on " + shown_text(path) + ": no assigned role grants it; " +
-         (users_of(caller).empty() ? "log in as a user that has it"
-                                   : "ask an administrator for a grant");
+  return formatted("{} lacks the permission {} on {}: no assigned role grants it; {}",
+                   describe(caller), grant_permissions_text(wanted & -wanted), shown_text(path),
+                   users_of(caller).empty() ? "log in as a user that has it"
+                                            : "ask an administrator for a grant");
 }
 
 identity_set::outcome access_policy::log_in(identity_set& caller, std::string_view token,

@@ -10,12 +10,15 @@
 #include <caf/sec.hpp>
 #include <caf/type_erased_value.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe {
 namespace {
 
 [[noreturn]] void refuse_copy(const std::type_info& type) {
-  throw std::logic_error(std::string{"a message between Troupe's actors cannot be copied: "} +
-                         type.name() + "; this is a bug, so please report it");
+  throw std::logic_error(formatted(
+      "a message between Troupe's actors cannot be copied: {}; this is a bug, so please report it",
+      type.name()));
 }
 
 /// An envelope as the content of a message.

@@ -15,6 +15,8 @@
 #else
 #include <caf/action.hpp>
 #include <caf/anon_mail.hpp>
+
+#include <troupe/base/text.hpp>
 #endif
 
 namespace troupe::adapter {
@@ -36,7 +38,7 @@ caf::error error_with_text(const std::exception_ptr& thrown) {
   try {
     std::rethrow_exception(thrown);
   } catch (const std::exception& exception) {
-    text += std::string{": "} + exception.what();
+    text += formatted(": {}", exception.what());
   } catch (...) {
     text += " of a type that is not derived from std::exception; catch it in the actor";
   }

@@ -10,6 +10,7 @@
 #include <caf/init_global_meta_objects.hpp>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::adapter {
 namespace {
@@ -70,8 +71,8 @@ void throw_unsupported(const std::type_info& type, const char* operation) {
   const auto* const advice = std::string{operation} == "copying"
                                  ? "; send each receiver a message of its own"
                                  : "; give it a default constructor";
-  throw std::logic_error(std::string{"the message type "} + type.name() + " does not support " +
-                         operation + advice);
+  throw std::logic_error(
+      formatted("the message type {} does not support {}{}", type.name(), operation, advice));
 }
 
 }  // namespace troupe::adapter

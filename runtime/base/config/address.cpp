@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/config/scalars.hpp>
 
@@ -50,7 +51,7 @@ complaint no_address(std::string_view text) {
   }
   if (is_host(text) || (text.starts_with('[') && text.ends_with(']'))) {
     return {quoted(text) + " is not an address: the port is missing",
-            "write host:port, such as " + std::string(is_host(text) ? text : "[::1]") + ":2181"};
+            formatted("write host:port, such as {}:2181", is_host(text) ? text : "[::1]")};
   }
   return {quoted(text) + " is not an address", "write host:port, such as 127.0.0.1:2181"};
 }

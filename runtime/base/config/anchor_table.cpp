@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::config {
 namespace {
 
@@ -49,8 +51,8 @@ void apply_merge_key(located_value& mapping, report& errors) {
   for (auto& source : sources) {
     if (!source.is_mapping() && !source.broken)
       errors.error(where,
-                   std::string{"<< merges mappings, but this is "} +
-                       (source.is_null() ? "empty" : describe(source.kind)),
+                   formatted("<< merges mappings, but this is {}",
+                             source.is_null() ? "empty" : describe(source.kind)),
                    "write <<: *name, where &name marks a mapping");
     for (auto& entry : source.entries)
       if (keys.insert(entry.key.text).second) mapping.entries.push_back(std::move(entry));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/base/config/fields.hpp"
@@ -49,7 +50,8 @@ private:
                         "the deployment", errors_);
     for (const auto& entry : root_.entries) {
       if (!names_ensemble(entry.key.text)) continue;
-      errors_.error(entry.key.where, "unknown key " + quoted(entry.key.text) + " in the deployment",
+      errors_.error(entry.key.where,
+                    formatted("unknown key {} in the deployment", quoted(entry.key.text)),
                     "list the members in a component, as in peers: { type: peer.tcp, members: "
                     "{ 1: HOST:PORT, ... } }; docs/operate/ensembles.md has a whole file");
     }
@@ -59,8 +61,8 @@ private:
     if (!root_.is_mapping()) {
       if (!root_.broken) {
         errors_.error(root_.where,
-                      std::string{"a deployment must be a mapping, but this is "} +
-                          (root_.is_null() ? "empty" : describe(root_.kind)),
+                      formatted("a deployment must be a mapping, but this is {}",
+                                root_.is_null() ? "empty" : describe(root_.kind)),
                       "write `key: value` lines, beginning with `troupe: 1`");
       }
       return false;
@@ -74,15 +76,15 @@ private:
     if (!expect_shape(value, shape::scalar, "troupe", errors_)) return true;
     if (value.text == std::to_string(deployment_format)) return true;
     errors_.error(value.where, "this program does not read deployment format " + quoted(value.text),
-                  "write `troupe: " + std::to_string(deployment_format) +
-                      "`, or use a release that reads this format");
+                  formatted("write `troupe: {}`, or use a release that reads this format",
+                            deployment_format));
     return false;
   }
 
   /// Errors about what is not there point at the start of the file.
   void missing_key(const std::string& key, std::string hint) {
     errors_.error({0, root_.where.line, root_.where.column, 1},
-                  "the key " + quoted(key) + " is missing", std::move(hint));
+                  formatted("the key {} is missing", quoted(key)), std::move(hint));
   }
 
   [[nodiscard]] bool has_component(const char* type) const {
@@ -144,7 +146,7 @@ private:
       if (entry == nullptr || !expect_shape(entry->value, shape::scalar, "node." + key, errors_))
         return std::string{};
       if (entry->value.text.empty())
-        errors_.error(entry->value.where, "node." + key + " is empty", "name a directory");
+        errors_.error(entry->value.where, formatted("node.{} is empty", key), "name a directory");
       return entry->value.text;
     };
     file_.zookeeper_data_dir = read("zookeeper_data_dir");
@@ -214,7 +216,8 @@ private:
     if (read.value)
       into = *read.value;
     else
-      errors_.error(wanted.where, name + ": " + read.problem.message, read.problem.hint);
+      errors_.error(wanted.where, formatted("{}: {}", name, read.problem.message),
+                    read.problem.hint);
   }
 
   void read_scheduling(const located_value& how) {
@@ -234,8 +237,7 @@ private:
     const auto before = errors_.size();
     if (expect_shape(plugins->value, shape::sequence, "plugins", errors_)) {
       if (plugins->value.items.size() > max_plugins) {
-        errors_.error(plugins->key.where,
-                      "there are more than " + std::to_string(max_plugins) + " plugins",
+        errors_.error(plugins->key.where, formatted("there are more than {} plugins", max_plugins),
                       "remove the plugins that no component uses");
       } else {
         for (const auto& plugin : plugins->value.items)
@@ -250,7 +252,7 @@ private:
     if (!expect_shape(plugin, shape::scalar, "a plugin", errors_)) return;
     if (plugin.text.find('/') != std::string::npos || plugin.text.ends_with(".so")) {
       errors_.error(plugin.where, quoted(plugin.text) + " is not the name of a plugin",
-                    "write { path: " + plugin.text + " } for a file");
+                    formatted("write {{ path: {} }} for a file", plugin.text));
     } else if (plugin.text.empty()) {
       errors_.error(plugin.where, "the name of a plugin is empty", "write a name, such as lock");
     } else {
@@ -285,7 +287,7 @@ private:
     }
     if (components->value.entries.size() > max_components) {
       errors_.error(components->key.where,
-                    "there are more than " + std::to_string(max_components) + " components",
+                    formatted("there are more than {} components", max_components),
                     "remove the components that the server does not need");
       return;
     }
@@ -301,9 +303,11 @@ private:
     const bool fits = name.text.size() <= max_name && name.text[0] >= 'a' && name.text[0] <= 'z' &&
                       std::all_of(name.text.begin(), name.text.end(), allowed);
     if (!fits) {
-      errors_.error(name.where, quoted(name.text) + " is not a component name",
-                    "a name is a lower-case letter and then at most " +
-                        std::to_string(max_name - 1) + " characters from a-z, 0-9, _ and -");
+      errors_.error(
+          name.where, quoted(name.text) + " is not a component name",
+          formatted(
+              "a name is a lower-case letter and then at most {} characters from a-z, 0-9, _ and -",
+              max_name - 1));
     } else if (name.text == "node" || name.text == "runtime") {
       errors_.error(name.where, "a component cannot be called " + quoted(name.text),
                     "--set would confuse it with the section of that name; choose another name");
@@ -319,7 +323,8 @@ private:
       for (const auto& field : entry.value.entries)
         read_field(field, component);
       if (entry.value.find("type") == nullptr) {
-        errors_.error(entry.key.where, "component " + quoted(entry.key.text) + " has no type",
+        errors_.error(entry.key.where,
+                      formatted("component {} has no type", quoted(entry.key.text)),
                       "write `type: ...`; `troupe describe` lists the types");
       }
     }
@@ -350,7 +355,7 @@ private:
     if (number.value && *number.value >= 0 && *number.value < count) return *number.value;
     errors_.error(value.where, "there is no reactor " + quoted(value.text),
                   count == 1 ? "the only reactor is number 0; write 0, or raise runtime.reactors"
-                             : "reactors are numbered from 0 to " + std::to_string(count - 1));
+                             : formatted("reactors are numbered from 0 to {}", count - 1));
     return 0;
   }
 

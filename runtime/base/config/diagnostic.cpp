@@ -137,17 +137,17 @@ void report::print(std::string& out, const diagnostic& what) const {
   for (const auto& [where, value] : secrets_)
     if (where.source == what.where.source && where.line == what.where.line)
       secrets.push_back(value);
-  out += ": error: " + printable(omit_secrets(what.message, secrets)) + '\n';
+  out += formatted(": error: {}\n", printable(omit_secrets(what.message, secrets)));
   auto number = from.numbered && !whole ? std::to_string(what.where.line) : std::string{};
   number.insert(0, number.size() < 5 ? 5 - number.size() : 0, ' ');
   const std::string margin(number.size(), ' ');
   if (!whole && secrets.empty()) {
     const auto lines = cut(source_line, what.where.column - 1, what.where.length);
-    out += number + (lines.shown.empty() ? " |\n" : " | " + lines.shown + '\n');
-    out += margin + " | " + lines.carets + '\n';
+    out += number + (lines.shown.empty() ? " |\n" : formatted(" | {}\n", lines.shown));
+    out += formatted("{} | {}\n", margin, lines.carets);
   }
   if (!what.hint.empty())
-    out += margin + " = hint: " + printable(omit_secrets(what.hint, secrets)) + '\n';
+    out += formatted("{} = hint: {}\n", margin, printable(omit_secrets(what.hint, secrets)));
 }
 
 std::string report::text() const { return text("nothing was started"); }
@@ -158,7 +158,7 @@ std::string report::text(std::string_view outcome) const {
   for (std::size_t i = 0; i < all.size() && i < max_printed; ++i)
     print(out, all[i]);
   if (all.size() > max_printed) {
-    out += "... and " + std::to_string(all.size() - max_printed) + " more\n";
+    out += formatted("... and {} more\n", all.size() - max_printed);
   }
   out += std::to_string(all.size()) + (all.size() == 1 ? " error" : " errors");
   out.append("; ").append(outcome).append("\n");

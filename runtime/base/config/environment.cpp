@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <set>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::config {
 
 namespace {
@@ -60,10 +62,10 @@ public:
       }
       if (++references > max_references) {
         value.broken = true;
-        errors_.error(value.where,
-                      "the value has more than " + std::to_string(max_references) +
-                          " references to variables",
-                      "use fewer variables");
+        errors_.error(
+            value.where,
+            formatted("the value has more than {} references to variables", max_references),
+            "use fewer variables");
         return;
       }
       replace(value, rest.substr(0, end), out);
@@ -74,8 +76,8 @@ public:
     if (out.size() > max_expanded) {
       value.broken = true;
       errors_.error(value.where,
-                    "the value is longer than " + std::to_string(max_expanded) +
-                        " bytes after its variables are replaced",
+                    formatted("the value is longer than {} bytes after its variables are replaced",
+                              max_expanded),
                     "shorten the value or its variables");
     }
     value.text = std::move(out);
@@ -107,8 +109,9 @@ private:
     }
     if (inside.find("${") != std::string_view::npos) {
       value.broken = true;
-      errors_.error(value.where, "the default of " + name + " cannot contain another variable",
-                    "write a fixed default: ${" + name + ":-value}");
+      errors_.error(value.where,
+                    formatted("the default of {} cannot contain another variable", name),
+                    formatted("write a fixed default: ${{{}:-value}}", name));
       return;
     }
     const auto found = variables_(name);
@@ -119,8 +122,8 @@ private:
     } else {
       value.broken = true;
       if (!unset_.insert(name).second) return;
-      errors_.error(value.where, "the environment variable " + name + " is not set",
-                    "set it, or give a default: ${" + name + ":-value}");
+      errors_.error(value.where, formatted("the environment variable {} is not set", name),
+                    formatted("set it, or give a default: ${{{}:-value}}", name));
     }
   }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include <troupe/config/scalars.hpp>
@@ -26,9 +27,10 @@ bool expect_shape(const located_value& value, located_value::shape shape, const 
   if (value.is_null()) {
     errors.error(value.where, key + " has no value", "give it one, or remove it if it is optional");
   } else {
-    errors.error(value.where,
-                 key + " must be " + describe(shape) + ", but this is " + describe(value.kind),
-                 form_of(shape));
+    errors.error(
+        value.where,
+        formatted("{} must be {}, but this is {}", key, describe(shape), describe(value.kind)),
+        form_of(shape));
   }
   return false;
 }
@@ -39,9 +41,9 @@ void refuse_unknown_keys(const located_value& mapping, const std::vector<std::st
     const auto& key = entry.key.text;
     if (key.empty() || std::find(known.begin(), known.end(), key) != known.end()) continue;
     const auto meant = sdk::nearest(key, known);
-    errors.error(entry.key.where, "unknown key " + quoted(key) + " in " + owner,
+    errors.error(entry.key.where, formatted("unknown key {} in {}", quoted(key), owner),
                  meant.empty() ? "known keys: " + all_of(known)
-                               : "did you mean " + quoted(meant) + "?");
+                               : formatted("did you mean {}?", quoted(meant)));
   }
 }
 
@@ -54,8 +56,8 @@ std::int64_t read_integer(const located_value& value, const std::string& key, st
     return fallback;
   }
   if (*number.value < low || *number.value > high) {
-    errors.error(value.where, key + " is out of range: " + value.text,
-                 "it must be from " + std::to_string(low) + " to " + std::to_string(high));
+    errors.error(value.where, formatted("{} is out of range: {}", key, value.text),
+                 formatted("it must be from {} to {}", low, high));
     return fallback;
   }
   return *number.value;

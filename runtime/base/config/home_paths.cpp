@@ -5,6 +5,7 @@
 
 #include <absl/strings/ascii.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
 #include "runtime/base/internal/local_path.hpp"
@@ -50,7 +51,7 @@ void expand_path(located_entry* entry, const environment& variables, report& err
   if (has_line_end)
     return refuse(" contains a line break", "remove it from the value, or from its variable");
   if (!variable.empty())
-    return refuse(" names a variable without braces", "write ${" + variable + "}");
+    return refuse(" names a variable without braces", formatted("write ${{{}}}", variable));
   if (path != "~" && !path.starts_with("~/"))
     return refuse(" starts with ~, which is expanded only as ~/", "write the absolute path");
   const auto home = variables("HOME").value_or("");

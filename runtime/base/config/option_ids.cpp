@@ -7,6 +7,7 @@
 
 #include "runtime/base/config/fields.hpp"
 #include "runtime/base/config/overlay.hpp"
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 namespace troupe::config {
@@ -23,7 +24,7 @@ void add_id(const located_text& text, std::set<std::int64_t>& seen, ids& to, rep
   const auto id = read_id(text, errors);
   if (!id) return;
   if (!seen.insert(*id).second) {
-    errors.error(text.where, "server " + text.text + " is named twice", "name it once");
+    errors.error(text.where, formatted("server {} is named twice", text.text), "name it once");
     return;
   }
   to.push_back(*id);
@@ -53,9 +54,9 @@ bool expect_mapping_by_id(const std::string& option, const located_value& value,
                           const std::string& what, report& errors) {
   if (value.broken || value.is_null() || value.is_mapping())
     return expect_shape(value, shape::mapping, option, errors);
-  errors.error(value.where, option + " must be a mapping, but this is " + describe(value.kind),
-               "write `id: " + what + "` for each server, as in " + option +
-                   ": { 1: ..., 2: ... }");
+  errors.error(
+      value.where, formatted("{} must be a mapping, but this is {}", option, describe(value.kind)),
+      formatted("write `id: {}` for each server, as in {}: {{ 1: ..., 2: ... }}", what, option));
   return false;
 }
 
@@ -95,7 +96,8 @@ std::optional<sdk::option_value> read_id_groups(const std::string& option,
   for (const auto& item : value.items) {
     if (!expect_shape(item, shape::sequence, "a group in " + quoted(option), errors)) continue;
     if (item.items.empty()) {
-      errors.error(item.where, "a group in " + quoted(option) + " is empty", "name its servers");
+      errors.error(item.where, formatted("a group in {} is empty", quoted(option)),
+                   "name its servers");
     }
     groups.push_back(read_sequence("a group in " + quoted(option), item, seen, errors));
   }

@@ -77,9 +77,9 @@ private:
     if (!group.value.is_mapping()) {
       std::string example;
       for (const auto& member : members)
-        example += (example.empty() ? "" : ", ") + member + ": ...";
+        example += formatted("{}{}: ...", example.empty() ? "" : ", ", member);
       errors_.error(group.value.where, name + " is a group of options",
-                    "write " + name + ": { " + example + " }");
+                    formatted("write {}: {{ {} }}", name, example));
       return;
     }
     refuse_unknown_keys(group.value, members, name, errors_);
@@ -95,7 +95,7 @@ private:
     if (value.broken) return false;
     errors_.hide_line(value.where);
     errors_.error(value.where, name + " must be a mapping",
-                  "`troupe describe " + type_.name + "` lists its keys");
+                  formatted("`troupe describe {}` lists its keys", type_.name));
     return false;
   }
 
@@ -120,8 +120,8 @@ private:
       if (const auto* entry = named.value.find(member)) {
         read_entry_option(spec, *entry);
       } else if (spec.required) {
-        errors_.error(named.key.where, path + " lacks the option " + member,
-                      "write " + member + ": " + spec.example);
+        errors_.error(named.key.where, formatted("{} lacks the option {}", path, member),
+                      formatted("write {}: {}", member, spec.example));
       }
     }
   }
@@ -160,30 +160,33 @@ private:
     }
     std::string hint;
     if (const auto dot = key.text.find('.'); dot != std::string::npos && find(key.text)) {
-      hint = "write " + key.text.substr(0, dot) + ": { " + key.text.substr(dot + 1) + ": ... }";
+      hint =
+          formatted("write {}: {{ {}: ... }}", key.text.substr(0, dot), key.text.substr(dot + 1));
     } else if (std::ranges::count(type_.needs, key.text, &sdk::need::wire) > 0) {
-      hint = key.text + " is a wire; write wires: { " + key.text + ": COMPONENT }";
+      hint = formatted("{} is a wire; write wires: {{ {}: COMPONENT }}", key.text, key.text);
     } else if (const auto meant = sdk::nearest(key.text, known); !meant.empty()) {
-      hint = "did you mean " + quoted(meant) + "?";
+      hint = formatted("did you mean {}?", quoted(meant));
     } else if (type_.options.empty()) {
       hint = "this type has no options; remove the option";
     } else {
       hint = "its options: " + all_of({known.begin() + 3, known.end()});
     }
-    errors_.error(key.where, type_.name + " has no option " + quoted(key.text), std::move(hint));
+    errors_.error(key.where, formatted("{} has no option {}", type_.name, quoted(key.text)),
+                  std::move(hint));
   }
 
   void refuse_missing() {
     for (const auto& spec : type_.options) {
       if (!spec.required || sdk::is_per_entry(spec) || place_of(spec.name) != nullptr) continue;
       const auto dot = spec.name.find('.');
-      auto example = spec.name + ": " + (spec.example.empty() ? "..." : spec.example);
+      auto example = formatted("{}: {}", spec.name, spec.example.empty() ? "..." : spec.example);
       if (dot != std::string::npos) {
-        example = spec.name.substr(0, dot) + ": { " + example.substr(dot + 1) + " }";
+        example = formatted("{}: {{ {} }}", spec.name.substr(0, dot), example.substr(dot + 1));
       }
-      errors_.error(component_.name.where,
-                    "component " + quoted(component_.name.text) + " lacks the option " + spec.name,
-                    "write " + example + (spec.doc.empty() ? "" : " (" + spec.doc + ")"));
+      errors_.error(
+          component_.name.where,
+          formatted("component {} lacks the option {}", quoted(component_.name.text), spec.name),
+          formatted("write {}{}", example, spec.doc.empty() ? "" : formatted(" ({})", spec.doc)));
     }
   }
 

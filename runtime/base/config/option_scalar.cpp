@@ -28,8 +28,8 @@ std::string range_hint(const option_spec& spec) {
   if (!spec.minimum && !spec.maximum) return {};
   if (!spec.maximum) return "it must be at least " + format_bound(spec, *spec.minimum);
   if (!spec.minimum) return "it must be at most " + format_bound(spec, *spec.maximum);
-  return "it must be from " + format_bound(spec, *spec.minimum) + " to " +
-         format_bound(spec, *spec.maximum);
+  return formatted("it must be from {} to {}", format_bound(spec, *spec.minimum),
+                   format_bound(spec, *spec.maximum));
 }
 
 /// What to write instead, and what is allowed.
@@ -62,9 +62,10 @@ std::optional<option_value> read_choice(const option_spec& spec, const located_v
     return value.text;
   }
   const auto meant = sdk::nearest(value.text, spec.choices);
-  errors.error(value.where, quoted(value.text) + " is not a value of " + spec.name,
-               (meant.empty() ? "" : "did you mean " + quoted(meant) + "? ") +
-                   std::string{"it must be "} + one_of(spec.choices));
+  errors.error(value.where, formatted("{} is not a value of {}", quoted(value.text), spec.name),
+               formatted("{}it must be {}",
+                         meant.empty() ? "" : formatted("did you mean {}? ", quoted(meant)),
+                         one_of(spec.choices)));
   return std::nullopt;
 }
 
@@ -148,32 +149,32 @@ struct formatter {
     std::string out;
     for (const auto& word : value)
       out += (out.empty() ? "" : ", ") + (*this)(word);
-    return out.empty() ? "[]" : "[ " + out + " ]";
+    return out.empty() ? "[]" : formatted("[ {} ]", out);
   }
   std::string operator()(const std::map<std::int64_t, sdk::address>& value) const {
     std::string out;
     for (const auto& [id, where] : value) {
-      out += (out.empty() ? "" : ", ") + std::to_string(id) + ": " + (*this)(where);
+      out += formatted("{}{}: {}", out.empty() ? "" : ", ", id, (*this)(where));
     }
-    return out.empty() ? "{}" : "{ " + out + " }";
+    return out.empty() ? "{}" : formatted("{{ {} }}", out);
   }
   std::string operator()(const std::vector<std::int64_t>& value) const {
     std::string out;
     for (const auto id : value)
       out += (out.empty() ? "" : ", ") + std::to_string(id);
-    return out.empty() ? "[]" : "[ " + out + " ]";
+    return out.empty() ? "[]" : formatted("[ {} ]", out);
   }
   std::string operator()(const std::map<std::int64_t, std::int64_t>& value) const {
     std::string out;
     for (const auto& [id, number] : value)
-      out += (out.empty() ? "" : ", ") + std::to_string(id) + ": " + std::to_string(number);
-    return out.empty() ? "{}" : "{ " + out + " }";
+      out += formatted("{}{}: {}", out.empty() ? "" : ", ", id, number);
+    return out.empty() ? "{}" : formatted("{{ {} }}", out);
   }
   std::string operator()(const std::vector<std::vector<std::int64_t>>& value) const {
     std::string out;
     for (const auto& group : value)
       out += (out.empty() ? "" : ", ") + (*this)(group);
-    return out.empty() ? "[]" : "[ " + out + " ]";
+    return out.empty() ? "[]" : formatted("[ {} ]", out);
   }
 };
 
@@ -191,7 +192,8 @@ std::optional<option_value> read_option(const option_spec& spec, const located_v
   if (!result) return std::nullopt;
   const auto number = magnitude(*result);
   if (number && !in_range(spec, *number)) {
-    errors.error(value.where, spec.name + " is out of range: " + value.text, range_hint(spec));
+    errors.error(value.where, formatted("{} is out of range: {}", spec.name, value.text),
+                 range_hint(spec));
     return std::nullopt;
   }
   return result;

@@ -1,5 +1,6 @@
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/options.hpp>
 
 #include <troupe/config/scalars.hpp>
@@ -17,8 +18,8 @@ option_spec make(std::string name, option_kind kind, std::string doc) {
 }
 
 [[noreturn]] void mistake(const option_spec& spec, const std::string& what) {
-  throw std::logic_error("option " + spec.name + ": " + what +
-                         "; correct its declaration in the component's code");
+  throw std::logic_error(
+      formatted("option {}: {}; correct its declaration in the component's code", spec.name, what));
 }
 
 option_spec with_default(option_spec spec, option_value value) {

@@ -1,5 +1,6 @@
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/options.hpp>
 
 namespace troupe::sdk {
@@ -28,14 +29,15 @@ template <typename T>
 const T& option_values::get(std::string_view name, const char* kind) const {
   const auto found = values_.find(name);
   if (found == values_.end()) {
-    throw std::logic_error("option " + std::string(name) +
-                           " has no value; the component must declare it, and check has() if it "
-                           "has no default");
+    throw std::logic_error(formatted("option {} has no value; the component must declare it, and "
+                                     "check has() if it has no default",
+                                     name));
   }
   const auto* value = std::get_if<T>(&found->second);
   if (value == nullptr) {
-    throw std::logic_error("option " + std::string(name) + " is not " + kind +
-                           "; the component must read it as the kind that it declares");
+    throw std::logic_error(
+        formatted("option {} is not {}; the component must read it as the kind that it declares",
+                  name, kind));
   }
   return *value;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/base/config/fields.hpp"
@@ -60,7 +61,7 @@ located_value* find_component(located_value& root, const located_text& name, rep
   const auto meant = sdk::nearest(name.text, names);
   errors.error(name.where, "there is no component " + quoted(name.text),
                meant.empty() ? "the known names are " + all_of(names)
-                             : "did you mean " + quoted(meant) + "?");
+                             : formatted("did you mean {}?", quoted(meant)));
   return nullptr;
 }
 
@@ -133,7 +134,8 @@ std::optional<located_value> read_as_list(const std::string& option, const locat
   }
   const auto items = split_items(value.text);
   if (!items) {
-    errors.error(value.where, "a bracket or a quote in the list " + option + " is not closed",
+    errors.error(value.where,
+                 formatted("a bracket or a quote in the list {} is not closed", option),
                  "write a,b or [a,b], and quote it for the shell if it has spaces");
     return std::nullopt;
   }
@@ -149,7 +151,7 @@ std::optional<located_value> read_as_list(const std::string& option, const locat
 
 void apply_overlays(located_value& root, const std::vector<std::string>& settings, report& errors) {
   for (std::size_t i = 0; i < settings.size(); ++i) {
-    const auto source = errors.add_source({"--set #" + std::to_string(i + 1), settings[i], false});
+    const auto source = errors.add_source({formatted("--set #{}", i + 1), settings[i], false});
     if (root.is_mapping()) apply(root, source, errors);
   }
 }

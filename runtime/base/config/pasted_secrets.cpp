@@ -3,6 +3,8 @@
 #include <filesystem>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/config/secret_values.hpp"
 #include "runtime/base/internal/classic_stream.hpp"
 #include "runtime/base/path_text.hpp"
@@ -70,8 +72,8 @@ void refuse_pasted_secret(const std::string& owner, located_entry& option,
     return;
   errors.hide_line(value.where);
   errors.error(value.where,
-               owner + "." + option.key.text +
-                   " names no file; its value is not shown, because it may be a secret",
+               formatted("{}.{} names no file; its value is not shown, because it may be a secret",
+                         owner, option.key.text),
                "write the secret to a file, and give that file's absolute path");
   value.broken = true;
 }

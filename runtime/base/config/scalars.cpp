@@ -6,6 +6,7 @@
 #include <span>
 
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 namespace troupe::config {
@@ -41,7 +42,7 @@ std::string lower(std::string_view text) {
 }
 
 complaint complaint_about(std::string_view text, const quantity_error& error) {
-  return {quoted(text) + " " + error.reason, error.hint};
+  return {formatted("{} {}", quoted(text), error.reason), error.hint};
 }
 
 std::string format_quantity(std::int64_t value, std::span<const unit> table) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/tls/cipher_suites.hpp"
 
 namespace troupe::sdk {
@@ -70,7 +72,7 @@ void tls_options::check(const option_values& values, std::vector<option_problem>
   const auto options = of(values);
   for (const auto& [name, member] : tls_file_options) {
     if (values.has("tls") || !values.has(name)) continue;
-    problems.push_back({name, std::string{name} + " has no effect without the option tls",
+    problems.push_back({name, formatted("{} has no effect without the option tls", name),
                         "set tls to required, optional or off"});
     return;
   }
@@ -78,11 +80,11 @@ void tls_options::check(const option_values& values, std::vector<option_problem>
   for (const auto& [name, member] : tls_file_options) {
     if (values.has(name) && values.text(name).empty())
       problems.push_back(
-          {name, std::string{name} + " is empty", "name a file, or remove the option"});
+          {name, formatted("{} is empty", name), "name a file, or remove the option"});
   }
   for (const auto& suite : options.files.cipher_suites) {
     if (tls::cipher_suites().contains(suite)) continue;
-    problems.push_back({"tls_cipher_suites", "unknown or weak cipher suite '" + suite + "'",
+    problems.push_back({"tls_cipher_suites", formatted("unknown or weak cipher suite '{}'", suite),
                         "write the IANA name of a strong suite, such as TLS_AES_256_GCM_SHA384"});
   }
   if (!values.has("tls_certificate")) {

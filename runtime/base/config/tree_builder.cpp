@@ -1,5 +1,7 @@
 #include "runtime/base/config/tree_builder.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/config/yaml_causes.hpp"
 
 namespace troupe::config {
@@ -68,7 +70,7 @@ void tree_builder::OnMapStart(const YAML::Mark& mark, const std::string& tag, YA
 void tree_builder::check(const YAML::Mark& mark, const std::string& tag) {
   if (++values_ > limits_.max_values) {
     errors_.error(lines_.at(mark),
-                  "the file has more than " + std::to_string(limits_.max_values) + " values",
+                  formatted("the file has more than {} values", limits_.max_values),
                   "check that this is the right file, or shorten it");
     throw gave_up{};
   }
@@ -84,11 +86,11 @@ void tree_builder::count_expansion(const YAML::Mark& mark, const expansion_size&
   aliased_bytes_ += size.bytes;
   std::string limit;
   if (values_ > limits_.max_values)
-    limit = std::to_string(limits_.max_values) + " values";
+    limit = formatted("{} values", limits_.max_values);
   else if (aliased_bytes_ > limits_.max_bytes)
-    limit = std::to_string(limits_.max_bytes) + " bytes";
+    limit = formatted("{} bytes", limits_.max_bytes);
   else if (stack_.size() + size.depth > limits_.max_depth)
-    limit = std::to_string(limits_.max_depth) + " levels";
+    limit = formatted("{} levels", limits_.max_depth);
   else
     return;
   errors_.error(lines_.at(mark), "aliases expand the file to more than " + limit,
@@ -101,7 +103,7 @@ void tree_builder::open(const YAML::Mark& mark, const std::string& tag, YAML::an
   check(mark, tag);
   if (stack_.size() == limits_.max_depth) {
     errors_.error(lines_.at(mark),
-                  "the file nests more than " + std::to_string(limits_.max_depth) + " levels deep",
+                  formatted("the file nests more than {} levels deep", limits_.max_depth),
                   "check the brackets and the indentation");
     throw gave_up{};
   }
@@ -143,10 +145,10 @@ void tree_builder::take_key(frame& top, const located_value& value) {
   if (value.is_scalar() && !value.text.empty()) return;
   top.key.text.clear();
   if (value.broken) return;
-  errors_.error(value.where, std::string{"a key must be a word, but this is "} +
-                                 (value.is_scalar() ? "empty"
-                                  : value.is_null() ? "missing or null"
-                                                    : describe(value.kind)));
+  errors_.error(value.where, formatted("a key must be a word, but this is {}",
+                                       value.is_scalar() ? "empty"
+                                       : value.is_null() ? "missing or null"
+                                                         : describe(value.kind)));
 }
 
 bool tree_builder::is_duplicate(const frame& top) {
@@ -154,8 +156,8 @@ bool tree_builder::is_duplicate(const frame& top) {
   if (earlier == nullptr) return false;
   if (top.key.text.empty()) return true;
   errors_.error(top.key.where, "duplicate key " + quoted(top.key.text),
-                "remove one; the first is in line " + std::to_string(earlier->key.where.line) +
-                    ", column " + std::to_string(earlier->key.where.column));
+                formatted("remove one; the first is in line {}, column {}", earlier->key.where.line,
+                          earlier->key.where.column));
   return true;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::config {
 namespace {
 
@@ -99,11 +101,11 @@ std::optional<diagnostic> find_syntax_cause(const YAML::Exception& error, std::s
   const auto column = static_cast<std::size_t>(
       std::max(error.mark.column - (error.msg == YAML::ErrorMsg::ALIAS_NOT_FOUND ? 1 : 0), 0));
   if (const auto value = find_reserved_value(line, column); !value.empty())
-    return cause(value, "a value that starts with " + std::string{value.front()} + " needs quotes",
-                 "write " + quoted(value) +
-                     (value.front() == '*' && value.find_first_of(" /:") == nowhere
-                          ? "; an alias needs its &anchor earlier in the file"
-                          : ""));
+    return cause(value, formatted("a value that starts with {} needs quotes", value.front()),
+                 formatted("write {}{}", quoted(value),
+                           value.front() == '*' && value.find_first_of(" /:") == nowhere
+                               ? "; an alias needs its &anchor earlier in the file"
+                               : ""));
   // A key without its ordinary space is noticed only on a later line.
   for (const auto* start : {":", "\n", "-"})
     if (const auto found = text.find(start + std::string{no_break_space}); found != nowhere)

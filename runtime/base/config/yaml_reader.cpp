@@ -49,11 +49,10 @@ void report_syntax(const YAML::Exception& problem, const tree_builder& builder,
                    "write \"${NAME}\"");
       return;
     }
-    errors.error(builder.unfinished().value_or(where),
-                 std::string{"this is not valid YAML: the "} + (open_map ? "{" : "[") +
-                     " is not closed properly",
-                 "look for a missing bracket, comma or quote up to line " +
-                     std::to_string(where.line));
+    errors.error(
+        builder.unfinished().value_or(where),
+        formatted("this is not valid YAML: the {} is not closed properly", open_map ? "{" : "["),
+        formatted("look for a missing bracket, comma or quote up to line {}", where.line));
     return;
   }
   std::string hint = "correct the syntax at or before this place";
@@ -74,8 +73,7 @@ std::optional<located_value> read_yaml(std::uint32_t source, report& errors,
   const std::string text = errors.source_at(source).text;
   const text_lines lines(source, text);
   if (text.size() > limits.max_bytes) {
-    errors.error({source, 0, 0, 0},
-                 "the file is larger than " + std::to_string(limits.max_bytes) + " bytes",
+    errors.error({source, 0, 0, 0}, formatted("the file is larger than {} bytes", limits.max_bytes),
                  "check that this is the right file, or shorten it");
     return std::nullopt;
   }

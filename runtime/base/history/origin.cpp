@@ -4,6 +4,8 @@
 #include <array>
 #include <charconv>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/internal/grouped_ids.hpp"
 #include "runtime/base/internal/numbers.hpp"
 
@@ -18,12 +20,12 @@ constexpr std::array<std::string_view, 5> origin_kind_names{"ordinary", "restore
 std::string encode_origin(const history_origin& origin) {
   std::string text = "troupe-origin 1\nkind ";
   text += origin_kind_names.at(static_cast<std::size_t>(origin.kind));
-  text += "\ntime_ms " + std::to_string(origin.time.ms);
+  text += formatted("\ntime_ms {}", origin.time.ms);
   text += "\nzxid " + ensemble_id_text(origin.last.value);
   text += "\nsource " + ensemble_id_text(origin.source);
   text += "\nsupersedes " + ensemble_id_text(origin.supersedes);
-  text += "\nimport_epoch " + std::to_string(origin.import_epoch);
-  text += "\nreplaced_epoch " + std::to_string(origin.replaced_epoch);
+  text += formatted("\nimport_epoch {}", origin.import_epoch);
+  text += formatted("\nreplaced_epoch {}", origin.replaced_epoch);
   return text + "\n";
 }
 

@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/history/rules.hpp"
 #include "runtime/base/internal/c_locale.hpp"
 
@@ -54,7 +56,7 @@ bool are_foreign(const history_info& a, const history_info& b) {
 
 // ---------------------------------------------------------------- describing them
 
-std::string server_name(server_id server) { return "server " + std::to_string(server.value); }
+std::string server_name(server_id server) { return formatted("server {}", server.value); }
 
 std::string at_time(wall_time time) {
   return time.ms <= 0 ? "" : internal::format_utc(" at %Y-%m-%dT%H:%M:%SZ", time.ms / 1000);
@@ -71,17 +73,18 @@ std::string describe_history(const std::string& subject, const history_info& inf
       origin.source == 0 ? "an ensemble" : "ensemble " + ensemble_id_text(origin.source);
   std::string event;
   if (origin.kind == origin_kind::restored) {
-    event = "was restored" + at_time(origin.time) + " from a backup" +
-            (origin.source == 0 ? "" : " of " + source) + " (zxid " + to_string(origin.last) + ")";
+    event = formatted("was restored{} from a backup{} (zxid {})", at_time(origin.time),
+                      origin.source == 0 ? "" : " of " + source, to_string(origin.last));
   } else if (origin.kind == origin_kind::recovered) {
-    event = "was recovered" + at_time(origin.time) + " from " + source;
+    event = formatted("was recovered{} from {}", at_time(origin.time), source);
   } else if (info.founder) {
     event = "has run as a single server";
   } else if (is_fresh_import(info)) {
-    return subject + " has imported ZooKeeper's data at zxid " + to_string(origin.last);
+    return formatted("{} has imported ZooKeeper's data at zxid {}", subject,
+                     to_string(origin.last));
   }
-  if (info.founder) return subject + " " + event;
-  return subject + " " + (event.empty() ? "" : event + " and ") + describe_id(info);
+  if (info.founder) return formatted("{} {}", subject, event);
+  return formatted("{} {}{}", subject, event.empty() ? "" : event + " and ", describe_id(info));
 }
 
 /// One of the two histories in a conflict.
@@ -91,32 +94,35 @@ struct conflict_side {
 };
 
 std::string rejoin_advice(server_id server) {
-  return "stop " + server_name(server) +
-         ", move its data directory away, and start it with an empty data directory";
+  return formatted(
+      "stop {}, move its data directory away, and start it with an empty data directory",
+      server_name(server));
 }
 
 std::string later_writes_note(const history_info& superseding) {
-  return "Keep the old directory: only the old members have the writes after zxid " +
-         to_string(superseding.origin.last) + ", and `troupe tree-export --from` reads them";
+  return formatted("Keep the old directory: only the old members have the writes after zxid {}, "
+                   "and `troupe tree-export --from` reads them",
+                   to_string(superseding.origin.last));
 }
 
 history_verdict founder_conflict(const conflict_side& founder, const conflict_side& member) {
   const auto name = server_name(founder.server);
-  auto advice = "Leave the data of " + server_name(member.server) + " as it is. ";
+  auto advice = formatted("Leave the data of {} as it is. ", server_name(member.server));
   if (founder.info.origin.kind == origin_kind::restored) {
-    advice += "A restore begins a new ensemble, which only empty members can join. To undo the "
-              "restore, " +
-              rejoin_advice(founder.server) + ".";
+    advice += formatted("A restore begins a new ensemble, which only empty members can join. To "
+                        "undo the restore, {}.",
+                        rejoin_advice(founder.server));
   } else {
-    advice += "If the ensemble of " + server_name(member.server) +
-              " still serves, and the writes that only " + name + " has are not needed, " +
-              rejoin_advice(founder.server) + ".";
+    advice += formatted(
+        "If the ensemble of {} still serves, and the writes that only {} has are not needed, {}.",
+        server_name(member.server), name, rejoin_advice(founder.server));
   }
   const auto id = member.info.ensemble;
-  advice +=
-      " If you want to replace the other members' data with the data of " + name + " instead, ";
-  advice += id == 0 ? "stop them, move their data directories away, and start them again"
-                    : "run " + name + " alone once with --supersede " + ensemble_id_text(id);
+  advice += formatted(
+      " If you want to replace the other members' data with the data of {} instead, ", name);
+  advice += id == 0
+                ? "stop them, move their data directories away, and start them again"
+                : formatted("run {} alone once with --supersede {}", name, ensemble_id_text(id));
   advice += "; see docs/internals/history-checks.md";
   return {history_action::wait, "founder_meets_ensemble", advice};
 }
@@ -125,18 +131,20 @@ history_verdict founder_conflict(const conflict_side& founder, const conflict_si
 history_verdict explain_conflict(const conflict_side& a, const conflict_side& b) {
   for (const auto& [newer, older] : {std::tie(a, b), std::tie(b, a)}) {
     if (supersedes(newer.info, older.info)) {
-      return {history_action::wait, "superseded_member",
-              "The older ensemble was superseded: " + rejoin_advice(older.server) +
-                  " and the new ensemble's deployment file. " + later_writes_note(newer.info)};
+      return {
+          history_action::wait, "superseded_member",
+          formatted(
+              "The older ensemble was superseded: {} and the new ensemble's deployment file. {}",
+              rejoin_advice(older.server), later_writes_note(newer.info))};
     }
     if (is_leftover(older.info, newer.info)) {
       return {history_action::wait, "leftover_import",
-              "The data of " + server_name(older.server) + " is left over from an earlier " +
-                  "migration, and " + server_name(newer.server) +
-                  " has imported ZooKeeper's later data: stop " + server_name(older.server) +
-                  ", move its data directory and ZooKeeper's version-2 directories away, and "
-                  "start it again. Keep the old data directory: the later import lacks every write "
-                  "that Troupe accepted after the earlier one"};
+              formatted(
+                  "The data of {} is left over from an earlier migration, and {} has imported "
+                  "ZooKeeper's later data: stop {}, move its data directory and ZooKeeper's "
+                  "version-2 directories away, and start it again. Keep the old data directory: "
+                  "the later import lacks every write that Troupe accepted after the earlier one",
+                  server_name(older.server), server_name(newer.server), server_name(older.server))};
     }
   }
   if (a.info.founder && b.info.founder) {
@@ -145,20 +153,21 @@ history_verdict explain_conflict(const conflict_side& a, const conflict_side& b)
       return std::tuple{!is_restored, side.info.origin.last, ~side.server.value};
     };
     const bool keeps_a = rank(a) > rank(b);
-    return {history_action::wait, "several_founders",
-            "Only one member may bring data to a new ensemble. To keep the data of " +
-                server_name((keeps_a ? a : b).server) + ", " +
-                rejoin_advice((keeps_a ? b : a).server)};
+    return {
+        history_action::wait, "several_founders",
+        formatted("Only one member may bring data to a new ensemble. To keep the data of {}, {}",
+                  server_name((keeps_a ? a : b).server), rejoin_advice((keeps_a ? b : a).server))};
   }
   if (a.info.founder) return founder_conflict(a, b);
   if (b.info.founder) return founder_conflict(b, a);
   for (const auto& [fresh, member] : {std::tie(a, b), std::tie(b, a)}) {
     if (!is_fresh_import(fresh.info) || member.info.ensemble == 0) continue;
-    return {history_action::wait, "import_meets_ensemble",
-            "The import lacks that ensemble's writes. Leave the data of " +
-                server_name(member.server) + " as it is. Stop " + server_name(fresh.server) +
-                ", move its data directory and ZooKeeper's version-2 directories away, and start "
-                "it again"};
+    return {
+        history_action::wait, "import_meets_ensemble",
+        formatted(
+            "The import lacks that ensemble's writes. Leave the data of {} as it is. Stop {}, move "
+            "its data directory and ZooKeeper's version-2 directories away, and start it again",
+            server_name(member.server), server_name(fresh.server))};
   }
   return {history_action::wait, "two_ensembles",
           "The servers have two histories, and both may accept writes. Change no data directory. "
@@ -175,7 +184,7 @@ history_verdict conflict(history_action action, server_id self, const conflict_s
   };
   auto verdict = explain_conflict(a, b);
   verdict.action = action;
-  verdict.reason = describe_side(a) + ", but " + describe_side(b) + ". " + verdict.reason;
+  verdict.reason = formatted("{}, but {}. {}", describe_side(a), describe_side(b), verdict.reason);
   return verdict;
 }
 
@@ -207,8 +216,9 @@ history_verdict delay_for_answers(const evidence::ensemble& found) {
   for (const auto& other : found.others) {
     if (other.contact != contact::untried && other.contact != contact::loading) continue;
     return {history_action::delay, "incomplete_survey",
-            "the server waits to learn whether " + server_name(other.server) +
-                " has data; that server has not answered yet, or is still reading its history"};
+            formatted("the server waits to learn whether {} has data; that server has not answered "
+                      "yet, or is still reading its history",
+                      server_name(other.server))};
   }
   return {};
 }
@@ -223,11 +233,12 @@ history_verdict judge_observers(const evidence::ensemble& found, const member_po
   if (auto delay = delay_for_answers(found); !delay.allows() || with_data.empty()) return delay;
   const auto name = server_name(with_data.front()->server);
   return {history_action::wait, "only_observer_has_data",
-          "no reachable voter has data, but the observer or unlisted " + name +
-              " does. Leave its data as it is. Start the other voters, mount their disks, or "
-              "correct node.data_dir and the option members. If their data is lost, follow "
-              "docs/operate/ensembles.md, \"Recover from the loss of a majority\", with " +
-              name + " as the survivor. To begin with an empty tree instead, stop " + name};
+          formatted("no reachable voter has data, but the observer or unlisted {} does. Leave its "
+                    "data as it is. Start the other voters, mount their disks, or correct "
+                    "node.data_dir and the option members. If their data is lost, follow "
+                    "docs/operate/ensembles.md, \"Recover from the loss of a majority\", with {} "
+                    "as the survivor. To begin with an empty tree instead, stop {}",
+                    name, name, name)};
 }
 
 history_verdict judge_empty_member(const evidence::ensemble& found) {
@@ -267,8 +278,9 @@ history_verdict judge_founder(const evidence::ensemble& found) {
         continue;
       auto verdict = conflict(history_action::wait, found.self, own, side_of(other));
       if (!shows_data(other)) {
-        verdict.reason += ". If " + server_name(other.server) +
-                          " is gone for good and its data is not needed, restart this server";
+        verdict.reason +=
+            formatted(". If {} is gone for good and its data is not needed, restart this server",
+                      server_name(other.server));
       }
       return verdict;
     }
@@ -297,10 +309,10 @@ history_verdict judge_fresh_import(const evidence::ensemble& found) {
 history_verdict judge(const evidence::link& found) {
   const auto &own = found.own, &other = found.other;
   if (!(found.is_open ? has_other_id(own, other) : are_foreign(own, other))) return {};
-  const auto difference =
-      own.ensemble == other.ensemble
-          ? "the two servers' histories have different origins"
-          : "the other server " + describe_id(other) + ", and this server " + describe_id(own);
+  const auto difference = own.ensemble == other.ensemble
+                              ? "the two servers' histories have different origins"
+                              : formatted("the other server {}, and this server {}",
+                                          describe_id(other), describe_id(own));
   return {history_action::refuse, "foreign_peer",
           difference + ". Change no data directory before you have read history_conflict in the "
                        "log, or the reason in /health"};
@@ -312,11 +324,11 @@ history_verdict judge(const evidence::ensemble& found) {
     if (!shows_data(other) || !other.authenticated || !supersedes(*other.history, found.own))
       continue;
     return {history_action::refuse, "superseded",
-            describe_history(server_name(other.server), *other.history) +
-                ". It supersedes ensemble " + ensemble_id_text(found.own.ensemble) +
-                ", so this server stops; its data is unchanged. To join the new ensemble, move "
-                "the data directory away, and start with that ensemble's deployment file. " +
-                later_writes_note(*other.history)};
+            formatted("{}. It supersedes ensemble {}, so this server stops; its data is unchanged. "
+                      "To join the new ensemble, move the data directory away, and start with that "
+                      "ensemble's deployment file. {}",
+                      describe_history(server_name(other.server), *other.history),
+                      ensemble_id_text(found.own.ensemble), later_writes_note(*other.history))};
   }
   for (const auto& other : found.others) {
     // Without an id, a leftover could still win an election among members that never migrated.
@@ -351,12 +363,12 @@ history_verdict judge(const evidence::election& found) {
   std::string servers;
   for (const auto server : found.empty_voters)
     servers += (servers.empty() ? "" : ", ") + server_name(server);
-  return {
-      history_action::wait, "empty_voters",
-      "no quorum: a member with a new data directory cannot vote yet (" + servers +
-          "), and the others are not a majority. Start the missing members. If a majority has "
-          "lost its data, keep the other data directories, and follow docs/operate/ensembles.md, "
-          "\"Recover from the loss of a majority\""};
+  return {history_action::wait, "empty_voters",
+          formatted("no quorum: a member with a new data directory cannot vote yet ({}), and the "
+                    "others are not a majority. Start the missing members. If a majority has lost "
+                    "its data, keep the other data directories, and follow "
+                    "docs/operate/ensembles.md, \"Recover from the loss of a majority\"",
+                    servers)};
 }
 
 }  // namespace troupe::history_rules

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <optional>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe {
 namespace {
 
@@ -31,11 +33,9 @@ std::optional<restore_info> decode_restore_line(std::string_view line) {
 }
 
 std::string encode_restore_line(const restore_info& restore) {
-  return "epoch=" + std::to_string(restore.epoch) +
-         " source_zxid=" + to_string(restore.source_zxid) +
-         " source_time_ms=" + std::to_string(restore.source_time.ms) +
-         " time_ms=" + std::to_string(restore.time.ms) +
-         " run_missed=" + (restore.run_missed ? "1\n" : "0\n");
+  return formatted("epoch={} source_zxid={} source_time_ms={} time_ms={} run_missed={}",
+                   restore.epoch, to_string(restore.source_zxid), restore.source_time.ms,
+                   restore.time.ms, restore.run_missed ? "1\n" : "0\n");
 }
 
 }  // namespace

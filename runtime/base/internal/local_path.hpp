@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::internal {
 
 struct url_problem {
@@ -23,7 +25,7 @@ struct url_problem {
   if (scheme.find_first_of(letters) != 0 || !path.substr(scheme.size()).starts_with("://"))
     return std::nullopt;
   // The rest of a URL can hold a password or a signature, so the reason leaves it out.
-  return url_problem{std::string{scheme} + "://... is a URL, but this must be a local path",
+  return url_problem{formatted("{}://... is a URL, but this must be a local path", scheme),
                      scheme == "file" ? "leave out file://"
                                       : "name a path on this machine, and copy the data from or "
                                         "to the URL with another tool"};

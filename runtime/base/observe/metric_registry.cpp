@@ -60,7 +60,7 @@ embed::metric_series series_of(const sdk::metric_labels& labels, const instrumen
 }
 
 [[noreturn]] void mistake(const std::string& name, const std::string& what) {
-  throw std::logic_error("metric " + name + ": " + what + "; correct the component's code");
+  throw std::logic_error(formatted("metric {}: {}; correct the component's code", name, what));
 }
 
 /// Newer versions of prometheus-cpp also take the metric's type. A gauge reserves no label, so all
@@ -78,7 +78,7 @@ void check_names(const std::string& name, const sdk::metric_labels& labels) {
   for (auto one = labels.begin(); one != labels.end(); ++one) {
     if (!is_label_name(one->first)) mistake(name, "invalid label name: " + one->first);
     if (std::any_of(labels.begin(), one, [&](const auto& b) { return b.first == one->first; }))
-      mistake(name, "the label " + one->first + " is given twice");
+      mistake(name, formatted("the label {} is given twice", one->first));
   }
 }
 

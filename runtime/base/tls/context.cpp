@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/tls_probe.hpp>
 
 #include "runtime/base/internal/c_locale.hpp"
@@ -30,9 +31,9 @@ std::string format_utc(wall_time time) {
 std::optional<std::string> validity_error(const ASN1_TIME* start, const ASN1_TIME* end,
                                           wall_time now) {
   if (now < to_wall_time(start))
-    return "is not valid before " + format_utc(to_wall_time(start)) + "; check the clock";
+    return formatted("is not valid before {}; check the clock", format_utc(to_wall_time(start)));
   if (end && now >= to_wall_time(end))
-    return "expired at " + format_utc(to_wall_time(end)) + "; renew it";
+    return formatted("expired at {}; renew it", format_utc(to_wall_time(end)));
   return std::nullopt;
 }
 
@@ -40,12 +41,12 @@ std::optional<std::string> validity_error(const X509* certificate, wall_time now
   const auto error =
       validity_error(X509_get0_notBefore(certificate), X509_get0_notAfter(certificate), now);
   if (!error) return std::nullopt;
-  return "(" + java_name(X509_get_subject_name(certificate)) + ") " + *error;
+  return formatted("({}) {}", java_name(X509_get_subject_name(certificate)), *error);
 }
 
 failure file_failure(const char* kind, const std::string& name, const std::string& problem) {
   ERR_clear_error();
-  return {std::string{"the "} + kind + " '" + name + "' " + problem};
+  return {formatted("the {} '{}' {}", kind, name, problem)};
 }
 
 class context_loader {
@@ -96,8 +97,8 @@ public:
       auto* const ca = authority.get();
       if (validity_error(ca, now_) || has_crl(ca) || has_signed_authority(ca)) continue;
       // Successive CAs often have the same name.
-      found.push_back(java_name(X509_get_subject_name(ca)) + ", valid from " +
-                      format_utc(to_wall_time(X509_get0_notBefore(ca))));
+      found.push_back(formatted("{}, valid from {}", java_name(X509_get_subject_name(ca)),
+                                format_utc(to_wall_time(X509_get0_notBefore(ca)))));
     }
     ERR_clear_error();
     return found;
@@ -109,7 +110,7 @@ private:
   void expires_at(const ASN1_TIME* end, const char* kind, const std::string& file) {
     if (state_->expiry && *state_->expiry <= to_wall_time(end)) return;
     state_->expiry = to_wall_time(end);
-    state_->first_to_expire = std::string{"the "} + kind + " '" + file + "'";
+    state_->first_to_expire = formatted("the {} '{}'", kind, file);
   }
 
   std::optional<failure> select_cipher_suites() {
@@ -118,8 +119,9 @@ private:
     for (const auto& name : names_.cipher_suites) {
       const auto found = cipher_suites().find(name);
       if (found == cipher_suites().end())
-        return failure{"unknown or weak cipher suite '" + name +
-                       "'; use a standard name such as TLS_AES_256_GCM_SHA384"};
+        return failure{formatted(
+            "unknown or weak cipher suite '{}'; use a standard name such as TLS_AES_256_GCM_SHA384",
+            name)};
       auto& list = found->second.is_tls13 ? tls13 : tls12;
       list += (list.empty() ? "" : ":") + found->second.openssl_name;
     }
@@ -131,8 +133,8 @@ private:
     SSL_CTX_set_dh_auto(ssl(), 1);  // The DHE suites need parameters.
     if (SSL_CTX_set_ciphersuites(ssl(), tls13.c_str()) != 1 ||
         (!tls12.empty() && SSL_CTX_set_cipher_list(ssl(), tls12.c_str()) != 1))
-      return failure{"OpenSSL rejects the cipher suites: " + take_openssl_error() +
-                     "; choose others"};
+      return failure{
+          formatted("OpenSSL rejects the cipher suites: {}; choose others", take_openssl_error())};
     return std::nullopt;
   }
 
@@ -150,7 +152,7 @@ private:
     if (const auto error = validity_error(own, now_)) return fail(*error);
     expires_at(X509_get0_notAfter(own), "certificate", names_.certificate);
     if (SSL_CTX_use_certificate(ssl(), own) != 1)
-      return fail("is not usable: " + take_openssl_error() + "; replace it");
+      return fail(formatted("is not usable: {}; replace it", take_openssl_error()));
     if (auto error = load_key(*bundle)) return error;
     chain_ = std::move(bundle->certificates);
     return std::nullopt;
@@ -188,7 +190,7 @@ private:
       if (validity_error(chain_[i].get(), now_)) continue;
       if (SSL_CTX_add1_chain_cert(ssl(), chain_[i].get()) != 1)
         return file_failure("certificate", names_.certificate,
-                            "is not usable: " + take_openssl_error() + "; replace it");
+                            formatted("is not usable: {}; replace it", take_openssl_error()));
     }
     return std::nullopt;
   }
@@ -220,11 +222,12 @@ private:
     }
     if (X509_check_private_key(bundle.certificates.front().get(), bundle.key.get()) != 1)
       return file_failure("key in", name,
-                          "does not match the first certificate in '" + names_.certificate +
-                              "'; name the matching key, and put its certificate first");
+                          formatted("does not match the first certificate in '{}'; name the "
+                                    "matching key, and put its certificate first",
+                                    names_.certificate));
     if (SSL_CTX_use_PrivateKey(ssl(), bundle.key.get()) != 1)
       return file_failure("key in", name,
-                          "is not usable: " + take_openssl_error() + "; replace it");
+                          formatted("is not usable: {}; replace it", take_openssl_error()));
     return std::nullopt;
   }
 
@@ -246,7 +249,7 @@ private:
     for (const auto& authority : bundle->certificates) {
       if (X509_STORE_add_cert(store, authority.get()) != 1)
         return file_failure("CA file", names_.ca,
-                            "is not usable: " + take_openssl_error() + "; replace it");
+                            formatted("is not usable: {}; replace it", take_openssl_error()));
       const auto* const expiry = X509_get0_notAfter(authority.get());
       if (const auto error = validity_error(authority.get(), now_))
         problem = *error;
@@ -273,7 +276,7 @@ private:
         return fail(*error);
       if (end) expires_at(end, "CRL file", names_.crl);
       if (X509_STORE_add_crl(store, list.get()) != 1)
-        return fail("is not usable: " + take_openssl_error() + "; replace it");
+        return fail(formatted("is not usable: {}; replace it", take_openssl_error()));
     }
     X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
     state_->revoked_ids = revoked_ids_of(*lists);
@@ -319,20 +322,23 @@ context::~context() = default;
 
 std::optional<std::string> context::expiry_error(wall_time now) const {
   if (!state_->expiry || now < *state_->expiry) return std::nullopt;
-  return state_->first_to_expire + " expired at " + format_utc(*state_->expiry) + "; renew it";
+  return formatted("{} expired at {}; renew it", state_->first_to_expire,
+                   format_utc(*state_->expiry));
 }
 
 std::optional<std::string> context::member_error(const std::string& host, bool as_client) const {
   auto* const own = SSL_CTX_get0_certificate(state_->ssl.get());
   if (own == nullptr) return std::nullopt;
-  const auto name = "the certificate '" + state_->certificate_file + "' ";
+  const auto name = formatted("the certificate '{}' ", state_->certificate_file);
   if (!is_valid_for_host(own, host))
-    return name + "is not valid for " + host + ", this member's host in `members`; issue one " +
-           "with that subject alternative name";
+    return formatted("{}is not valid for {}, this member's host in `members`; issue one with that "
+                     "subject alternative name",
+                     name, host);
   if (as_client && X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1)
-    return name + "is not for clients, but a member also connects to the others; issue one " +
-           "whose extended key usage has serverAuth and clientAuth, and whose key usage has "
-           "digitalSignature";
+    return formatted(
+        "{}is not for clients, but a member also connects to the others; issue one whose extended "
+        "key usage has serverAuth and clientAuth, and whose key usage has digitalSignature",
+        name);
   return std::nullopt;
 }
 

@@ -6,6 +6,8 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::tls {
 namespace {
 
@@ -55,8 +57,8 @@ result<certificate_bundle> decode_pkcs12(std::string_view bytes,
   if (PKCS12_parse(store.get(), password ? password->c_str() : "", &key, &own, &others) != 1) {
     if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
       return password_failure(password);
-    return failure{"cannot be decoded (" + take_openssl_error() +
-                   "); export it again with AES encryption"};
+    return failure{formatted("cannot be decoded ({}); export it again with AES encryption",
+                             take_openssl_error())};
   }
   certificate_bundle bundle{{}, key_ptr{key}};
   if (own) bundle.certificates.emplace_back(own);
@@ -85,7 +87,8 @@ result<certificate_bundle> decode_certificates(std::string_view bytes,
   while (auto* next = PEM_read_bio_X509_AUX(bio.get(), nullptr, no_password, nullptr))
     bundle.certificates.emplace_back(next);
   if (!at_end_of_pem())
-    return failure{"is truncated or corrupt (" + take_openssl_error() + "); replace the file"};
+    return failure{
+        formatted("is truncated or corrupt ({}); replace the file", take_openssl_error())};
   if (bundle.certificates.empty())
     return failure{"contains no certificate; name a file that has one"};
   return bundle;
@@ -107,7 +110,8 @@ result<std::vector<crl_ptr>> decode_crls(std::string_view bytes) {
     while (auto* next = PEM_read_bio_X509_CRL(bio.get(), nullptr, no_password, nullptr))
       lists.emplace_back(next);
     if (!at_end_of_pem())
-      return failure{"is truncated or corrupt (" + take_openssl_error() + "); replace the file"};
+      return failure{
+          formatted("is truncated or corrupt ({}); replace the file", take_openssl_error())};
   } else if (auto* only = d2i_X509_CRL_bio(bio.get(), nullptr)) {
     lists.emplace_back(only);
   }

@@ -6,6 +6,8 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/tls/openssl.hpp"
 
 namespace troupe::tls {
@@ -120,12 +122,12 @@ std::string certificate_name(std::string host) {
 }
 
 std::string verification_error(const engine::state& of, long code) {
-  const auto certificate = "the peer's certificate (" + of.rejected_subject + ") ";
+  const auto certificate = formatted("the peer's certificate ({}) ", of.rejected_subject);
   switch (code) {
   case X509_V_ERR_HOSTNAME_MISMATCH:
   case X509_V_ERR_IP_ADDRESS_MISMATCH:
-    return certificate + "is not valid for " + of.host +
-           "; use a name that the certificate lists, or reissue it";
+    return formatted("{}is not valid for {}; use a name that the certificate lists, or reissue it",
+                     certificate, of.host);
   case X509_V_ERR_CERT_HAS_EXPIRED:
     return certificate + "has expired; renew it";
   case X509_V_ERR_CERT_REVOKED:
@@ -137,8 +139,9 @@ std::string verification_error(const engine::state& of, long code) {
     return certificate +
            "is not signed by a trusted CA; add its issuer to the CA file if you trust it";
   default:
-    return certificate + "was rejected: " + X509_verify_cert_error_string(code) +
-           "; check the certificate, its chain, the clock, and any tls_crl";
+    return formatted(
+        "{}was rejected: {}; check the certificate, its chain, the clock, and any tls_crl",
+        certificate, X509_verify_cert_error_string(code));
   }
 }
 
@@ -156,8 +159,9 @@ std::string connection_error(const engine::state& of) {
   if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
     return "the peer sent no certificate; configure one on the peer";
   if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256)
-    return "the peer rejected the connection: " + text +
-           "; check this side's certificate, and the peer's log";
+    return formatted(
+        "the peer rejected the connection: {}; check this side's certificate, and the peer's log",
+        text);
   return text;
 }
 
@@ -222,7 +226,8 @@ engine engine::client(const context& with, const std::string& host, std::optiona
               SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
   }
   if (!checked)
-    fail(*made.state_, "'" + host + "' is not a host name or an IP address; correct the address");
+    fail(*made.state_,
+         formatted("'{}' is not a host name or an IP address; correct the address", host));
   return made;
 }
 

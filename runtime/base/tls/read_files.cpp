@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/tls.hpp>
 
 #include "runtime/base/path_text.hpp"
@@ -51,11 +52,12 @@ result<files> read_files(const settings& names) {
       return failure{"PEM text was given in place of a file's name; write it to a file"};
     auto bytes = read_named_file(name);
     if (!bytes && member == &settings::password_file && !looks_like_path(name))
-      return failure{"cannot read the password file: " + bytes.error().message +
-                     "; check its path, which is not shown because it may be the password itself"};
+      return failure{formatted("cannot read the password file: {}; check its path, which is not "
+                               "shown because it may be the password itself",
+                               bytes.error().message)};
     if (!bytes)
-      return failure{"cannot read '" + name + "': " + bytes.error().message +
-                     "; check the path and the file's permissions"};
+      return failure{formatted("cannot read '{}': {}; check the path and the file's permissions",
+                               name, bytes.error().message)};
     read.contents.*member = std::move(*bytes);
   }
   return read;

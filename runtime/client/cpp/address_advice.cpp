@@ -1,5 +1,7 @@
 #include "runtime/client/cpp/address_advice.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/client/cpp/host_name.hpp"
 
 namespace troupe::client {
@@ -7,9 +9,9 @@ namespace troupe::client {
 std::string native_port_advice(const std::string& server) {
   const std::string host{host_name_of(server)};
   const bool is_local = host == "127.0.0.1" || host == "localhost";
-  return "; use the native port (`gateway.rpc`), by default " +
-         (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":2190" +
-         (is_local ? " (2191 in a local ensemble)" : "");
+  return formatted("; use the native port (`gateway.rpc`), by default {}:2190{}",
+                   host.find(':') == std::string::npos ? host : "[" + host + "]",
+                   is_local ? " (2191 in a local ensemble)" : "");
 }
 
 std::string explain_url(const std::string& server) {

@@ -2,6 +2,7 @@
 #include <iterator>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/request.hpp>
 
 namespace troupe {
@@ -84,7 +85,9 @@ constexpr fault_text fault_texts[] = {
 
 }  // namespace
 
-std::string to_string(const call_error& error) { return error.code + ": " + error.message; }
+std::string to_string(const call_error& error) {
+  return formatted("{}: {}", error.code, error.message);
+}
 
 call_error to_call_error(const client::problem& problem) {
   const auto* const known = std::ranges::find(fault_texts, problem.what, &fault_text::kind);

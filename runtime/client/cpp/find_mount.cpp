@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::client {
 
 default_component default_component::of(const method_info& method) {
@@ -21,18 +23,18 @@ result<std::string> find_mount(const std::vector<mount>& configured,
     if (entry.component == wanted.name) return entry.path;
   if (candidates.size() == 1) return candidates.front().path;
   if (candidates.empty())
-    return failure{"the server has no component of type " + wanted.type +
-                   "; add one to its deployment file"};
-  return failure{"the server has several components of type " + wanted.type +
-                 ", and none is called " + wanted.name + "; choose one with " +
-                 std::string{option} + ": " + list_components(candidates, wanted.type)};
+    return failure{formatted(
+        "the server has no component of type {}; add one to its deployment file", wanted.type)};
+  return failure{formatted(
+      "the server has several components of type {}, and none is called {}; choose one with {}: {}",
+      wanted.type, wanted.name, option, list_components(candidates, wanted.type))};
 }
 
 std::string list_components(const std::vector<mount>& configured, std::string_view type) {
   std::string text;
   for (const auto& entry : configured)
     if (entry.type == type)
-      text += (text.empty() ? "" : ", ") + entry.component + " at " + entry.path;
+      text += formatted("{}{} at {}", text.empty() ? "" : ", ", entry.component, entry.path);
   return text;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/token.hpp>
 
 #include "runtime/client/cpp/address_advice.hpp"
@@ -34,9 +35,10 @@ std::optional<std::string> plain_text_objection(const settings& options) {
     // A URL cannot be dialled, and has an explanation of its own.
     if (is_on_this_machine(server) || !explain_url(server).empty()) continue;
     if (is_tls_switched_off()) break;
-    return "a token or password is not sent to " + server +
-           " without TLS, because it could be read on the network; connect with TLS, or set "
-           "TROUPE_TLS=false to allow plain text";
+    return formatted(
+        "a token or password is not sent to {} without TLS, because it could be read on the "
+        "network; connect with TLS, or set TROUPE_TLS=false to allow plain text",
+        server);
   }
   return std::nullopt;
 }

@@ -6,6 +6,7 @@
 
 #include <kj/async.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/session.hpp>
 #include <troupe/client/settings.hpp>
 
@@ -20,10 +21,10 @@ inline std::string no_session_text(const settings& options, std::string_view las
   for (const auto& server : options.servers)
     servers += (servers.empty() ? " at " : ", ") + server;
   const bool has_advice = last_failure.find("; ") != std::string_view::npos;
-  return "no session was opened" + servers + " within " +
-         std::to_string(options.session_timeout.count()) + " ms" +
-         (last_failure.empty() ? "" : " (" + std::string{last_failure} + ")") +
-         (has_advice ? "" : "; check that the servers run, and that these are their native ports");
+  return formatted(
+      "no session was opened{} within {} ms{}{}", servers, options.session_timeout.count(),
+      last_failure.empty() ? "" : formatted(" ({})", last_failure),
+      has_advice ? "" : "; check that the servers run, and that these are their native ports");
 }
 
 /// Resolves when all addresses have proved wrong, and never once `opening` has connected.

@@ -7,14 +7,16 @@
 #include <memory>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::client {
 namespace {
 
 constexpr std::size_t max_token_text_bytes = 4096;
 
 failure unreadable_token_file() {
-  return {"the token file cannot be read (" + std::generic_category().message(errno) +
-          "); check its path and permissions"};
+  return {formatted("the token file cannot be read ({}); check its path and permissions",
+                    std::generic_category().message(errno))};
 }
 
 }  // namespace
@@ -51,7 +53,7 @@ result<std::string> read_token_file(const std::string& path) {
   text.resize(std::fread(text.data(), 1, text.size(), file.get()));
   if (std::ferror(file.get()) != 0) return unreadable_token_file();
   auto token = trimmed_token(text);
-  if (!token) return failure{"the token file is invalid (" + token.error().message + ")"};
+  if (!token) return failure{formatted("the token file is invalid ({})", token.error().message)};
   return token;
 }
 

@@ -2,6 +2,8 @@
 
 #include <memory>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/client/cpp/address_advice.hpp"
 #include "runtime/client/cpp/dial.hpp"
 
@@ -13,10 +15,11 @@ constexpr std::string_view port_probe = "srvr / \r\n\r\n";
 constexpr std::size_t probe_reply_bytes = 14;
 
 std::string explain_reply(const std::string& server, std::string_view reply) {
-  if (reply.starts_with("HTTP/")) return server + " is an HTTP port" + native_port_advice(server);
+  if (reply.starts_with("HTTP/"))
+    return formatted("{} is an HTTP port{}", server, native_port_advice(server));
   for (const auto* const start : {"Zookeeper", "This ZooKeeper", "srvr is not"})
     if (reply.starts_with(start))
-      return server + " is a ZooKeeper port" + native_port_advice(server);
+      return formatted("{} is a ZooKeeper port{}", server, native_port_advice(server));
   return {};
 }
 

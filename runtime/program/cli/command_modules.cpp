@@ -6,6 +6,8 @@
 #include <optional>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/parser.hpp"
 #include "runtime/server/plugin/library.hpp"
 
@@ -75,7 +77,7 @@ std::vector<command_module> load_command_modules(const plugin::search_path& wher
       modules.push_back(*opened);
     } catch (const std::exception& error) {
       trial.reset();  // It may hold a part of the module's commands.
-      warn({path + ": " + error.what(), "correct the plugin, or remove that file"});
+      warn({formatted("{}: {}", path, error.what()), "correct the plugin, or remove that file"});
     }
   }
   return modules;

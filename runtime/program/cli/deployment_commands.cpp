@@ -4,6 +4,8 @@
 #include <ostream>
 #include <sstream>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/program/cli/migration.hpp"
 #include "runtime/program/cli/run.hpp"
@@ -22,7 +24,7 @@ namespace {
 /// In `--set peers.secret= VALUE`, VALUE is a word of its own, and takes the place of the file.
 bool path_may_be_secret(const deployment_request& request) {
   const auto continues_secret = [&](const std::string& setting) {
-    return !config::find_secret_values({}, setting + ' ' + request.path).empty();
+    return !config::find_secret_values({}, formatted("{} {}", setting, request.path)).empty();
   };
   std::error_code ignored;
   return std::ranges::any_of(request.settings, continues_secret) &&

@@ -10,6 +10,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/named_options.hpp>
 
 #include "runtime/base/config/deployment_file.hpp"
@@ -34,7 +35,7 @@ schema_json scalar_schema(const char* type, const std::string& form, const std::
   return {{"type", type == std::string{"string"} ? schema_json(type)
                                                  : schema_json::array({type, "string"})},
           {"pattern", "^(" + form + ")$|" + variable_pattern},
-          {"patternErrorMessage", "Expected " + expected + ", or ${VARIABLE}."}};
+          {"patternErrorMessage", formatted("Expected {}, or ${{VARIABLE}}.", expected)}};
 }
 
 schema_json text_schema() { return {{"type", {"string", "number", "boolean"}}}; }
@@ -117,7 +118,7 @@ schema_json default_in_json(const sdk::option_value& value) {
 void add_option_schemas(schema_json& object, const std::vector<option_spec>& specs) {
   for (const auto& spec : specs) {
     auto schema = schema_of_kind(spec);
-    schema["description"] = spec.doc + " (" + compose::describe_option(spec) + ')';
+    schema["description"] = formatted("{} ({})", spec.doc, compose::describe_option(spec));
     if (auto value = default_in_json(spec.default_value); !value.is_null())
       schema["default"] = std::move(value);
 
@@ -231,7 +232,8 @@ schema_json plugins_schema(const sdk::catalog& types) {
 }
 
 std::string summary_with_plugin(const sdk::component_type& type) {
-  return type.summary + (type.plugin.empty() ? "" : " Needs the plugin " + type.plugin + '.');
+  return type.summary +
+         (type.plugin.empty() ? "" : formatted(" Needs the plugin {}.", type.plugin));
 }
 
 schema_json type_schema(const sdk::component_type& type) {
@@ -240,7 +242,7 @@ schema_json type_schema(const sdk::component_type& type) {
   for (const auto& need : type.needs) {
     wires["properties"][need.wire] = {
         {"type", "string"},
-        {"description", "A component that provides the role " + need.role.name + '.'}};
+        {"description", formatted("A component that provides the role {}.", need.role.name)}};
   }
   auto schema = closed_object();
   schema["properties"]["type"]["description"] = summary_with_plugin(type);

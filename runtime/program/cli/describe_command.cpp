@@ -1,6 +1,7 @@
 #include <ostream>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/yaml_reader.hpp>
 
 #include "runtime/program/cli/commands.hpp"
@@ -21,8 +22,9 @@ sdk::catalog with_installed_plugins(const plugin_request& request, const surroun
     config::report errors;
     plugin::load_plugins({{{name, {}}, false}}, {}, where, types, errors);
     for (const auto& error : errors.sorted()) {
-      around.err << harmless("troupe describe: warning: the schema lacks the plugin " + name +
-                             ": " + error.message)
+      around.err << harmless(
+                        formatted("troupe describe: warning: the schema lacks the plugin {}: {}",
+                                  name, error.message))
                  << "; repair or remove that plugin\n";
     }
   }
@@ -83,7 +85,7 @@ int describe_of(const describe_request& request, const sdk::catalog& types,
                << (meant.empty()
                        ? "`troupe describe` lists the types, and --plugin NAME adds those of a "
                          "plugin"
-                       : "did you mean \"" + meant + "\"?")
+                       : formatted("did you mean \"{}\"?", meant))
                << '\n';
     return exit_usage;
   }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/commands/connecting.hpp>
 #include <troupe/commands/printer.hpp>
@@ -115,11 +116,12 @@ public:
     if (wants_status && is_trial(facts) && awaited.empty()) return;
     if (client_.state() == client::session_state::lost)
       throw not_admitted(rejection_text(wish, why));
-    const auto failure = "no session at " + all_of(wish.servers) + ": " + why;
+    const auto failure = formatted("no session at {}: {}", all_of(wish.servers), why);
     if (health::awaits_timely_answer(awaited)) {
-      throw not_serving("no session at " + all_of(wish.servers) + ": the server waits for " +
-                            awaited + ". Use another member, or " + health::slow_links_advice,
-                        std::move(facts));
+      throw not_serving(
+          formatted("no session at {}: the server waits for {}. Use another member, or {}",
+                    all_of(wish.servers), awaited, health::slow_links_advice),
+          std::move(facts));
     }
     if (!awaited.empty()) {
       const char* advice = ". Start any members that are down and try again, or see "
@@ -127,7 +129,8 @@ public:
       if (awaited.find("removed from the ensemble") != std::string::npos)
         advice = ". Name another member with --server HOST:PORT or TROUPE_SERVER";
       if (is_trial(facts)) advice = ". See docs/start/migration.md#if-the-trial-does-not-serve";
-      throw not_serving(failure + ". It waits for " + awaited + advice, std::move(facts));
+      throw not_serving(formatted("{}. It waits for {}{}", failure, awaited, advice),
+                        std::move(facts));
     }
     if (why.find("; ") != std::string::npos) throw not_connected(failure);  // It has advice.
     throw not_connected(failure + ". Check that a server with `gateway.rpc` runs there, and that "
@@ -248,7 +251,7 @@ private:
   void note(const client::problem& why) {
     why_refused_ = why.text;
     if (!why.text.empty() && why.size > why.limit)
-      why_refused_ += ": " + std::to_string(why.size) + " over " + std::to_string(why.limit);
+      why_refused_ += formatted(": {} over {}", why.size, why.limit);
   }
 
   static error_code error_of(const client::problem& why) {
@@ -269,7 +272,7 @@ private:
 };
 
 std::string name_of_this_command() {
-  auto name = "troupe, pid " + std::to_string(::getpid());
+  auto name = formatted("troupe, pid {}", ::getpid());
   if (utsname host{}; ::uname(&host) == 0) name.append(" on ").append(std::data(host.nodename));
   return name;
 }

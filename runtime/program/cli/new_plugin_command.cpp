@@ -14,6 +14,7 @@
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/program/cli/shipped_file.hpp"
 #include "runtime/program/cli/skeleton.hpp"
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 namespace troupe::cli {
@@ -25,8 +26,9 @@ namespace fs = std::filesystem;
 constexpr std::string_view template_suffix = ".in";
 
 [[noreturn]] void cannot(const std::string& what, const fs::path& which) {
-  throw std::runtime_error("cannot " + what + " " + which.string() + ": " + std::strerror(errno) +
-                           "; check the permissions and the free disk space");
+  throw std::runtime_error(
+      formatted("cannot {} {}: {}; check the permissions and the free disk space", what,
+                which.string(), std::strerror(errno)));
 }
 
 std::string read_file(const fs::path& path) {
@@ -96,8 +98,9 @@ std::size_t write_files(const fs::path& templates, const std::string& name, cons
     ++files;
   }
   if (files == 0) {
-    throw std::runtime_error("there are no templates in " + templates.string() +
-                             "; install the package libtroupe-dev again");
+    throw std::runtime_error(
+        formatted("there are no templates in {}; install the package libtroupe-dev again",
+                  templates.string()));
   }
   return files;
 }
@@ -110,19 +113,20 @@ int new_plugin(const new_plugin_request& request, const surroundings& around) {
     return exit_usage;
   };
   if (const auto why = name_problem(request.name); !why.empty())
-    return refuse(config::quoted(request.name) + ": " + why);
+    return refuse(formatted("{}: {}", config::quoted(request.name), why));
   const auto target = fs::path{request.folder} / request.name;
   std::error_code unknown;
   if (!fs::is_directory(request.folder, unknown))
-    return refuse("there is no directory " + request.folder + "; create it first");
+    return refuse(formatted("there is no directory {}; create it first", request.folder));
   if (fs::exists(fs::symlink_status(target, unknown)))
     return refuse(target.string() + " already exists, and was not changed; choose another name");
   const auto templates = around.skeleton.empty() ? shipped_file("skeleton") : around.skeleton;
   if (!fs::is_directory(templates, unknown))
-    return refuse("this installation has no SDK (" + templates +
-                  " is missing), and the archive never has one. Install the packages troupe and "
-                  "libtroupe-dev, or run `./dev install PREFIX` in the source tree; then use the "
-                  "`troupe` of that installation");
+    return refuse(
+        formatted("this installation has no SDK ({} is missing), and the archive never has one. "
+                  "Install the packages troupe and libtroupe-dev, or run `./dev install PREFIX` in "
+                  "the source tree; then use the `troupe` of that installation",
+                  templates));
   try {
     new_folder made{target};
     const auto files = write_files(templates, request.name, made.path());

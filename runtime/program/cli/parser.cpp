@@ -10,6 +10,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/base/internal/local_path.hpp"
@@ -54,7 +55,7 @@ public:
     return self(option->check([this, is_valid = std::move(is_valid)](const std::string& word) {
       auto problem = is_valid(word);
       if (problem.empty() || typed_quantity_.empty()) return problem;
-      return config::quoted(typed_quantity_) + " is out of range; " + problem;
+      return formatted("{} is out of range; {}", config::quoted(typed_quantity_), problem);
     }));
   }
   argument_spec* one_of(const std::vector<std::string>& words) override {
@@ -102,7 +103,7 @@ public:
   argument_spec* local_path() override {
     return check([](const std::string& word) {
       const auto problem = internal::url_in_place_of_path(word);
-      return problem ? problem->reason + "; " + problem->hint : std::string{};
+      return problem ? formatted("{}; {}", problem->reason, problem->hint) : std::string{};
     });
   }
 
@@ -170,7 +171,7 @@ public:
 
   command_spec* add_subcommand(const std::string& name, const std::string& summary) override {
     if (child(name) != nullptr)
-      throw std::invalid_argument("the command \"" + name + "\" exists already");
+      throw std::invalid_argument(formatted("the command \"{}\" exists already", name));
     return &children_.emplace_back(*app_.add_subcommand(name, summary));
   }
   command_spec* find_subcommand(const std::string& name) override {
@@ -298,9 +299,9 @@ public:
     const auto& selected = *node;
     if (selected.program_ == nullptr) return;
     if (mark + 1 == words.end())
-      throw usage_error("troupe: " + selected.app_.get_name(),
-                        "a " + selected.program_->get_name() +
-                            " is missing after `--`; write it there");
+      throw usage_error(
+          "troupe: " + selected.app_.get_name(),
+          formatted("a {} is missing after `--`; write it there", selected.program_->get_name()));
     selected.program_->add_result(std::vector<std::string>(mark + 1, words.end()));
     words.erase(mark, words.end());
   }

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "runtime/server/offline/new_directory.hpp"
@@ -78,7 +79,8 @@ std::optional<failure> check_port_conflict(const compose::plan& deployment) {
     if (component.type->name != "gateway.zookeeper") continue;
     const auto& address = component.options.address("listen");
     if (address.port == 0) continue;
-    const auto problem = component.name + " cannot listen on " + sdk::to_string(address) + ": ";
+    const auto problem =
+        formatted("{} cannot listen on {}: ", component.name, sdk::to_string(address));
     if (is_port_in_use(address)) {
       const auto in_use = problem + "Address already in use";
       if (imports)
@@ -92,8 +94,8 @@ std::optional<failure> check_port_conflict(const compose::plan& deployment) {
                           : "")};
     }
     if (!imports && address.port == recorded_port)
-      return failure{problem + "another server has used this port before" +
-                     conflict_advice(record)};
+      return failure{formatted("{}another server has used this port before{}", problem,
+                               conflict_advice(record))};
   }
   return std::nullopt;
 }

@@ -2,6 +2,7 @@
 #include <exception>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/version.hpp>
 
 #include "runtime/program/cli/access/commands.hpp"
@@ -71,8 +72,9 @@ std::string problem_of_setting(const std::string& setting) {
   const bool is_option = setting.find('.') != std::string::npos &&
                          setting.find_first_not_of("abcdefghijklmnopqrstuvwxyz_.") ==
                              std::string::npos;
-  return "a `=` and a value are missing" + (is_option ? " after " + setting : "") +
-         "; write one word, such as log.segment_bytes=1MiB";
+  return formatted(
+      "a `=` and a value are missing{}; write one word, such as log.segment_bytes=1MiB",
+      is_option ? " after " + setting : "");
 }
 
 std::string problem_of_timeout(const std::string& seconds) {
@@ -115,8 +117,9 @@ void refuse_tree_options(command_spec& app, const std::string& command, bool all
   options.insert(options.end(), security::tls_flag_names.begin(), security::tls_flag_names.end());
   for (const auto& option : options)
     if (app.get_option(option)->given() && !(allows_json && option == "--json"))
-      throw usage_error("this option was not expected: " + option + " (" + command +
-                        " does not use this option; leave it out)");
+      throw usage_error(
+          formatted("this option was not expected: {} ({} does not use this option; leave it out)",
+                    option, command));
 }
 
 void add_run(command_spec& app, deployment_request& request, bool& is_temporary,
@@ -198,7 +201,7 @@ int report(const parse_result& result, const surroundings& around) {
 
 int parse_and_do(int argc, const char* const* argv, const surroundings& around) {
   parser commands{"Troupe: a coordination service composed from actors", "troupe"};
-  commands.set_version("troupe " + std::string{troupe::version}, "Print the version");
+  commands.set_version(formatted("troupe {}", troupe::version), "Print the version");
   auto& app = commands.root();
   int code = exit_ok;
   deployment_request deployment;

@@ -7,6 +7,7 @@
 #include <sstream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/unfiltered_network.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -65,7 +66,7 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
     try {
       stream = dial_any_address(io, *network, address, settings);
     } catch (const kj::Exception& error) {
-      failures += "; " + address + ": " + reload_error_text(error);
+      failures += formatted("; {}: {}", address, reload_error_text(error));
       continue;
     }
     try {
@@ -75,14 +76,14 @@ reload_answer request_reload(const client::settings& settings, bool dry_run) {
     } catch (const kj::Exception& error) {
       if (error.getType() == kj::Exception::Type::UNIMPLEMENTED)
         throw not_admitted{address + " runs a release without `reload`; restart it instead"};
-      throw not_connected{"no answer from " + harmless(address) + ": " +
-                          harmless(reload_error_text(error)) +
-                          "; check that this is the native port and whether it needs --tls. "
-                          "Repeating a reload is harmless"};
+      throw not_connected{formatted("no answer from {}: {}; check that this is the native port and "
+                                    "whether it needs --tls. Repeating a reload is harmless",
+                                    harmless(address), harmless(reload_error_text(error)))};
     }
   }
-  throw not_connected{"no server accepts a connection" + harmless(failures) +
-                      "; check that the server is running, and check --server and the TLS options"};
+  throw not_connected{formatted("no server accepts a connection{}; check that the server is "
+                                "running, and check --server and the TLS options",
+                                harmless(failures))};
 }
 
 backup::json reload_json(const std::string& address, const reload_report& report) {
@@ -144,7 +145,7 @@ int run_reload(bool dry_run, standalone_workplace& at) {
     const std::string reason = refusal->text.empty()
                                    ? "it cannot reload its deployment file; restart it instead"
                                    : refusal->text;
-    throw not_admitted{harmless(answer.address + " refuses the reload: " + reason)};
+    throw not_admitted{harmless(formatted("{} refuses the reload: {}", answer.address, reason))};
   }
   const auto& report = std::get<reload_report>(answer.result);
   at.show.record(backup::json_line(reload_json(answer.address, report)),

@@ -21,6 +21,7 @@
 #include <kj/common.h>
 
 #include <troupe/adapter/actors.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
@@ -147,7 +148,7 @@ void raise_file_limit() {
 }
 
 void report(const compose::plan& plan, const compose::outcome& outcome) {
-  observe::error_output().write("troupe: " + plan.source + ": " + outcome.reason + "\n");
+  observe::error_output().write(formatted("troupe: {}: {}\n", plan.source, outcome.reason));
   auto status = "STATUS=Failed: " + outcome.reason;
   std::replace(status.begin(), status.end(), '\n', ' ');  // A line end would start another field.
   notify_service_manager(status);

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/readiness.hpp"
 
 namespace troupe::cli {
@@ -21,7 +23,7 @@ std::string describe_broadcast(const compose::component_status& broadcast) {
   }
   if (reported(broadcast, "space_available") == "false")
     return "Read-only: the disk is full; free up space";
-  auto line = mode.empty() ? std::string{"Serving"} : "Serving (" + mode + ")";
+  auto line = mode.empty() ? std::string{"Serving"} : formatted("Serving ({})", mode);
   if (reported(broadcast, "logging") == "false")
     line += "; this member cannot write its log, so check its disk";
   return line;
@@ -42,9 +44,9 @@ std::string describe_service(std::span<const compose::component_status> componen
   }
   for (const auto& component : components) {
     if (!component.ready) {
-      line += "; component " + component.name + " is down";
+      line += formatted("; component {} is down", component.name);
     } else if (!component.answered) {
-      line += "; component " + component.name + " does not answer";
+      line += formatted("; component {} does not answer", component.name);
     }
   }
   const auto is_faulty = [](const auto& component) {

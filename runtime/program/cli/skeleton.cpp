@@ -28,9 +28,9 @@ std::string name_problem(std::string_view name) {
     return "a plugin's name starts with a lower-case letter and has only a-z, 0-9 and _, such as "
            "work_groups";
   if (name.size() > most_letters)
-    return "a plugin's name has at most " + std::to_string(most_letters) + " characters";
+    return formatted("a plugin's name has at most {} characters", most_letters);
   if (std::find(taken.begin(), taken.end(), name) != taken.end())
-    return "the interface name " + camel_case(name) + " is reserved; choose another name";
+    return formatted("the interface name {} is reserved; choose another name", camel_case(name));
   return {};
 }
 

@@ -10,6 +10,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/observe/error_output.hpp"
 #include "runtime/program/cli/service_status.hpp"
 
@@ -54,8 +56,8 @@ void temporary_server::start(compose::deployment& target, sdk::timers& timers) {
   target_ = &target;
   timers_ = &timers;
   service_deadline_ = timers.after(max_wait_for_service, [this] {
-    stop("component " + awaited_ + " does not serve after " +
-         std::to_string(max_wait_for_service.count()) + " s; see the log above");
+    stop(formatted("component {} does not serve after {} s; see the log above", awaited_,
+                   max_wait_for_service.count()));
   });
   check_service();
   check_parent();
@@ -85,7 +87,8 @@ void temporary_server::check_service() {
     const auto awaited = std::ranges::find_if_not(components, component_serves);
     if (awaited == components.end()) return announce(components);
     awaited_ = awaited->name;
-    if (awaited->restarts > 0) return stop("component " + awaited_ + " failed; see the log above");
+    if (awaited->restarts > 0)
+      return stop(formatted("component {} failed; see the log above", awaited_));
     next_service_check_ = timers_->after(service_check_interval, [this] { check_service(); });
   });
 }

@@ -1,6 +1,7 @@
 #include <iomanip>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/version.hpp>
 
 #include "runtime/program/cli/commands.hpp"
@@ -30,7 +31,7 @@ int version(const plugin_request& plugins, const surroundings& around) {
   line("sanitizers", built.sanitizers);
   for (const auto& plugin : loaded->plugins)
     line("plugin " + plugin.name,
-         plugin.version + "  " + plugin.summary + " (" + plugin.path + ')');
+         formatted("{}  {} ({})", plugin.version, plugin.summary, plugin.path));
   return exit_ok;
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/config/diagnostic.hpp>
 
@@ -98,8 +99,8 @@ std::vector<std::string> files_in_package(const compose::plan& deployment) {
 
 std::string move_data_command(const std::string& from, const std::string& to) {
   const auto source = shell_quote(from), target = shell_quote(to);
-  return "mkdir -p " + target + " && flock --verbose -n " + source + " mv -T " + source + ' ' +
-         target + " && sync";
+  return formatted("mkdir -p {} && flock --verbose -n {} mv -T {} {} && sync", target, source,
+                   source, target);
 }
 
 std::vector<package_risk> package_risks(const compose::plan& deployment) {
@@ -116,8 +117,9 @@ std::vector<package_risk> package_risks(const compose::plan& deployment) {
   const bool stores_data = deployment.find_type("storage.wal") != nullptr;
   if (const auto place = safe_place_for(data_dir); place && stores_data) {
     add("data", "the data in " + data_dir,
-        "stop this server, run `" + move_data_command(data_dir, *place) +
-            "` as root, set node.data_dir to " + *place + ", and start the server");
+        formatted(
+            "stop this server, run `{}` as root, set node.data_dir to {}, and start the server",
+            move_data_command(data_dir, *place), *place));
   }
   auto files = files_in_package(deployment);
   if (goes_with_package(source)) files.insert(files.begin(), source);
@@ -128,17 +130,20 @@ std::vector<package_risk> package_risks(const compose::plan& deployment) {
   }
   if (runs_as_zookeeper_user() && has_zookeeper_package()) {
     add("user", "the service's user",
-        std::string{"as root, run `"} + add_surviving_user + "`, set User=" + surviving_user +
-            " in the systemd unit, run `systemctl daemon-reload`, and restart the server");
+        formatted("as root, run `{}`, set User={} in the systemd unit, run `systemctl "
+                  "daemon-reload`, and restart the server",
+                  add_surviving_user, surviving_user));
   }
   if (risks.empty()) return risks;
   const auto contents = host.read(source);
   if (!contents || !compose::is_zoo_cfg(*contents)) return risks;
   // Such a server needs ZooKeeper's directories anyway, and without the package they stay.
   if (!has_zookeeper_package()) return {};
-  return {risk_of("zoo_cfg", config::all_of(losses),
-                  "as root, run `troupe migrate " + shell_quote(source) +
-                      " --out /etc/troupe`, and follow the steps that it prints")};
+  return {risk_of(
+      "zoo_cfg", config::all_of(losses),
+      formatted(
+          "as root, run `troupe migrate {} --out /etc/troupe`, and follow the steps that it prints",
+          shell_quote(source)))};
 }
 
 }  // namespace troupe::cli

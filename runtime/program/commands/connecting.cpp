@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <troupe/base/login_policy.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/session.hpp>
 
@@ -137,8 +138,8 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
   if (remedy != nullptr) reason = reason.substr(0, reason.rfind("; "));
   if (remedy == nullptr && reason.find("; ") == std::string::npos)
     reason += "; check the port and the TLS settings of both sides";
-  throw not_connected("no session at " + server_list(connection) + ": " + harmless(reason) +
-                      (remedy != nullptr ? std::string{". "} + remedy : ""));
+  throw not_connected(formatted("no session at {}: {}{}", server_list(connection), harmless(reason),
+                                remedy != nullptr ? formatted(". {}", remedy) : ""));
 }
 
 }  // namespace troupe::cli

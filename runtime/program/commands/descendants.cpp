@@ -13,6 +13,7 @@
 
 #include <kj/io.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
@@ -44,7 +45,7 @@ public:
     const auto line = stat_line();
     const auto begin = line.find('(') + 1, end = line.rfind(')');
     if (end == std::string::npos || line.compare(end, 3, ") Z") == 0) return {};
-    return harmless(line.substr(begin, end - begin)) + " (" + id_ + ")";
+    return formatted("{} ({})", harmless(line.substr(begin, end - begin)), id_);
   }
 
   [[nodiscard]] bool send(int number) const {
@@ -111,7 +112,7 @@ std::string describe_descendants() {
   for (const auto& process : own_descendants())
     if (const auto name = process.description(); !name.empty() && ++count <= max_named)
       text += (text.empty() ? "" : ", ") + name;
-  return count > max_named ? text + " and " + std::to_string(count - max_named) + " more" : text;
+  return count > max_named ? formatted("{} and {} more", text, count - max_named) : text;
 }
 
 bool signal_descendants(int number) {

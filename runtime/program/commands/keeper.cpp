@@ -17,6 +17,7 @@
 #include <optional>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/suspend_meter.hpp>
 
 #include "runtime/program/commands/command_process.hpp"
@@ -108,8 +109,9 @@ private:
   /// A command under a lock has exited normally, and its descendants may go on.
   static void report_survivors() {
     if (const auto names = describe_descendants(); !names.empty())
-      warn("the command has exited, so these processes continue without the lock: " + names +
-           "; to keep the lock for them, make the command wait for them");
+      warn(formatted("the command has exited, so these processes continue without the lock: {}; to "
+                     "keep the lock for them, make the command wait for them",
+                     names));
   }
 
   /// The command has exited normally, and descendants still run.

@@ -10,6 +10,8 @@
 #include <csignal>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli {
 namespace {
 
@@ -145,7 +147,7 @@ void lifecycle::handle_signals() {
 
 void lifecycle::read_signals() {
   while (const auto request = signals_.next()) {
-    client_.at.err << "troupe: " + request->event + ": " + request->explanation + "\n"
+    client_.at.err << formatted("troupe: {}: {}\n", request->event, request->explanation)
                    << std::flush;
     if (request->what == shutdown_signals::request::kind::drain)
       begin_drain();

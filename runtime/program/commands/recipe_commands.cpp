@@ -10,6 +10,7 @@
 #include <kj/encoding.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/values.hpp>
 #include <troupe/commands/waiting.hpp>
 
@@ -59,8 +60,8 @@ std::string choose_mount(const std::vector<client::mount>& configured,
   if (!found && candidates.empty())
     throw recipe_refusal{error_code::unimplemented, found.error().message};
   if (chosen.empty()) throw usage_error{found.error().message};
-  throw usage_error{chosen + " is not a mount of " + wanted.type +
-                    "; choose one with --mount: " + (candidates.empty() ? "none" : candidates)};
+  throw usage_error{formatted("{} is not a mount of {}; choose one with --mount: {}", chosen,
+                              wanted.type, candidates.empty() ? "none" : candidates)};
 }
 
 json_value recipe_client::call(const std::string& method, const json_value& params) {
@@ -73,7 +74,7 @@ json_value recipe_client::call(const std::string& method, const json_value& para
   std::optional<wait_notice> notice;
   if (this_invocation().needs_wait_notice && params.contains("wait_ms") &&
       params.at("wait_ms") != 0)
-    notice.emplace(at.err, "the result of `" + method + "` from " + mount_);
+    notice.emplace(at.err, formatted("the result of `{}` from {}", method, mount_));
   return json_value::parse(at.with.call(mount_, method, text));
 }
 
@@ -141,7 +142,7 @@ void recipe_commands::add_examples(const std::vector<std::string>& examples) con
   for (const auto& example : examples) {
     auto* const subcommand = command_.find_subcommand(example.substr(0, example.find(' ')));
     TROUPE_CHECK(subcommand != nullptr, "an example starts with a declared subcommand");
-    subcommand->example(name_ + " " + example);
+    subcommand->example(formatted("{} {}", name_, example));
   }
 }
 

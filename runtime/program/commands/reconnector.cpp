@@ -7,6 +7,7 @@
 #include <random>
 #include <thread>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 
 namespace troupe::cli {
@@ -130,7 +131,7 @@ void reconnector::pause(const std::function<void()>& while_waiting) {
 }
 
 void reconnector::report(const std::string& message) const {
-  if (!message.empty()) first_.err << "troupe: " + harmless(message) + "\n" << std::flush;
+  if (!message.empty()) first_.err << formatted("troupe: {}\n", harmless(message)) << std::flush;
 }
 
 }  // namespace troupe::cli

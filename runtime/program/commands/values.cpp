@@ -13,6 +13,7 @@
 
 #include <kj/io.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/session.hpp>
 
 #include "runtime/program/commands/invocation.hpp"
@@ -162,7 +163,8 @@ private:
 void add_value(command_spec& command, const std::string& name, value_source& source,
                const std::string& help) {
   command.add_option(name, source.argument, help);
-  command.add_option("--file", source.file, "Read " + name + " from this file, or - for stdin")
+  command
+      .add_option("--file", source.file, formatted("Read {} from this file, or - for stdin", name))
       ->type_name("FILE")
       ->local_path();
 }

@@ -7,6 +7,7 @@
 
 #include <kj/exception.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 #include "runtime/program/commands/invocation.hpp"
@@ -42,8 +43,9 @@ wait_notice::wait_notice(std::ostream& err, std::function<std::string()> find_su
     if (ended.wait_for(wait_notice_delay) == std::future_status::ready) return;
     std::string subject;
     if (kj::runCatchingExceptions([&] { subject = find(); }) != nullptr) return;
-    err << "troupe: waiting for " + harmless(subject) + "; --max-wait DURATION limits the wait" +
-               (this_invocation().has_timeout_option ? ", and --timeout does not\n" : "\n");
+    err << formatted("troupe: waiting for {}; --max-wait DURATION limits the wait{}",
+                     harmless(subject),
+                     this_invocation().has_timeout_option ? ", and --timeout does not\n" : "\n");
   }};
 }
 

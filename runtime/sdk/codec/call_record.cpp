@@ -14,6 +14,7 @@
 #include <xxhash.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/call_key.hpp"
@@ -39,8 +40,8 @@ void read_in_place(const blob& message, Read read) {
     read(reader.getRoot<capnp::AnyStruct>());
   } catch (const kj::Exception& error) {
     txn::refuse(error_code::bad_arguments,
-                "the call cannot be read: " + std::string{error.getDescription().cStr()} +
-                    "; check how the client encodes it");
+                formatted("the call cannot be read: {}; check how the client encodes it",
+                          error.getDescription().cStr()));
   }
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/health.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/sdk/leader/restore_mark.hpp"
@@ -58,7 +59,7 @@ public:
     if (!checks_writes_) return std::nullopt;
     if (has_failed()) {
       if (what.what == write::kind::remove) return admit_unjudged_deletion(tree, what);
-      return failure_ + "; " + advice;
+      return formatted("{}; {}", failure_, advice);
     }
     const auto run = guard_run("objection", what.path);
     if (auto denied = gate_->check(run)) {
@@ -92,11 +93,11 @@ public:
       return deliver(tree, message);
     } catch (const decision_refused& refusal) {
       if (refusal.error() != error_code::no_auth) throw;
-      throw decision_refused{error_code::no_auth,
-                             "the message from " + sending_mount + " has no sender, so " +
-                                 owner_->mount + " refuses it; " + sender_advice + " (" +
-                                 refusal.what() + ")",
-                             refusal.about()};
+      throw decision_refused{
+          error_code::no_auth,
+          formatted("the message from {} has no sender, so {} refuses it; {} ({})", sending_mount,
+                    owner_->mount, sender_advice, refusal.what()),
+          refusal.about()};
     }
   }
   std::vector<std::string> elsewhere() const override { return elsewhere_; }
@@ -122,8 +123,8 @@ private:
 
   /// A restart of the recipe would throw again, and repeated failures stop the server.
   void quarantine_for(const std::string& thrown) {
-    failure_ = "the guard of " + owner_->mount +
-               " is quarantined, because its elsewhere() threw: " + thrown;
+    failure_ = formatted("the guard of {} is quarantined, because its elsewhere() threw: {}",
+                         owner_->mount, thrown);
     log::error("recipe_guard_quarantined",
                {{"plugin", owner_->plugin},
                 {"component", owner_->component},

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/sdk/json/mapping.hpp"
 
 namespace troupe::sdk::json {
@@ -144,7 +146,7 @@ private:
       if (!one.is_data) continue;
       schema = value_schema(one.type(), one, true);
       schema["description"] =
-          "Replaces `" + one.name + "`, in Base64, for bytes that are not UTF-8.";
+          formatted("Replaces `{}`, in Base64, for bytes that are not UTF-8.", one.name);
       properties[one.name + std::string{base64_suffix}] = std::move(schema);
     }
     document schema{{"type", "object"}, {"properties", std::move(properties)}};

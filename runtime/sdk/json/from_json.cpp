@@ -17,6 +17,7 @@
 #include <kj/encoding.h>
 #include <kj/io.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/sdk/json/mapping.hpp"
@@ -190,7 +191,8 @@ public:
       enter(key);
       for (const auto* other : given)
         if (exclude_each_other(*found, *other))
-          invalid("this field conflicts with \"" + other->name + "\"; remove one of the two");
+          invalid(
+              formatted("this field conflicts with \"{}\"; remove one of the two", other->name));
       given.push_back(found);
       const target field{owner_of(into, *found), found->path.back()};
       if (!repeats_default_text(*found, source_.string_of(value)))
@@ -222,7 +224,7 @@ private:
     where_ += key;
   }
   [[noreturn]] void invalid(const std::string& reason) const {
-    throw json_error{"invalid_value", where_ + ": " + reason, where_};
+    throw json_error{"invalid_value", formatted("{}: {}", where_, reason), where_};
   }
   [[noreturn]] void expected(const std::string& what) const { invalid("expected " + what); }
   [[nodiscard]] std::string_view string_of(json_value value) const {
@@ -236,8 +238,8 @@ private:
     if (has_wait) names.emplace_back(wait_key);
     const auto shown = quoted_excerpt(key);
     throw json_error{"unknown_field",
-                     (where_.empty() ? "" : where_ + ": ") + "unknown field " + shown + "; " +
-                         suggestion(snake_case(key), names),
+                     formatted("{}unknown field {}; {}", where_.empty() ? "" : where_ + ": ", shown,
+                               suggestion(snake_case(key), names)),
                      (where_.empty() ? "" : where_ + ".") + shown.substr(1, shown.size() - 2)};
   }
 
@@ -312,8 +314,8 @@ private:
     const auto* found = find_name(what.values, name);
     if (found == nullptr) found = find_name(what.values, snake_case(name));
     if (found == nullptr)
-      invalid("unknown value " + quoted_excerpt(name) + "; " +
-              suggestion(name, names_in(what.values)));
+      invalid(formatted("unknown value {}; {}", quoted_excerpt(name),
+                        suggestion(name, names_in(what.values))));
     const auto number = static_cast<std::uint16_t>(found - what.values.data());
     if (type.isEnum()) return capnp::DynamicEnum{type.asEnum(), number};
     return number;
@@ -365,8 +367,8 @@ private:
       const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
       if (error == std::errc{} && end == text->data() + text->size()) return number;
     }
-    expected("an integer from " + std::to_string(std::numeric_limits<Integer>::min()) + " to " +
-             std::to_string(std::numeric_limits<Integer>::max()));
+    expected(formatted("an integer from {} to {}", std::numeric_limits<Integer>::min(),
+                       std::numeric_limits<Integer>::max()));
   }
 
   double real(json_value value, double largest) const {
@@ -409,7 +411,7 @@ std::string quoted_excerpt(std::string_view text) {
 std::string suggestion(std::string_view wrong, const std::vector<std::string>& known) {
   if (known.empty()) return "none is expected here, so remove it";
   if (const auto meant = nearest(wrong, known); !meant.empty())
-    return "did you mean \"" + meant + "\"?";
+    return formatted("did you mean \"{}\"?", meant);
   std::string all;
   for (const auto& name : known)
     all += (all.empty() ? "expected one of " : ", ") + name;
@@ -432,9 +434,9 @@ result<encoded_params, json_error> encode_params(const method_shape& method, std
   } catch (const json_error& error) {
     return error;
   } catch (const kj::Exception& error) {
-    return json_error{"invalid_value", "the parameters do not fit the recipe's schema: " +
-                                           quoted_excerpt(error.getDescription().cStr()) +
-                                           "; compare them with the method's fields"};
+    return json_error{"invalid_value", formatted("the parameters do not fit the recipe's schema: "
+                                                 "{}; compare them with the method's fields",
+                                                 quoted_excerpt(error.getDescription().cStr()))};
   }
 }
 

@@ -12,6 +12,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/json_keys.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/recipe_schema.hpp>
 
 namespace troupe::sdk::json {
@@ -100,8 +101,10 @@ std::string normalised(std::string_view text) {
   try {
     return nlohmann::json::parse(text).dump();
   } catch (const nlohmann::json::parse_error& error) {
-    throw json_error{"invalid_json", "the parameters are not valid JSON at byte " +
-                                         std::to_string(error.byte) + "; correct the syntax there"};
+    throw json_error{
+        "invalid_json",
+        formatted("the parameters are not valid JSON at byte {}; correct the syntax there",
+                  error.byte)};
   } catch (const nlohmann::json::out_of_range&) {
     throw json_error{"invalid_json",
                      "the parameters contain a number that is too large; use a smaller one"};
@@ -111,12 +114,12 @@ std::string normalised(std::string_view text) {
 }  // namespace
 
 void exceed_limit(const std::string& what, std::size_t limit, std::size_t size) {
-  throw json_error{"limit_exceeded",
-                   "the parameters exceed the limit of " + std::to_string(limit) + " " + what +
-                       "; send smaller parameters",
-                   {},
-                   limit,
-                   size};
+  throw json_error{
+      "limit_exceeded",
+      formatted("the parameters exceed the limit of {} {}; send smaller parameters", limit, what),
+      {},
+      limit,
+      size};
 }
 
 parsed_params::parsed_params(std::string_view text) {

@@ -1,6 +1,7 @@
 #include <troupe/sdk/recipe_schema.hpp>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/sdk/json/mapping.hpp"
 
@@ -52,7 +53,7 @@ result<const json_method*, json_error> recipe_schema::find(std::string_view meth
   const auto advice = known.empty() ? std::string{"this recipe has no methods that accept JSON"}
                                     : json::suggestion(name, known);
   return json_error{"unknown_method",
-                    "unknown method " + json::quoted_excerpt(method) + "; " + advice};
+                    formatted("unknown method {}; {}", json::quoted_excerpt(method), advice)};
 }
 
 result<encoded_params, json_error> recipe_schema::encode(const json_method& method,

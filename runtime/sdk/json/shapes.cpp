@@ -8,6 +8,8 @@
 #include <capnp/serialize.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/sdk/schema/compiled_schemas.hpp"
 
 namespace troupe::sdk::json {
@@ -69,7 +71,7 @@ std::string default_of(schema_field field) {
   if (value.isUint32()) text = std::to_string(value.getUint32());
   if (value.isInt64()) text = std::to_string(value.getInt64());
   if (value.isUint64()) text = std::to_string(value.getUint64());
-  return text.empty() ? text : "Default: " + text + ".";
+  return text.empty() ? text : formatted("Default: {}.", text);
 }
 
 options_shape options_shape_of(schema_field parameter) {
@@ -99,9 +101,9 @@ void check_keys(const object_shape& shape) {
   for (const auto& one : shape.properties)
     if (!keys.insert(one.name).second ||
         (one.is_data && !keys.insert(one.name + std::string{base64_suffix}).second))
-      throw unusable_schema(shape.name + " has a field \"" + one.name +
-                            "\" whose JSON name conflicts with that of another field; rename one "
-                            "with $Recipe.jsonName");
+      throw unusable_schema(formatted("{} has a field \"{}\" whose JSON name conflicts with that "
+                                      "of another field; rename one with $Recipe.jsonName",
+                                      shape.name, one.name));
 }
 
 }  // namespace
@@ -149,8 +151,8 @@ void schema_shapes::add_method(capnp::InterfaceSchema::Method method) {
                      {}};
   for (const auto& other : methods_)
     if (other.name == shape.name.name)
-      throw unusable_schema("two methods have the JSON name \"" + other.name +
-                            "\"; rename one with $Recipe.jsonName");
+      throw unusable_schema(formatted(
+          "two methods have the JSON name \"{}\"; rename one with $Recipe.jsonName", other.name));
 
   const auto is_error = [](const property& one) {
     return one.type().isStruct() && one.object->is_error;
@@ -189,8 +191,8 @@ const object_shape& schema_shapes::shape_of(capnp::StructSchema schema) {
     name_is_taken = name_is_taken || known.name == name;
   }
   if (objects_.size() >= max_structs)
-    throw unusable_schema("the interface uses more than " + std::to_string(max_structs) +
-                          " structs; use fewer");
+    throw unusable_schema(
+        formatted("the interface uses more than {} structs; use fewer", max_structs));
   if (name_is_taken) name += "_" + std::to_string(objects_.size());
   auto& shape = objects_.emplace_back();
   shape.schema = schema;
@@ -205,8 +207,9 @@ const object_shape& schema_shapes::shape_of(capnp::StructSchema schema) {
 void schema_shapes::add_properties(object_shape& into, capnp::StructSchema schema,
                                    const std::vector<schema_field>& parents) {
   if (parents.size() > max_inline_depth)
-    throw unusable_schema(into.name + " nests $Recipe.jsonInline more than " +
-                          std::to_string(max_inline_depth) + " levels deep; inline fewer levels");
+    throw unusable_schema(
+        formatted("{} nests $Recipe.jsonInline more than {} levels deep; inline fewer levels",
+                  into.name, max_inline_depth));
   for (const auto field : schema.getFields()) {
     const auto element = innermost(field.getType());
     if (element.isInterface() || element.isAnyPointer() || is_call_options(element) ||

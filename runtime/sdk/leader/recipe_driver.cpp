@@ -5,6 +5,7 @@
 
 #include <kj/common.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/reconfigure.hpp>
 #include <troupe/sdk/txn.hpp>
 
@@ -27,7 +28,7 @@ constexpr std::size_t max_decisions_before_turns = 256;
 recipe_driver::recipe_driver(recipe_actor& actor, component_context& context, blob schema,
                              blob console_page)
     : actor_(actor), context_(context), mount_(context.options.text("mount")),
-      decision_prefix_(context.name + " at " + mount_ + ": "),
+      decision_prefix_(formatted("{} at {}: ", context.name, mount_)),
       owner_(make_handler_owner(context, context.options.duration("watchdog"))),
       declared_{std::move(schema), std::move(console_page)},
       max_decisions_(static_cast<std::size_t>(context.options.integer("max_decisions"))),
@@ -110,8 +111,9 @@ void recipe_driver::guarded(handler_kind kind, std::string_view name, const Body
     const handler_scope running{*owner_, kind, name, asked_by_};
     body();
   } catch (...) {
-    actor_.fail("the recipe at " + mount_ + " threw an exception in " + std::string{name} + ": " +
-                current_exception_text() + "; report this to the plugin's author");
+    actor_.fail(formatted(
+        "the recipe at {} threw an exception in {}: {}; report this to the plugin's author", mount_,
+        name, current_exception_text()));
   }
 }
 
@@ -255,13 +257,15 @@ void recipe_driver::run_handler(const leader::served_methods::method& method,
     const handler_scope running{*owner_, handler_kind::call, method.name, asked_by_};
     method.handler(attempt);
   } catch (const bad_call& wrong) {
-    responder_.refuse(attempt.number, error_code::bad_arguments, method.name + ": " + wrong.what());
+    responder_.refuse(attempt.number, error_code::bad_arguments,
+                      formatted("{}: {}", method.name, wrong.what()));
   } catch (...) {
     const auto reason = current_exception_text();
     method.counters.failed.add();
     report_.log_failed_call(method.name, attempt.session, reason);
-    responder_.refuse(attempt.number, error_code::system_error,
-                      method.name + " failed: " + reason + "; report this to the plugin's author");
+    responder_.refuse(
+        attempt.number, error_code::system_error,
+        formatted("{} failed: {}; report this to the plugin's author", method.name, reason));
   }
   unweighed_bytes_ = 0;
 }

@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk::leader {
@@ -28,7 +29,7 @@ std::optional<unhandled_restore> find_unhandled_restore(tree_view& tree, const s
 void require_restores_handled(tree_view& tree, const std::string& mount) {
   if (!find_unhandled_restore(tree, mount)) return;
   throw decision_refused{error_code::throttled,
-                         "the recipe at " + mount + " is still handling a restore; retry"};
+                         formatted("the recipe at {} is still handling a restore; retry", mount)};
 }
 
 }  // namespace troupe::sdk::leader

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -109,8 +110,8 @@ private:
     if (credentials_)
       fields.emplace_back("tls", mode == tls_mode::required ? "required" : "optional");
     if (settings_.member_host.empty() && is_loopback(owner_.bound_)) {
-      fields.emplace_back("scope",
-                          "this host only; set " + owner_.component_ + ".listen to serve others");
+      fields.emplace_back(
+          "scope", formatted("this host only; set {}.listen to serve others", owner_.component_));
     }
     log::write(log::level::info, "listening", fields);
     events_.ready();
@@ -118,11 +119,11 @@ private:
 
   void cannot_listen(const kj::Exception& error) {
     const auto& component = owner_.component_;
-    events_.failed(component + " cannot listen on " + to_string(settings_.where) + ": " +
-                   reason_of(error) +
-                   (settings_.dispensable ? ". The server continues without it, and retries" : "") +
-                   ". Give " + component +
-                   " another address with the option `listen`, or free the port if it is in use.");
+    events_.failed(formatted(
+        "{} cannot listen on {}: {}{}. Give {} another address with the option `listen`, or free "
+        "the port if it is in use.",
+        component, to_string(settings_.where), reason_of(error),
+        settings_.dispensable ? ". The server continues without it, and retries" : "", component));
   }
 
   kj::Promise<void> accept_next() {
@@ -192,7 +193,9 @@ void listener::start(listener_events events) {
   std::unique_ptr<tls_credentials> credentials;
   if (tls_.mode != tls_mode::off) {
     auto loaded = tls_credentials::load(ports_, *metrics_, component_, tls_.files);
-    if (!loaded) return events.failed(component_ + " cannot start TLS: " + loaded.error().message);
+    if (!loaded)
+      return events.failed(
+          formatted("{} cannot start TLS: {}", component_, loaded.error().message));
     credentials = std::move(*loaded);
   } else if (!tls_.files.certificate.empty()) {
     log::warning("tls_not_enabled", {{"component", component_},
@@ -216,7 +219,7 @@ tls::shared_context listener::tls_context() const {
 listener::status listener::with_tls_status(status facts) const {
   const auto context = tls_context();
   if (!context) return facts;
-  const auto subject = "component '" + component_ + "': ";
+  const auto subject = formatted("component '{}': ", component_);
   if (const auto error = context->expiry_error(ports_.clock.wall()))
     facts.emplace_back("tls_expired", subject + *error);
   if (settings_.member_host.empty()) return facts;

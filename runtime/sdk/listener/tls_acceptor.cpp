@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/io/replay_stream.hpp"
 
 namespace troupe::sdk {
@@ -47,8 +49,9 @@ void tls_acceptor::add(accepted_connection connection) {
       ports_.kj_timer.afterDelay(settings_.timeout.count() * kj::NANOSECONDS).then([this] {
         const auto limit = std::chrono::duration_cast<milliseconds>(settings_.timeout).count();
         return kj::Promise<void>{
-            handshake_error("the handshake took longer than " + std::to_string(limit) +
-                            " ms; check the network, and the load of the client and this server")};
+            handshake_error(formatted("the handshake took longer than {} ms; check the network, "
+                                      "and the load of the client and this server",
+                                      limit))};
       });
   entry.task = classify(entry)
                    .exclusiveJoin(kj::mv(deadline))
@@ -113,9 +116,9 @@ void tls_acceptor::evict() {
     return busiest->second == 1 || entry.second.connection.peer.address == busiest->first;
   });
   report(oldest->second.connection.peer,
-         std::to_string(pending_.size()) +
-             " handshakes are pending, and this one was dropped; "
-             "check for a flood of connections, and check the limit of open files");
+         formatted("{} handshakes are pending, and this one was dropped; check for a flood of "
+                   "connections, and check the limit of open files",
+                   pending_.size()));
   remove(oldest->first);
 }
 

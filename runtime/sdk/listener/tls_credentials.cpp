@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
@@ -37,7 +38,7 @@ result<tls::files> read_tls_files(disk& from, const tls::settings& names) {
   for (const auto& [option, member] : tls_file_options) {
     if ((names.*member).empty()) continue;
     auto bytes = read_tls_file(from, names.*member);
-    if (!bytes) return failure{std::string{option} + ": " + bytes.error().message};
+    if (!bytes) return failure{formatted("{}: {}", option, bytes.error().message)};
     files.names.*member = from.full_path(names.*member);
     files.contents.*member = std::move(*bytes);
   }

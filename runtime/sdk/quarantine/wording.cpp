@@ -1,5 +1,7 @@
 #include "runtime/sdk/quarantine/wording.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/sdk/typed/session_marks.hpp"
 
 namespace troupe::sdk::quarantine {
@@ -11,17 +13,17 @@ bool is_session_end(const fault_notice& fault) {
 }
 
 std::string handler_phrase(const fault_notice& fault, const recipe_profile& recipe) {
-  auto text = std::string{kind_name(fault)} + " '" + fault.name + "' of " + recipe.mount;
-  if (!recipe.plugin.empty()) text += " (plugin " + recipe.plugin + " " + recipe.version + ")";
+  auto text = formatted("{} '{}' of {}", kind_name(fault), fault.name, recipe.mount);
+  if (!recipe.plugin.empty()) text += formatted(" (plugin {} {})", recipe.plugin, recipe.version);
   return text;
 }
 
 std::string fault_phrase(const restriction& found) {
   constexpr const char* verbs[] = {"it crashed ", "it hung ", "it stalled "};
   const auto& fault = found.fault;
-  auto text = verbs[static_cast<std::size_t>(fault.outcome)] +
-              ("server " + std::to_string(fault.server.value));
-  if (found.faults > 1) text += " (" + std::to_string(found.faults) + " faults in all)";
+  auto text =
+      verbs[static_cast<std::size_t>(fault.outcome)] + (formatted("server {}", fault.server.value));
+  if (found.faults > 1) text += formatted(" ({} faults in all)", found.faults);
   return text;
 }
 
@@ -62,28 +64,29 @@ std::string explain(const restriction& found, const recipe_profile& recipe) {
       recipe.plugin.empty()
           ? ". Fix the recipe on all members, then"
           : ". Install a new version of the plugin. To risk the same fault again,";
-  const auto repair = std::string{remedy} + " run `troupe recipe resume " + recipe.component +
-                      "` while all members are up";
+  const auto repair = formatted("{} run `troupe recipe resume {}` while all members are up", remedy,
+                                recipe.component);
   const std::string for_a_minute = ". This ends after one minute";
   switch (found.state) {
   case restriction_state::delayed:
-    return handler + " waits: " + reason + ", which has not recovered yet. Retry in a few seconds";
+    return formatted("{} waits: {}, which has not recovered yet. Retry in a few seconds", handler,
+                     reason);
   case restriction_state::call_refused:
-    return "one call of " + handler + " is quarantined: " + reason +
-           (stalled ? " and may have taken effect" : "") + (stalled ? for_a_minute : repair);
+    return formatted("one call of {} is quarantined: {}{}{}", handler, reason,
+                     stalled ? " and may have taken effect" : "", stalled ? for_a_minute : repair);
   case restriction_state::parked:
-    return "entry " + fault.timer + " of " + handler + " is parked and does not fire: " + reason +
-           (stalled && found.faults == 1 ? for_a_minute : repair);
+    return formatted("entry {} of {} is parked and does not fire: {}{}", fault.timer, handler,
+                     reason, stalled && found.faults == 1 ? for_a_minute : repair);
   case restriction_state::suspended:
-    return handler + " is suspended: " + reason + effect_phrase(fault) +
-           (stalled
-                ? for_a_minute
+    return formatted(
+        "{} is suspended: {}{}{}", handler, reason, effect_phrase(fault),
+        stalled ? for_a_minute
                 : ". The plugin's timers and hooks wait too. This ends when that server is back; "
                   "read its log, and start it");
   case restriction_state::quarantined:
     break;
   }
-  return handler + " is quarantined: " + reason + effect_phrase(fault) + repair;
+  return formatted("{} is quarantined: {}{}{}", handler, reason, effect_phrase(fault), repair);
 }
 
 }  // namespace troupe::sdk::quarantine

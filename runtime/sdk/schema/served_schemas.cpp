@@ -5,6 +5,7 @@
 
 #include <capnp/serialize.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/text_hash.hpp>
 
 #include "runtime/sdk/schema/compiled_schemas.hpp"
@@ -43,12 +44,12 @@ private:
 };
 
 std::string description_of(const unknown_value& found) {
-  const auto place = found.path.empty() ? std::string{} : " in `" + found.path + "`";
-  const auto known = found.known.empty() ? std::string{} : " (known: " + found.known + ")";
+  const auto place = found.path.empty() ? std::string{} : formatted(" in `{}`", found.path);
+  const auto known = found.known.empty() ? std::string{} : formatted(" (known: {})", found.known);
   const auto* what = found.what == unknown_value::kind::field       ? "field"
                      : found.what == unknown_value::kind::enumerant ? "enum value"
                                                                     : "union member";
-  return std::string{"the call sets an unknown "} + what + place + known;
+  return formatted("the call sets an unknown {}{}{}", what, place, known);
 }
 
 std::optional<unknown_value> find_in_message(const known_fields::layout& known,
@@ -104,11 +105,13 @@ std::optional<served_schemas::problem> served_schemas::check(const role::recipe:
   try {
     const auto unknown = find_in_message(*method.params, call.params.view());
     if (!unknown) return std::nullopt;
-    return problem{error_code::unimplemented, method.name + ": " + description_of(*unknown)};
+    return problem{error_code::unimplemented,
+                   formatted("{}: {}", method.name, description_of(*unknown))};
   } catch (const kj::Exception& corrupt) {
-    return problem{error_code::bad_arguments, method.name + ": the parameters cannot be read: " +
-                                                  corrupt.getDescription().cStr() +
-                                                  "; check how the client encodes them"};
+    return problem{
+        error_code::bad_arguments,
+        formatted("{}: the parameters cannot be read: {}; check how the client encodes them",
+                  method.name, corrupt.getDescription().cStr())};
   }
 }
 
@@ -124,10 +127,10 @@ const std::string& served_schemas::hash() {
 
 std::string newer_caller_advice(const handler_owner& recipe, server_id leader) {
   const auto code = recipe.plugin.empty() ? "the recipe" : "plugin " + recipe.plugin;
-  return ". Member " + std::to_string(leader.value) + " leads, and serves " + recipe.mount +
-         " with " + code + (recipe.version.empty() ? "" : " " + recipe.version) +
-         ". Use only what this recipe supports or, if the caller is newer, upgrade the recipe on "
-         "all members";
+  return formatted(". Member {} leads, and serves {} with {}{}. Use only what this recipe supports "
+                   "or, if the caller is newer, upgrade the recipe on all members",
+                   leader.value, recipe.mount, code,
+                   recipe.version.empty() ? "" : " " + recipe.version);
 }
 
 }  // namespace troupe::sdk

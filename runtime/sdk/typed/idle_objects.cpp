@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include <troupe/base/expired_names.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk {
@@ -42,15 +43,16 @@ bool idle_clock::is_idle(txn& in, const znode& node) {
 }
 
 option_spec idle_policy_option(const std::string& object, milliseconds min_idle) {
-  auto spec = option_spec::duration("keep_idle",
-                                    "Removes " + object +
-                                        " this long after its last use, which ends the watches and "
-                                        "waits of ZooKeeper clients on it. 0s keeps it for ever. "
-                                        "Without this option, it stays until room is short.")
-                  .must_agree()
-                  .between(std::chrono::seconds{0}, std::chrono::hours{8760})
-                  .not_required()
-                  .for_example("1h");
+  auto spec =
+      option_spec::duration(
+          "keep_idle", formatted("Removes {} this long after its last use, which ends the watches "
+                                 "and waits of ZooKeeper clients on it. 0s keeps it for ever. "
+                                 "Without this option, it stays until room is short.",
+                                 object))
+          .must_agree()
+          .between(std::chrono::seconds{0}, std::chrono::hours{8760})
+          .not_required()
+          .for_example("1h");
   spec.former_default = std::chrono::nanoseconds{min_idle};
   return spec;
 }

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk {
@@ -75,7 +76,7 @@ void trouble_tally::add(const object_trouble& trouble, bool is_open, wall_time n
     ++next_.unnamed;
     return;
   }
-  const auto note = trouble.note.empty() ? "" : " (" + trouble.note + ")";
+  const auto note = trouble.note.empty() ? "" : formatted(" ({})", trouble.note);
   next_.objects.push_back(
       {trouble.path, std::string{base_name(trouble.path)} + note, trouble.sentence});
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <troupe/base/room.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "runtime/sdk/typed/patrol.hpp"
@@ -99,10 +100,11 @@ void require_share(txn& in, const shared_limit& limit) {
     if (in.room() == nullptr) throw;
     const auto min_idle = in.room()->counted_at(limit.counted.path()).min_idle;
     if (min_idle.count() == 0) throw;
-    throw limit_refusal{std::string{refusal.what()} +
-                            ". Any empty ones are too young to be removed: that takes " +
-                            config::format_duration(min_idle) + " without use or watches",
-                        refusal.path, refusal.limit, refusal.size};
+    throw limit_refusal{
+        formatted(
+            "{}. Any empty ones are too young to be removed: that takes {} without use or watches",
+            refusal.what(), config::format_duration(min_idle)),
+        refusal.path, refusal.limit, refusal.size};
   }
 }
 

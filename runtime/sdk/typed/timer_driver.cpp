@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/sdk/typed/session_marks.hpp"
@@ -64,9 +65,10 @@ void timer_driver::fire_next(txn& in, const recipe::handlers& handlers,
     found.handler = stored_name;
     const auto handler = handlers.timers.find(first->work.handler);
     if (handler == handlers.timers.end())
-      txn::refuse(error_code::unimplemented, "the recipe has no timer handler named " +
-                                                 first->work.handler +
-                                                 "; install a version of the plugin that has it");
+      txn::refuse(error_code::unimplemented,
+                  formatted("the recipe has no timer handler named {}; install a version of the "
+                            "plugin that has it",
+                            first->work.handler));
     remove_timer(in, first->id);
     const handler_scope running{handler_kind::timer, name, first->id};
     handler->second(in, first->work.key);
@@ -123,7 +125,7 @@ void timer_driver::back_off(const attempt& failed, error_code error, const std::
   retry_at(*next_attempt);
   if (error == error_code::decision_failed || error == error_code::unimplemented)
     has_faulty_handler_ = true;
-  last_failure_ = "the handler " + failed.handler + " failed last: " + reason;
+  last_failure_ = formatted("the handler {} failed last: {}", failed.handler, reason);
   if (const auto left_out = failure_lines_.take(now)) {
     log::warning("recipe_timer_failed",
                  {{"mount", gate_->profile().mount},

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
@@ -238,8 +239,8 @@ void tree_follower::advance(step kind, std::function<position(txn&)> body) {
             in.id().value == reached.after.value + 1)
           reached.after = in.id();
         in.put(tree_cursor(in),
-               std::to_string(reached.after.value) + " " + std::to_string(reached.handled) +
-                   (reached.index != 0 ? " " + std::to_string(reached.index) : ""));
+               formatted("{} {}{}", reached.after.value, reached.handled,
+                         reached.index != 0 ? formatted(" {}", reached.index) : ""));
       },
       [this, kind, result](error_code error, const std::string&) {
         reporting_gap_ = false;

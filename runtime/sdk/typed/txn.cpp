@@ -4,6 +4,7 @@
 #include <span>
 
 #include <troupe/base/restore_info.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/base/internal/numbers.hpp"
@@ -44,23 +45,23 @@ std::string hashed_name(std::string_view key) {
 znode znode::operator/(std::string_view name) const {
   if (name.empty()) {
     txn::refuse(error_code::bad_arguments,
-                "a name below " + path_ + " is missing or empty; pass one in the call");
+                formatted("a name below {} is missing or empty; pass one in the call", path_));
   }
   if (name.size() > max_name_bytes) {
-    throw limit_refusal{"a name below " + path_ + " has " + std::to_string(name.size()) +
-                            " bytes; the limit is " + std::to_string(max_name_bytes) +
-                            ", so use a shorter name",
-                        path_, max_name_bytes, name.size()};
+    throw limit_refusal{
+        formatted("a name below {} has {} bytes; the limit is {}, so use a shorter name", path_,
+                  name.size(), max_name_bytes),
+        path_, max_name_bytes, name.size()};
   }
   auto child = path_below(path_, name);
   // The parent's path is trusted, so only the new component needs a check.
   if (name.find('/') != std::string_view::npos || name == private_znodes::root_name ||
       !is_valid_path(std::string_view{child}.substr(path_.size()))) {
     txn::refuse(error_code::bad_arguments,
-                "a name below " + path_ +
-                    " is not valid: it must be UTF-8 text without slashes, control characters, "
-                    "private-use characters or characters from U+FFF0 up (such as most emoji), and "
-                    "not '.', '..' or '.sdk'");
+                formatted("a name below {} is not valid: it must be UTF-8 text without slashes, "
+                          "control characters, private-use characters or characters from U+FFF0 up "
+                          "(such as most emoji), and not '.', '..' or '.sdk'",
+                          path_));
   }
   return znode{std::move(child)};
 }
@@ -74,9 +75,8 @@ void txn::check_limit(std::string_view name, std::uint64_t size, std::uint64_t l
   if (size <= limit) return;
   // A limit without an option is named by a phrase.
   const bool is_option = name.find(' ') == std::string_view::npos;
-  throw limit_refusal{at.path() + ": " + std::to_string(size) + " is more than " +
-                          std::string{name} + " (" + std::to_string(limit) +
-                          "); stay within this limit" + (is_option ? ", or raise the option" : ""),
+  throw limit_refusal{formatted("{}: {} is more than {} ({}); stay within this limit{}", at.path(),
+                                size, name, limit, is_option ? ", or raise the option" : ""),
                       at.path(), limit, size};
 }
 
@@ -118,7 +118,7 @@ std::vector<std::string> txn::children(const znode& parent, std::size_t limit,
 }
 
 void txn::must_succeed(error_code error, const char* action, const znode& node) {
-  if (error != error_code::ok) refuse(error, std::string{"cannot "} + action + " " + node.path());
+  if (error != error_code::ok) refuse(error, formatted("cannot {} {}", action, node.path()));
   ++writes_;
 }
 
@@ -281,7 +281,7 @@ void txn::follow_tree(bool wanted) {
   if (!wanted)
     remove(cursor);
   else if (!find(cursor))
-    put(cursor, std::to_string(id().value) + " 0");
+    put(cursor, formatted("{} 0", id().value));
   else
     put(typed::tree_subscription(*this), {});
 }

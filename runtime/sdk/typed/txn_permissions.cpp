@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/delegation.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/txn.hpp>
 
@@ -73,15 +74,17 @@ identities txn::acting_caller(std::string_view stored) const {
   const auto pairs = nlohmann::json::parse(stored, nullptr, false);
   if (!pairs.is_array() || !std::all_of(pairs.begin(), pairs.end(), is_identity)) {
     refuse(error_code::marshalling_error,
-           "a stored caller of " + mount_.path() + " is corrupt; delete the record that has it");
+           formatted("a stored caller of {} is corrupt; delete the record that has it",
+                     mount_.path()));
   }
   std::vector<identity> subjects;
   for (const auto& pair : pairs)
     subjects.push_back({pair[0].get<std::string>(), pair[1].get<std::string>()});
   auto acting = acting_identities(policy(), subjects);
   if (policy().is_revoked(acting)) {
-    refuse(error_code::no_auth, "the login of the caller that " + mount_.path() +
-                                    " has stored is revoked; repeat its call with a valid login");
+    refuse(error_code::no_auth, formatted("the login of the caller that {} has stored is revoked; "
+                                          "repeat its call with a valid login",
+                                          mount_.path()));
   }
   return acting;
 }

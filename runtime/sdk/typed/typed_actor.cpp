@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/call_record.hpp>
 #include <troupe/sdk/findings.hpp>
@@ -50,9 +51,9 @@ blob run_handler(const recipe::served& method, txn& in, const blob& params,
     throw decision_refused{refusal.error(),
                            *refusal.what() != '\0'
                                ? std::string{refusal.what()}
-                               : "the recipe refused the call with its error code " +
-                                     std::to_string(refusal.code) +
-                                     "; look up that code in the recipe's schema",
+                               : formatted("the recipe refused the call with its error code {}; "
+                                           "look up that code in the recipe's schema",
+                                           refusal.code),
                            with_object({.results = json::error_results(method.results, refusal)})};
   } catch (const decision_refused& refusal) {
     throw decision_refused{refusal.error(), refusal.what(), with_object(refusal.about())};

@@ -4,6 +4,8 @@
 
 #include <capnp/dynamic.h>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/sdk/typed/patrol.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 
@@ -53,8 +55,9 @@ recipe_method detail::method_with_params(capnp::InterfaceSchema interface,
     }
   }
   if (found.size() != 1) {
-    throw std::logic_error{"several methods of " + std::string{interface.getShortDisplayName()} +
-                           " share one parameter struct; give each its own parameter list"};
+    throw std::logic_error{formatted(
+        "several methods of {} share one parameter struct; give each its own parameter list",
+        interface.getShortDisplayName())};
   }
   return found.front();
 }
@@ -107,8 +110,9 @@ void recipe::on_timer(const std::string& name,
                       std::function<void(txn&, const std::string&)> handler) {
   if (name.find('\n') != std::string::npos ||
       !handlers_.timers.emplace(name, std::move(handler)).second)
-    throw std::logic_error{"the name of the timer or batch " + name +
-                           " is invalid or taken; choose a unique name without a line end"};
+    throw std::logic_error{formatted("the name of the timer or batch {} is invalid or taken; "
+                                     "choose a unique name without a line end",
+                                     name)};
 }
 
 void recipe::on_batch(const std::string& name,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::sdk::versions {
@@ -24,7 +25,7 @@ std::uint32_t offer_within(const option_values& options, std::uint32_t supported
 }
 
 std::string holding_member(server_id member) {
-  return "member " + std::to_string(member.value) + " sets max_data_version";
+  return formatted("member {} sets max_data_version", member.value);
 }
 
 }  // namespace
@@ -53,7 +54,7 @@ progress continue_upgrade(txn& in, const std::vector<upgrade_step>& steps) {
 std::string member_obstacle(const mount_board::members& others, const std::string& mount,
                             std::uint32_t version) {
   for (const auto& [id, member] : others) {
-    const auto name = "member " + std::to_string(id.value);
+    const auto name = formatted("member {}", id.value);
     if (!member.is_current) return name + " is not connected, or has not reported its recipes";
     const auto found = member.mounts.find(mount);
     if (found == member.mounts.end()) continue;
@@ -87,12 +88,12 @@ void mount_versions::admit_call(tree_view& tree, bool awaits_handover) const {
 }
 
 void mount_versions::refuse_outdated(error_code error, std::uint32_t stored) const {
-  throw decision_refused{error,
-                         mount_ + " has data version " + std::to_string(stored) +
-                             ", but the plugin on member " + std::to_string(server_.value) +
-                             " supports only version " + std::to_string(supported_) +
-                             "; install the newer plugin, and restart that member",
-                         {.path = mount_}};
+  throw decision_refused{
+      error,
+      formatted("{} has data version {}, but the plugin on member {} supports only version {}; "
+                "install the newer plugin, and restart that member",
+                mount_, stored, server_.value, supported_),
+      {.path = mount_}};
 }
 
 std::string mount_versions::obstacle(std::uint32_t stored) const {

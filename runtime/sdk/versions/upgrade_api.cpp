@@ -2,6 +2,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "runtime/sdk/versions/stored_version.hpp"
@@ -28,9 +29,9 @@ bool txn::has_data_version(std::uint32_t version) {
 
 void recipe::data_version(std::uint32_t version, upgrade_step step) {
   if (const auto next = handlers_.upgrades.size() + 2; version != next) {
-    throw std::logic_error{"the recipe declares data version " + std::to_string(version) +
-                           " in place of " + std::to_string(next) +
-                           "; declare each version from 2 on, in order"};
+    throw std::logic_error{formatted("the recipe declares data version {} in place of {}; declare "
+                                     "each version from 2 on, in order",
+                                     version, next)};
   }
   handlers_.upgrades.push_back(std::move(step));
 }

@@ -2,6 +2,7 @@
 #include <map>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/named_options.hpp>
 
 #include "runtime/server/compose/describe.hpp"
@@ -56,13 +57,13 @@ std::string comment(const std::string& text, const std::string& indent) {
     const auto end = std::min(text.find(' ', begin), text.size());
     const auto word = text.substr(begin, end - begin);
     if (!line.empty() && indent.size() + 2 + line.size() + 1 + word.size() > width) {
-      out += indent + "# " + line + '\n';
+      out += formatted("{}# {}\n", indent, line);
       line.clear();
     }
     line += (line.empty() ? "" : " ") + word;
     begin = end + 1;
   }
-  return line.empty() ? out : out + indent + "# " + line + '\n';
+  return line.empty() ? out : formatted("{}{}# {}\n", out, indent, line);
 }
 
 /// Picks the active types, orders them and writes each.
@@ -160,18 +161,18 @@ private:
     if (!is_active(type))
       out +=
           comment("This type is an alternative to another type that provides this role.", "  ");
-    out += "  " + name_for(type) + ":\n    type: " + type.name + '\n';
+    out += formatted("  {}:\n    type: {}\n", name_for(type), type.name);
     std::string group;
     for (const auto& spec : type.options) {
       const auto dot = spec.name.find('.');
       const auto prefix = dot == std::string::npos ? "" : spec.name.substr(0, dot);
       if (sdk::is_per_entry(spec)) {
-        if (prefix != group) out += commented_out("    " + prefix + ":\n      NAME:\n");
+        if (prefix != group) out += commented_out(formatted("    {}:\n      NAME:\n", prefix));
         group = prefix;
         out += commented_out(option(spec, "        ", spec.name.substr(spec.name.rfind('.') + 1)));
         continue;
       }
-      if (!prefix.empty() && prefix != group) out += "    " + prefix + ":\n";
+      if (!prefix.empty() && prefix != group) out += formatted("    {}:\n", prefix);
       group = prefix;
       out += option(spec, group.empty() ? "    " : "      ", spec.name.substr(dot + 1));
     }
@@ -179,7 +180,7 @@ private:
   }
 
   static std::string roles(const component_type& type) {
-    std::string out = "Gives " + type.gives.name + "; needs ";
+    std::string out = formatted("Gives {}; needs ", type.gives.name);
     if (type.needs.empty()) return out + "nothing.";
     for (std::size_t i = 0; i < type.needs.size(); ++i) {
       out += (i == 0 ? "" : ", ") + type.needs[i].role.name;
@@ -189,11 +190,12 @@ private:
 
   static std::string option(const option_spec& spec, const std::string& indent,
                             const std::string& key) {
-    auto out = comment(spec.doc + " (" + describe_option(spec) + option_marks(spec) + ")", indent);
+    auto out = comment(formatted("{} ({}{})", spec.doc, describe_option(spec), option_marks(spec)),
+                       indent);
     auto value = config::format_option(spec.default_value);
     if (spec.required) value = spec.example;
-    if (value.empty()) return out + indent + "# " + key + ": " + spec.example + '\n';
-    return out + indent + key + ": " + value + '\n';
+    if (value.empty()) return formatted("{}{}# {}: {}\n", out, indent, key, spec.example);
+    return formatted("{}{}{}: {}\n", out, indent, key, value);
   }
 
   static std::string commented_out(const std::string& block) {

@@ -2,6 +2,7 @@
 #include <set>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/server/compose/declaration.hpp"
@@ -53,11 +54,12 @@ std::string nearest(std::string_view word, const std::vector<std::string>& candi
 
 void catalog::add(component_type type) {
   if (auto mistake = compose::find_mistake(type); !mistake.empty()) {
-    throw std::invalid_argument("component type " + type.name + ": " + mistake);
+    throw std::invalid_argument(formatted("component type {}: {}", type.name, mistake));
   }
   const auto name = type.name;
   if (!types_.try_emplace(name, std::move(type)).second) {
-    throw std::invalid_argument("component type " + name + ": the name is taken; rename the type");
+    throw std::invalid_argument(
+        formatted("component type {}: the name is taken; rename the type", name));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/roles/backup.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -29,7 +30,7 @@ const std::string* mount_option(const planned_component& component) {
 }
 
 std::string name_and_type(const planned_component& component) {
-  return quoted(component.name) + " (" + component.type->name + ")";
+  return formatted("{} ({})", quoted(component.name), component.type->name);
 }
 
 /// Whether these are two components with one role.
@@ -103,15 +104,16 @@ private:
     if (path == nullptr || taken == nullptr) return;
     if (!is_at_or_below(*path, *taken) && !is_at_or_below(*taken, *path)) return;
     const auto message =
-        *path == *taken
-            ? quoted(*path) + " is already the mount of " + earlier.name
-            : quoted(*path) + " overlaps the mount of " + earlier.name + ", " + quoted(*taken);
+        *path == *taken ? formatted("{} is already the mount of {}", quoted(*path), earlier.name)
+                        : formatted("{} overlaps the mount of {}, {}", quoted(*path), earlier.name,
+                                    quoted(*taken));
     found_.add(severity::error, component,
                {"mount", message, "give each recipe its own mount, outside of all others"});
   }
 
   void check_port(const planned_component& component, const sdk::port_use& port) {
-    const auto listens = quoted(component.name) + " listens on " + sdk::to_string(port.where);
+    const auto listens =
+        formatted("{} listens on {}", quoted(component.name), sdk::to_string(port.where));
     for (const auto& claimed : ports_) {
       const auto overlap = overlap_of(port.where, claimed.where);
       if (overlap == port_overlap::none) continue;
@@ -120,8 +122,8 @@ private:
                             !claimed.component->is_dispensable();
       found_.add(is_fatal ? severity::error : severity::warning, component,
                  {port.option,
-                  listens + ", and " + quoted(claimed.component->name) + " on " +
-                      sdk::to_string(claimed.where) + "; overlapping addresses cannot share a port",
+                  formatted("{}, and {} on {}; overlapping addresses cannot share a port", listens,
+                            quoted(claimed.component->name), sdk::to_string(claimed.where)),
                   "give one of them another port"});
       break;
     }
@@ -146,8 +148,8 @@ private:
       if (recipes.empty()) continue;
       found_.add(severity::warning, host,
                  {{},
-                  "the port of " + quoted(host.name) + " does not serve " +
-                      config::one_of(recipes) + "; only " + quoted(other->name) + " does",
+                  formatted("the port of {} does not serve {}; only {} does", quoted(host.name),
+                            config::one_of(recipes), quoted(other->name)),
                   "connect the clients of each recipe to the gateway in its `wires.host`, or use "
                   "one gateway"});
     }
@@ -169,13 +171,14 @@ private:
     }
     if (reference.optional && candidates.empty() && !found_.is_set(component, reference.option))
       return;
-    found_.add(severity::warning, component,
-               {reference.option,
-                component.name + '.' + reference.option + " is " + quoted(path) +
-                    ", which is not the mount of a " + reference.type + actual,
-                candidates.empty()
-                    ? "add a component of type " + reference.type + ", and name its mount here"
-                    : "set " + reference.option + " to " + config::one_of(candidates)});
+    found_.add(
+        severity::warning, component,
+        {reference.option,
+         formatted("{}.{} is {}, which is not the mount of a {}{}", component.name,
+                   reference.option, quoted(path), reference.type, actual),
+         candidates.empty()
+             ? formatted("add a component of type {}, and name its mount here", reference.type)
+             : formatted("set {} to {}", reference.option, config::one_of(candidates))});
   }
 
   void check_role(const planned_component& component, const sdk::required_role& required) {
@@ -201,8 +204,9 @@ private:
                                 behind_proxies(target)->has_trait(sdk::trait::volatile_storage);
       if (target->has_trait(required.trait) || has_no_files) continue;
       auto problem = required.problem;
-      problem.message = name_and_type(*target) + " does not declare " + quoted(required.trait) +
-                        ", a part of the role " + required.role + ": " + problem.message;
+      problem.message =
+          formatted("{} does not declare {}, a part of the role {}: {}", name_and_type(*target),
+                    quoted(required.trait), required.role, problem.message);
       found_.add(severity::warning, component, std::move(problem));
     }
     return is_wired;
@@ -220,8 +224,8 @@ private:
       };
       if (std::ranges::any_of(all_, is_other_owner)) continue;
       auto problem = conflict.problem;
-      problem.message = name_and_type(component) + " conflicts with " + name_and_type(*other) +
-                        ": " + problem.message;
+      problem.message = formatted("{} conflicts with {}: {}", name_and_type(component),
+                                  name_and_type(*other), problem.message);
       found_.add(conflict.level, component, std::move(problem));
       return;
     }
@@ -259,11 +263,12 @@ private:
       const auto* target = target_of(component, exclusive.wire);
       const auto& role = component.type->gives.name;
       if (target == nullptr || !share_role(component, earlier) || !owns(earlier, *target)) continue;
-      found_.add(exclusive.level, component,
-                 {{},
-                  name_and_type(component) + " and " + name_and_type(earlier) + " both use " +
-                      quoted(target->name) + ", which serves only one " + role + " component",
-                  "remove one of the two"});
+      found_.add(
+          exclusive.level, component,
+          {{},
+           formatted("{} and {} both use {}, which serves only one {} component",
+                     name_and_type(component), name_and_type(earlier), quoted(target->name), role),
+           "remove one of the two"});
       return;
     }
   }
@@ -279,11 +284,10 @@ private:
         if (!share_role(*used, *target) || behind_proxies(used) == behind_proxies(target)) continue;
         found_.add(exclusive.level, *user,
                    {{},
-                    quoted(user->name) + " uses " + quoted(name) + " and " +
-                        quoted(component.name) + ", but " + quoted(component.name) + " uses " +
-                        quoted(target->name),
-                    "wire " + quoted(user->name) + " and " + quoted(component.name) +
-                        " to the same " + target->type->gives.name + " component"});
+                    formatted("{} uses {} and {}, but {} uses {}", quoted(user->name), quoted(name),
+                              quoted(component.name), quoted(component.name), quoted(target->name)),
+                    formatted("wire {} and {} to the same {} component", quoted(user->name),
+                              quoted(component.name), target->type->gives.name)});
       }
     }
   }
@@ -294,8 +298,8 @@ private:
       used.insert(component->reactor);
     if (used.size() >= plan_.reactors) return;
     found_.warn_of_reactors(
-        "no component runs on " + std::to_string(plan_.reactors - used.size()) + " of the " +
-            std::to_string(plan_.reactors) + " reactors",
+        formatted("no component runs on {} of the {} reactors", plan_.reactors - used.size(),
+                  plan_.reactors),
         "to serve clients with more cores, set runtime.io_threads instead; a reactor runs only the "
         "components that name it, as in `on: 1`");
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/named_options.hpp>
 
 #include "runtime/base/config/option_scalar.hpp"
@@ -69,23 +70,24 @@ std::string find_mistake(const sdk::component_type& type) {
   for (const auto& need : type.needs) {
     if (!is_identifier(need.wire, 0)) return "a wire name may have only a-z, 0-9 and _";
     if (!wires.insert(need.wire).second)
-      return "two wires are called " + need.wire + "; rename one";
+      return formatted("two wires are called {}; rename one", need.wire);
   }
   std::set<std::string> options;
   std::set<std::string> groups;
   std::string group;
   for (const auto& spec : type.options) {
     const auto mistake = mistake_in(spec);
-    if (!mistake.empty()) return "option " + spec.name + ": " + mistake;
+    if (!mistake.empty()) return formatted("option {}: {}", spec.name, mistake);
     if (!options.insert(spec.name).second)
-      return "two options are called " + spec.name + "; rename one";
+      return formatted("two options are called {}; rename one", spec.name);
     const auto dot = spec.name.find('.');
     const auto top = spec.name.substr(0, dot);
     if (top != group && !groups.insert(top).second) {
-      return "option " + spec.name + " must be declared next to the other options of its group";
+      return formatted("option {} must be declared next to the other options of its group",
+                       spec.name);
     }
     if (top == group && (dot == std::string::npos || options.contains(top))) {
-      return "option " + spec.name + " and the group " + top + " have the same name; rename one";
+      return formatted("option {} and the group {} have the same name; rename one", spec.name, top);
     }
     group = top;
   }

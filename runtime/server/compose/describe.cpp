@@ -4,6 +4,7 @@
 #include <map>
 
 #include "runtime/base/config/option_scalar.hpp"
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 namespace troupe::compose {
@@ -64,11 +65,11 @@ const char* policy_text(sdk::failure_policy policy) {
 }
 
 std::string role_text(const sdk::role_ref& role) {
-  return role.name + ", version " + std::to_string(role.version);
+  return formatted("{}, version {}", role.name, role.version);
 }
 
 std::string role_yaml(const sdk::role_ref& role) {
-  return "role: " + role.name + ", version: " + std::to_string(role.version);
+  return formatted("role: {}, version: {}", role.name, role.version);
 }
 
 /// Free text as a YAML scalar.
@@ -90,7 +91,7 @@ std::string option_yaml(const option_spec& spec, const std::string& indent) {
   const bool has_default = !std::holds_alternative<std::monostate>(spec.default_value);
   std::string out = indent + spec.name + ":\n";
   const auto line = [&](const std::string& key, const std::string& value) {
-    out += indent + "  " + key + ": " + value + '\n';
+    out += formatted("{}  {}: {}\n", indent, key, value);
   };
   line("doc", yaml_text(spec.doc));
   line("takes", yaml_text(describe_option(spec)));
@@ -123,8 +124,8 @@ std::string option_marks(const sdk::option_spec& spec) {
 std::string describe_option(const option_spec& spec) {
   auto out = kind_name(spec);
   if (spec.minimum && spec.maximum) {
-    out += ", from " + config::format_bound(spec, *spec.minimum) + " to " +
-           config::format_bound(spec, *spec.maximum);
+    out += formatted(", from {} to {}", config::format_bound(spec, *spec.minimum),
+                     config::format_bound(spec, *spec.maximum));
   } else if (spec.minimum) {
     out += ", at least " + config::format_bound(spec, *spec.minimum);
   } else if (spec.maximum) {
@@ -144,8 +145,8 @@ std::string describe_types(const sdk::catalog& types) {
   for (const auto& [role, givers] : by_role) {
     out += (out.empty() ? "" : "\n") + role + '\n';
     for (const auto* type : givers) {
-      out += "  " + padded(type->name, width) + "  " + type->summary +
-             (type->plugin.empty() ? "" : " (plugin " + type->plugin + ')') + '\n';
+      out += formatted("  {}  {}{}\n", padded(type->name, width), type->summary,
+                       type->plugin.empty() ? "" : formatted(" (plugin {})", type->plugin));
     }
   }
   return out + "\n`troupe describe TYPE` shows what a type needs and its options.\n";
@@ -159,35 +160,35 @@ std::string describe_types_yaml(const sdk::catalog& types) {
 }
 
 std::string describe_type(const component_type& type) {
-  std::string out = type.name + ": " + type.summary + "\n\n";
-  if (!type.plugin.empty()) out += "plugin      " + type.plugin + '\n';
-  out += "gives       " + role_text(type.gives) + '\n';
+  std::string out = formatted("{}: {}\n\n", type.name, type.summary);
+  if (!type.plugin.empty()) out += formatted("plugin      {}\n", type.plugin);
+  out += formatted("gives       {}\n", role_text(type.gives));
   if (type.needs.empty()) out += "needs       nothing\n";
   for (const auto& need : type.needs) {
-    out += "needs       " + role_text(need.role) + " (wire " + need.wire +
-           (need.optional ? ", optional)\n" : ")\n");
+    out += formatted("needs       {} (wire {}{}", role_text(need.role), need.wire,
+                     need.optional ? ", optional)\n" : ")\n");
   }
-  out += std::string{"on failure  "} + policy_text(type.on_failure) + '\n';
+  out += formatted("on failure  {}\n", policy_text(type.on_failure));
   if (type.options.empty()) return out + "options     none\n";
   out += "options\n";
   for (const auto& spec : type.options) {
-    out += "  " + spec.name + "  (" + describe_option(spec) + "; " + default_of(spec) +
-           option_marks(spec) + ")\n";
-    out += "      " + spec.doc + '\n';
+    out += formatted("  {}  ({}; {}{})\n", spec.name, describe_option(spec), default_of(spec),
+                     option_marks(spec));
+    out += formatted("      {}\n", spec.doc);
   }
   return out;
 }
 
 std::string describe_type_yaml(const component_type& type) {
-  std::string out = type.name + ":\n  summary: " + yaml_text(type.summary) + '\n';
-  if (!type.plugin.empty()) out += "  plugin: " + type.plugin + '\n';
-  out += "  gives: { " + role_yaml(type.gives) + " }\n";
+  std::string out = formatted("{}:\n  summary: {}\n", type.name, yaml_text(type.summary));
+  if (!type.plugin.empty()) out += formatted("  plugin: {}\n", type.plugin);
+  out += formatted("  gives: {{ {} }}\n", role_yaml(type.gives));
   out += type.needs.empty() ? "  needs: {}\n" : "  needs:\n";
   for (const auto& need : type.needs) {
-    out += "    " + need.wire + ": { " + role_yaml(need.role) +
-           ", optional: " + (need.optional ? "true" : "false") + " }\n";
+    out += formatted("    {}: {{ {}, optional: {} }}\n", need.wire, role_yaml(need.role),
+                     need.optional ? "true" : "false");
   }
-  out += std::string{"  on_failure: "} + name_of(type.on_failure) + '\n';
+  out += formatted("  on_failure: {}\n", name_of(type.on_failure));
   out += type.options.empty() ? "  options: {}\n" : "  options:\n";
   for (const auto& spec : type.options)
     out += option_yaml(spec, "    ");

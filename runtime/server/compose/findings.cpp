@@ -60,7 +60,7 @@ std::string findings::location_of(const config::place& where) const {
 std::vector<std::string> warning_lines(const plan& deployment) {
   std::vector<std::string> lines;
   for (const auto& warning : deployment.warnings) {
-    lines.push_back(warning.location + ": warning: " + warning.message);
+    lines.push_back(formatted("{}: warning: {}", warning.location, warning.message));
     if (!warning.hint.empty()) lines.push_back("      = hint: " + warning.hint);
   }
   return lines;

@@ -1,5 +1,7 @@
 #include "runtime/server/compose/graph.hpp"
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::compose {
 
 namespace {
@@ -8,14 +10,15 @@ namespace {
 std::string subtitle(const plan& deployment, const planned_component& component) {
   auto text = component.type->name;
   if (!component.type->plugin.empty()) text += ", plugin " + component.type->plugin;
-  if (deployment.reactors > 1) text += ", reactor " + std::to_string(component.reactor);
+  if (deployment.reactors > 1) text += formatted(", reactor {}", component.reactor);
   return text;
 }
 
 /// Label of an arrow; the wire's name says nothing when it is the role's.
 std::string label_of(const planned_component& component, const std::string& wire) {
   for (const auto& need : component.type->needs) {
-    if (need.wire == wire && need.role.name != wire) return wire + ": " + need.role.name;
+    if (need.wire == wire && need.role.name != wire)
+      return formatted("{}: {}", wire, need.role.name);
   }
   return wire;
 }
@@ -29,12 +32,12 @@ std::string to_mermaid(const plan& deployment) {
   for (const auto& component : deployment.components) {
     const auto id = "c" + std::to_string(ids.size() + 1);
     ids[component.name] = id;
-    out += "  " + id + "[\"" + component.name + "<br/>" + subtitle(deployment, component) + "\"]\n";
+    out += formatted("  {}[\"{}<br/>{}\"]\n", id, component.name, subtitle(deployment, component));
   }
   for (const auto& component : deployment.components) {
     for (const auto& [wire, target] : component.wires) {
-      out += "  " + ids[component.name] + " -->|\"" + label_of(component, wire) + "\"| " +
-             ids[target] + '\n';
+      out += formatted("  {} -->|\"{}\"| {}\n", ids[component.name], label_of(component, wire),
+                       ids[target]);
     }
   }
   return out;
@@ -43,13 +46,13 @@ std::string to_mermaid(const plan& deployment) {
 std::string to_dot(const plan& deployment) {
   std::string out = "digraph deployment {\n  node [shape=box];\n";
   for (const auto& component : deployment.components) {
-    out += "  \"" + component.name + "\" [label=\"" + component.name + "\\n" +
-           subtitle(deployment, component) + "\"];\n";
+    out += formatted("  \"{}\" [label=\"{}\\n{}\"];\n", component.name, component.name,
+                     subtitle(deployment, component));
   }
   for (const auto& component : deployment.components) {
     for (const auto& [wire, target] : component.wires) {
-      out += "  \"" + component.name + "\" -> \"" + target + "\" [label=\"" +
-             label_of(component, wire) + "\"];\n";
+      out += formatted("  \"{}\" -> \"{}\" [label=\"{}\"];\n", component.name, target,
+                       label_of(component, wire));
     }
   }
   return out + "}\n";

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/compose/composition.hpp"
 #include "runtime/server/compose/findings.hpp"
 #include "runtime/server/compose/plan_order.hpp"
@@ -54,7 +56,7 @@ const sdk::component_type* find_type(const config::component_entry& entry,
     if (incomplete && sdk::nearest(own_part(entry.type.text), {own_part(meant)}).empty())
       return nullptr;
     errors.error(entry.type.where, "there is no component type " + config::quoted(entry.type.text),
-                 meant.empty() ? types_hint : "did you mean " + config::quoted(meant) + "?");
+                 meant.empty() ? types_hint : formatted("did you mean {}?", config::quoted(meant)));
   }
   return type;
 }

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <optional>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/file_option.hpp>
 #include <troupe/sdk/named_options.hpp>
 #include <troupe/sdk/tls_options.hpp>
@@ -31,7 +32,8 @@ void examine_file(const std::string& option, const std::filesystem::path& path,
   if (input) input.read(contents.data(), static_cast<std::streamsize>(contents.size()));
   if (!input.is_open() || input.bad()) {
     const std::string reason = std::strerror(errno);
-    values.set(option + sdk::file_error_suffix, "cannot read " + path.string() + ": " + reason);
+    values.set(option + sdk::file_error_suffix,
+               formatted("cannot read {}: {}", path.string(), reason));
     return;
   }
   contents.resize(static_cast<std::size_t>(input.gcount()));
@@ -43,8 +45,9 @@ void warn_about_missing_crls(const planned_component& component, const tls::file
   for (const auto& authority : tls::authorities_without_crl(files, now)) {
     found.add(sdk::severity::warning, component,
               {"tls_crl",
-               component.name + ".tls_crl has no revocation list from the CA (" + authority +
-                   "), so the server rejects every certificate that this CA has signed",
+               formatted("{}.tls_crl has no revocation list from the CA ({}), so the server "
+                         "rejects every certificate that this CA has signed",
+                         component.name, authority),
                "append a list from that CA to the file, or remove the CA from tls_ca"});
   }
 }
@@ -112,7 +115,8 @@ void warn_about_unreadable_files(const planned_component& component,
     const auto contents = sdk::examined_file(values, spec.name);
     if (!contents || contents->ok()) continue;
     found.add(sdk::severity::warning, component,
-              {spec.name, component.name + '.' + spec.name + ": " + contents->error().message,
+              {spec.name,
+               formatted("{}.{}: {}", component.name, spec.name, contents->error().message),
                "name a file that the server's user can read"});
   }
 }
@@ -136,8 +140,8 @@ void check_files(plan& checked, const config::deployment_file& file, named_files
     }
     if (problems.empty()) warn_about_unreadable_files(component, values, found);
     for (auto& problem : problems) {
-      problem.message =
-          "component " + config::quoted(component.name) + " cannot start: " + problem.message;
+      problem.message = formatted("component {} cannot start: {}", config::quoted(component.name),
+                                  problem.message);
       found.add(level, component, std::move(problem));
     }
   }

@@ -13,6 +13,7 @@
 #include "runtime/base/config/overlay.hpp"
 #include "runtime/base/config/pasted_secrets.hpp"
 #include "runtime/base/internal/classic_stream.hpp"
+#include <troupe/base/text.hpp>
 #include <troupe/config/yaml_reader.hpp>
 #include <troupe/roles/recipe.hpp>
 
@@ -76,10 +77,10 @@ void report_missing_plugins(config::deployment_file& file, const plugin::search_
         is_reload ? plugin_named_like(type.text, where, file) : plugin_with_type(type.text, where);
     if (name.empty()) continue;
     errors.error(type.where,
-                 "the component type " + config::quoted(type.text) + " needs the plugin " +
-                     config::quoted(name),
-                 file.plugins.empty() ? "set `plugins: [ " + name + " ]` in the file"
-                                      : "add " + name + " to the list `plugins:`");
+                 formatted("the component type {} needs the plugin {}", config::quoted(type.text),
+                           config::quoted(name)),
+                 file.plugins.empty() ? formatted("set `plugins: [ {} ]` in the file", name)
+                                      : formatted("add {} to the list `plugins:`", name));
     component.type = {};
   }
 }
@@ -194,20 +195,20 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
   const auto status = std::filesystem::status(path, ignored);
   if (std::filesystem::is_directory(status)) {
     return refuse(path, "this is a directory, not a deployment file",
-                  "name the file in it, such as " + path +
-                      (path.ends_with('/') ? "single.yaml" : "/single.yaml"));
+                  formatted("name the file in it, such as {}{}", path,
+                            path.ends_with('/') ? "single.yaml" : "/single.yaml"));
   }
   errno = 0;
   std::ifstream file(path, std::ios::binary);
   if (!file) {
-    return refuse(path, std::string{"the file cannot be opened: "} + std::strerror(errno),
+    return refuse(path, formatted("the file cannot be opened: {}", std::strerror(errno)),
                   "give the path of a readable deployment file; share/troupe/configs has some");
   }
   // A byte order mark and one byte more than allowed show that the file is too large.
   std::string text(config::yaml_limits{}.max_bytes + 4, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (file.bad()) {
-    return refuse(path, std::string{"the file cannot be read: "} + std::strerror(errno),
+    return refuse(path, formatted("the file cannot be read: {}", std::strerror(errno)),
                   "check the file and its disk");
   }
   text.resize(static_cast<std::size_t>(file.gcount()));

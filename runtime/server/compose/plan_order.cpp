@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::compose {
 
 namespace {
@@ -48,7 +50,7 @@ void report_circle(const std::vector<wiring>& members, std::vector<std::size_t> 
   for (const auto index : circle)
     text += members[index].entry->name.text + " -> ";
   const auto& first = members[circle.front()].entry->name;
-  errors.error(first.where, "the wires form a cycle: " + text + first.text,
+  errors.error(first.where, formatted("the wires form a cycle: {}{}", text, first.text),
                "a component can only use components that start before it; rewire one of them");
 }
 

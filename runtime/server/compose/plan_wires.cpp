@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::compose {
 
 namespace {
@@ -10,7 +12,7 @@ namespace {
 using config::quoted;
 
 std::string versioned(const sdk::role_ref& role) {
-  return "version " + std::to_string(role.version) + " of " + role.name;
+  return formatted("version {} of {}", role.version, role.name);
 }
 
 /// Resolves the wires of one component after the other.
@@ -44,13 +46,14 @@ private:
       if (std::find(known.begin(), known.end(), wire.text) != known.end()) continue;
       found = true;
       const auto meant = sdk::nearest(wire.text, known);
-      std::string hint = "did you mean " + quoted(meant) + "?";
+      std::string hint = formatted("did you mean {}?", quoted(meant));
       if (known.empty()) {
         hint = "this type has no wires; remove the wire";
       } else if (meant.empty()) {
         hint = "its wires: " + config::all_of(known);
       }
-      errors_.error(wire.where, member.type->name + " has no wire " + quoted(wire.text), hint);
+      errors_.error(wire.where,
+                    formatted("{} has no wire {}", member.type->name, quoted(wire.text)), hint);
     }
     return found;
   }
@@ -77,16 +80,16 @@ private:
     const auto& gives = found->type->gives;
     if (gives.name != need.role.name) {
       errors_.error(target.where,
-                    "the wire " + need.wire + " needs the role " + need.role.name + ", but " +
-                        quoted(target.text) + " (" + found->type->name + ") gives " + gives.name,
+                    formatted("the wire {} needs the role {}, but {} ({}) gives {}", need.wire,
+                              need.role.name, quoted(target.text), found->type->name, gives.name),
                     candidates_hint(need));
       return std::nullopt;
     }
     if (gives.version != need.role.version) {
       errors_.error(target.where,
-                    "the wire " + need.wire + " needs " + versioned(need.role) + ", but " +
-                        quoted(target.text) + " (" + found->type->name + ") gives version " +
-                        std::to_string(gives.version),
+                    formatted("the wire {} needs {}, but {} ({}) gives version {}", need.wire,
+                              versioned(need.role), quoted(target.text), found->type->name,
+                              gives.version),
                     "use a server and plugins that were built for the same release");
       return std::nullopt;
     }
@@ -99,7 +102,8 @@ private:
       names.push_back(member.entry->name.text);
     const auto meant = sdk::nearest(target.text, names);
     errors_.error(target.where, "there is no component " + quoted(target.text),
-                  meant.empty() ? candidates_hint(need) : "did you mean " + quoted(meant) + "?");
+                  meant.empty() ? candidates_hint(need)
+                                : formatted("did you mean {}?", quoted(meant)));
   }
 
   std::vector<std::string> candidates(const sdk::role_ref& role, bool any_version) const {
@@ -116,7 +120,7 @@ private:
   std::string candidates_hint(const sdk::need& need) const {
     const auto names = candidates(need.role, false);
     if (!names.empty())
-      return "name a component that gives " + need.role.name + ": " + config::one_of(names);
+      return formatted("name a component that gives {}: {}", need.role.name, config::one_of(names));
     return giving_types_hint(need.role);
   }
 
@@ -124,7 +128,8 @@ private:
     auto givers = types_.givers_of(role.name);
     std::erase_if(givers, [&](const auto& name) { return types_.find(name)->gives != role; });
     if (givers.empty())
-      return "no known component type gives " + versioned(role) + "; load a plugin that does";
+      return formatted("no known component type gives {}; load a plugin that does",
+                       versioned(role));
     return "add a component of type " + config::one_of(givers);
   }
 
@@ -151,21 +156,22 @@ private:
     for (const auto& name : names)
       all += (all.empty() ? "" : " and ") + quoted(name);
     errors_.error(member.entry->name.where,
-                  "component " + quoted(member.entry->name.text) + " needs one " + need.role.name +
-                      ", but " + all + " give it",
-                  "choose one: wires: { " + need.wire + ": " + names.front() + " }");
+                  formatted("component {} needs one {}, but {} give it",
+                            quoted(member.entry->name.text), need.role.name, all),
+                  formatted("choose one: wires: {{ {}: {} }}", need.wire, names.front()));
   }
 
   void report_nobody(const wiring& member, const sdk::need& need) {
     const auto others = candidates(need.role, true);
-    const auto start = "component " + quoted(member.entry->name.text) + " needs ";
+    const auto start = formatted("component {} needs ", quoted(member.entry->name.text));
     if (!others.empty()) {
       errors_.error(member.entry->name.where,
-                    start + versioned(need.role) + ", but " + quoted(others.front()) +
-                        " gives another version of that role",
+                    formatted("{}{}, but {} gives another version of that role", start,
+                              versioned(need.role), quoted(others.front())),
                     "use a server and plugins that were built for the same release");
     } else if (!some_unknown_) {
-      errors_.error(member.entry->name.where, start + need.role.name + ", which no component gives",
+      errors_.error(member.entry->name.where,
+                    formatted("{}{}, which no component gives", start, need.role.name),
                     giving_types_hint(need.role));
     }
   }

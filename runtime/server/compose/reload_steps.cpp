@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/roles/coordinator.hpp>
 #include <troupe/roles/recipe.hpp>
@@ -32,7 +33,7 @@ std::string shown_value(const sdk::option_value& value) {
 }
 
 std::string transition(const sdk::option_value& from, const sdk::option_value& to) {
-  return shown_value(from) + " -> " + shown_value(to);
+  return formatted("{} -> {}", shown_value(from), shown_value(to));
 }
 
 template <class Map>
@@ -51,20 +52,21 @@ struct component_difference {
 std::string wires_text(const planned_component& component) {
   std::string text;
   for (const auto& [wire, target] : component.wires)
-    text += (text.empty() ? "" : ", ") + wire + ": " + target;
-  return "{ " + text + " }";
+    text += formatted("{}{}: {}", text.empty() ? "" : ", ", wire, target);
+  return formatted("{{ {} }}", text);
 }
 
 std::vector<component_difference> differences_of(const planned_component& from,
                                                  const planned_component& to) {
-  if (from.type->name != to.type->name) return {{"type", from.type->name + " -> " + to.type->name}};
+  if (from.type->name != to.type->name)
+    return {{"type", formatted("{} -> {}", from.type->name, to.type->name)}};
   if (from.type->plugin != to.type->plugin)
     return {{"type", "from plugin " + transition(from.type->plugin, to.type->plugin)}};
   std::vector<component_difference> found;
   if (from.reactor != to.reactor)
-    found.push_back({"on", std::to_string(from.reactor) + " -> " + std::to_string(to.reactor)});
+    found.push_back({"on", formatted("{} -> {}", from.reactor, to.reactor)});
   if (from.wires != to.wires)
-    found.push_back({"wires", wires_text(from) + " -> " + wires_text(to)});
+    found.push_back({"wires", formatted("{} -> {}", wires_text(from), wires_text(to))});
   for (const auto& spec : sdk::expand_entries(from.type->options, from.options, to.options)) {
     const auto before = value_in(from.options.all(), spec.name);
     const auto after = value_in(to.options.all(), spec.name);
@@ -135,7 +137,8 @@ private:
     };
     if (level(running_) == level(edited_)) return;
     steps_.next.log_level = edited_.log_level.value_or(sdk::log::level::info);
-    note(change_kind::changed, "runtime.log_level", level(running_) + " -> " + level(edited_));
+    note(change_kind::changed, "runtime.log_level",
+         formatted("{} -> {}", level(running_), level(edited_)));
   }
 
   void compare_local_admins() {
@@ -148,7 +151,7 @@ private:
     };
     steps_.next.local_admins = edited_.local_admins;
     note(change_kind::changed, "node.local_admins",
-         "user ids " + ids(running_) + " -> " + ids(edited_));
+         formatted("user ids {} -> {}", ids(running_), ids(edited_)));
   }
 
   /// Whether the edited plan can be reached only by starting or stopping this component.
@@ -196,17 +199,19 @@ private:
     if (!gives_recipe(component)) return "";
     for (const auto& other : running_.components)
       for (const auto& [wire, target] : other.wires)
-        if (target == component.name) return "component " + other.name + " is wired to it";
+        if (target == component.name) return formatted("component {} is wired to it", other.name);
     const auto* const edited = edited_.find(component.name);
     if (const auto* const lost = lost_component(); lost != nullptr && edited == nullptr) {
-      return "the file also lacks component " + lost->name +
-             " and may be cut off, so nothing is removed. Check the file before a restart";
+      return formatted("the file also lacks component {} and may be cut off, so nothing is "
+                       "removed. Check the file before a restart",
+                       lost->name);
     }
     const auto mount = mount_of(component);
     if (edited != nullptr && !mount.empty() && mount_of(*edited) != mount) {
-      return "the recipe's existing data would stay at " + mount +
-             ". If the new mount is a mistake, correct it before a restart. To move the recipe "
-             "without its data, remove it, reload, and add it again";
+      return formatted("the recipe's existing data would stay at {}. If the new mount is a "
+                       "mistake, correct it before a restart. To move the recipe without its data, "
+                       "remove it, reload, and add it again",
+                       mount);
     }
     return std::nullopt;
   }
@@ -216,7 +221,7 @@ private:
     const bool coordinates = component.type->gives.name == role::coordinator::name;
     if (!gives_recipe(component) && !(is_new && coordinates)) return "";
     if (component.reactor >= running_.reactors)
-      return "reactor " + std::to_string(component.reactor) + " does not exist yet";
+      return formatted("reactor {} does not exist yet", component.reactor);
     for (const auto& [wire, target] : component.wires) {
       if (!obstacles_.contains(target)) continue;
       const auto* const present = running_.find(target);
@@ -228,14 +233,14 @@ private:
       const auto taken = mount_of(other);
       if (mount.empty() || taken.empty() || !obstacles_.contains(other.name)) continue;
       if (is_at_or_below(mount, taken) || is_at_or_below(taken, mount))
-        return "component " + other.name + " still has the mount " + taken;
+        return formatted("component {} still has the mount {}", other.name, taken);
     }
     return std::nullopt;
   }
 
   [[nodiscard]] std::string with_obstacle(const std::string& name, const std::string& text) const {
     const auto reason = value_in(obstacles_, name);
-    return reason.empty() ? text : text + "; " + reason;
+    return reason.empty() ? text : formatted("{}; {}", text, reason);
   }
 
   void carry_over(const planned_component& from) {
@@ -315,14 +320,14 @@ private:
       plugins.push_back(loaded);
       if (listed != nullptr && listed->digest != loaded.digest) {
         note(change_kind::needs_restart, subject,
-             listed->path + " differs from the loaded version " + loaded.version);
+             formatted("{} differs from the loaded version {}", listed->path, loaded.version));
       }
     }
     for (const auto& listed : edited_.plugins) {
       if (plugin_named(running_, listed.name) != nullptr) continue;
       plugins.push_back(listed);
       note(change_kind::added, "plugin " + listed.name,
-           "version " + listed.version + " from " + listed.path);
+           formatted("version {} from {}", listed.version, listed.path));
     }
   }
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
@@ -26,8 +27,8 @@ load_result read_edited_plan(const plan_source& source,
   try {
     return source(loaded);
   } catch (const std::exception& problem) {
-    return {std::nullopt, std::string{"the file cannot be checked: "} + problem.what() +
-                              "; run `troupe check` on it\n"};
+    return {std::nullopt, formatted("the file cannot be checked: {}; run `troupe check` on it\n",
+                                    problem.what())};
   }
 }
 
@@ -92,8 +93,9 @@ void reloader::request(reload_request wanted) {
                           "YAML to reload()");
   }
   if (waiting_.size() >= max_waiting_reloads) {
-    return refuse(wanted, std::to_string(max_waiting_reloads) +
-                              " reloads are already waiting; try again when they have finished");
+    return refuse(wanted,
+                  formatted("{} reloads are already waiting; try again when they have finished",
+                            max_waiting_reloads));
   }
   waiting_.push_back(std::move(wanted));
   begin_next();
@@ -220,10 +222,10 @@ void reloader::settle() {
   reload.stage = stage::settling;
   reload.deadline.reset();
   for (const auto& late : std::exchange(reload.awaited, {})) {
-    reload.report.changes.push_back({reload_change::kind::failed, late,
-                                     "it has not started within " +
-                                         std::to_string(reload_stage_deadline.count()) +
-                                         " s; check the server's log for errors or stalls"});
+    reload.report.changes.push_back(
+        {reload_change::kind::failed, late,
+         formatted("it has not started within {} s; check the server's log for errors or stalls",
+                   reload_stage_deadline.count())});
   }
   target_.settle([this, alive = std::weak_ptr{current_}] {
     if (!alive.expired()) finish();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/base/feature_level.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::compose {
 namespace {
@@ -75,7 +76,7 @@ bool holds_retired_level(const sdk::component_type& type, const config::located_
 }
 
 sdk::option_problem retired_level_problem(const std::string& level) {
-  return {"max_level", "max_level is " + level + ", but the lowest feature level is 8",
+  return {"max_level", formatted("max_level is {}, but the lowest feature level is 8", level),
           "set it to 8 or delete it. With 8, the whole ensemble rises to level 8, and can return "
           "only to 0.8.0. Without it, the level rises to 9 once all members are upgraded, and "
           "there is no way back. See docs/operate/upgrade.md"};
@@ -98,7 +99,7 @@ std::vector<retired_value> remove_retired_options(config::component_entry& entry
     const auto level = is_written_as(written.value, retired->tolerated) ? sdk::severity::warning
                                                                         : sdk::severity::error;
     const auto message =
-        type.name + " no longer has the option " + name + ": " + std::string{retired->reason};
+        formatted("{} no longer has the option {}: {}", type.name, name, retired->reason);
     found.push_back({level, {name, message, std::string{retired->advice}}});
     return true;
   });

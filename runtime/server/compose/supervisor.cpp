@@ -8,6 +8,7 @@
 #include <caf/system_messages.hpp>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/handler_scope.hpp>
 #include <troupe/sdk/file_option.hpp>
@@ -214,8 +215,8 @@ void supervisor::component_failed(std::uint32_t number, const std::string& reaso
   failures_.failed(*target.planned, reason, target.ready);
   reloader_.failed(target.planned->name, reason);
   expect_no_status(number);
-  const auto why =
-      "component '" + target.planned->name + "' (" + target.planned->type->name + "): " + reason;
+  const auto why = formatted("component '{}' ({}): {}", target.planned->name,
+                             target.planned->type->name, reason);
   if (stopping_) {
     if (target.stopped) return;
     if (target.planned->type->on_failure != sdk::failure_policy::dispensable) not_clean(why);
@@ -422,9 +423,9 @@ void supervisor::stop_next() {
     outcome_.stuck = true;
     // One that only waits ends by this; one whose thread is blocked never hears it.
     caf::anon_send_exit(members_[index].actor.pointer(), caf::exit_reason::kill);
-    not_clean("component '" + stuck.name +
-              "' did not stop in time; unless the disk or the machine was stalled, report this as "
-              "a bug");
+    not_clean(formatted("component '{}' did not stop in time; unless the disk or the machine was "
+                        "stalled, report this as a bug",
+                        stuck.name));
     component_stopped(members_[index].number);
   });
 }

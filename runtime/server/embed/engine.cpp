@@ -8,6 +8,7 @@
 #include <caf/actor_cast.hpp>
 #include <caf/send.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/roles/tree.hpp>
 #include <troupe/sdk/available_memory.hpp>
 #include <troupe/sdk/log.hpp>
@@ -184,8 +185,9 @@ outcome engine::run() {
     return how;
   } catch (const std::exception& problem) {
     return {false, false,
-            "the deployment's threads could not run: " + std::string{problem.what()} +
-                "; check the process's limits on threads, memory and open files"};
+            formatted("the deployment's threads could not run: {}; check the process's limits on "
+                      "threads, memory and open files",
+                      problem.what())};
   }
 }
 
@@ -249,7 +251,7 @@ void engine::publish(const outcome& how) {
   tell_made();
   if (!ready_told_) {
     ready_.set_value(failure{how.clean ? "the deployment was stopped before it was ready"
-                                       : plan_.source + ": " + how.reason});
+                                       : formatted("{}: {}", plan_.source, how.reason)});
   }
   ended_.set_value(how);
   call_application("on_ended", added_.on_ended, how);
@@ -275,8 +277,9 @@ outcome engine::stop(nanoseconds within) {
   if (has_ended(within)) return ended_future_.get();
   const auto ms = std::chrono::duration_cast<milliseconds>(within).count();
   return {false, true,
-          "the deployment did not stop within " + std::to_string(ms) +
-              " ms; look for a callback or handler that blocks one of its threads"};
+          formatted("the deployment did not stop within {} ms; look for a callback or handler that "
+                    "blocks one of its threads",
+                    ms)};
 }
 
 void engine::abandon() {
@@ -340,7 +343,8 @@ std::optional<failure> engine::wait_serving(nanoseconds within) {
     if (asked.wait_for(reason_timeout) == std::future_status::ready)
       if (auto text = asked.get().reason; !text.empty()) reason = std::move(text);
   }
-  return failure{plan_.source + " does not serve: " + state_->end_reason().value_or(reason)};
+  return failure{
+      formatted("{} does not serve: {}", plan_.source, state_->end_reason().value_or(reason))};
 }
 
 std::future<health_report> engine::query_health() {
@@ -388,11 +392,11 @@ std::string engine::coordinator_named(const std::string& name) const {
   std::string known;
   for (const auto& one : names)
     known += (known.empty() ? "" : ", ") + one;
-  throw std::invalid_argument{plan_.source +
-                              (name.empty()
-                                   ? ": several components have the role coordinator; name one of "
-                                   : ": no coordinator is called '" + name + "'; use one of: ") +
-                              known};
+  throw std::invalid_argument{
+      plan_.source +
+      (name.empty() ? ": several components have the role coordinator; name one of "
+                    : formatted(": no coordinator is called '{}'; use one of: ", name)) +
+      known};
 }
 
 role::coordinator::actor engine::coordinator(const std::string& name) {
@@ -414,8 +418,9 @@ result<role::recipe::local_host> engine::host_of(const std::string& component) {
     if (recipe.name == component) return running_host(recipe);
     known += (known.empty() ? "" : ", ") + recipe.name;
   }
-  return failure{plan_.source + " has no recipe of that name" +
-                 (known.empty() ? "; add the recipe to it" : "; its recipes are: " + known)};
+  return failure{
+      formatted("{} has no recipe of that name{}", plan_.source,
+                known.empty() ? "; add the recipe to it" : "; its recipes are: " + known)};
 }
 
 result<role::recipe::local_host> engine::host_at(const std::string& mount) {
@@ -425,9 +430,9 @@ result<role::recipe::local_host> engine::host_at(const std::string& mount) {
     if (recipe.mount == mount) return running_host(recipe);
     known += (known.empty() ? "" : ", ") + recipe.mount;
   }
-  return failure{plan_.source + " mounts no recipe at " + mount +
-                 "; add the recipe, or set the request's `mount`" +
-                 (known.empty() ? "" : " to one of " + known)};
+  return failure{
+      formatted("{} mounts no recipe at {}; add the recipe, or set the request's `mount`{}",
+                plan_.source, mount, known.empty() ? "" : " to one of " + known)};
 }
 
 std::vector<troupe::client::mount> engine::mounts() {
@@ -441,9 +446,10 @@ std::vector<troupe::client::mount> engine::mounts() {
 result<role::recipe::local_host> engine::running_host(const hosted_recipe& recipe) const {
   const auto found = recipe_hosts_.find(recipe.host);
   if (found == recipe_hosts_.end())
-    return failure{"the host of recipe " + recipe.name +
-                   " is not a running gateway.rpc; check that the deployment is running and that "
-                   "the recipe's `wires.host` names a component of that type"};
+    return failure{
+        formatted("the host of recipe {} is not a running gateway.rpc; check that the deployment "
+                  "is running and that the recipe's `wires.host` names a component of that type",
+                  recipe.name)};
   return found->second;
 }
 

@@ -6,6 +6,7 @@
 
 #include <caf/system_messages.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/actor.hpp>
 
 #include "runtime/server/embed/client_core.hpp"
@@ -85,7 +86,7 @@ answer<std::string> recipe_caller::call(client_core& session, const std::string&
   auto results = invoke(session, component, method, json);
   if (results) return results;
   auto why = results.error();
-  why.message = "call " + component + " " + method + ": " + why.message;
+  why.message = formatted("call {} {}: {}", component, method, why.message);
   return why;
 }
 

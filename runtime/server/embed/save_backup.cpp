@@ -9,6 +9,7 @@
 #include <caf/system_messages.hpp>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/embed/session.hpp>
 #include <troupe/roles/backup.hpp>
@@ -72,7 +73,8 @@ void check_replaceable(const std::filesystem::path& target, const offline::backu
       reason = offline::reason_to_keep(*older, newer);
   }
   if (!reason.empty())
-    throw std::runtime_error{"the file exists, and " + reason + "; move it, or name another file"};
+    throw std::runtime_error{
+        formatted("the file exists, and {}; move it, or name another file", reason)};
 }
 
 zxid save_through(const deployment& member, const engine::backup_route& route,
@@ -99,7 +101,7 @@ result<zxid> deployment::save_backup(const std::string& file) const {
   try {
     return save_through(*this, engine_->route_for_backup(), file);
   } catch (const std::runtime_error& error) {
-    return failure{"cannot save the backup " + file + ": " + error.what()};
+    return failure{formatted("cannot save the backup {}: {}", file, error.what())};
   }
 }
 

@@ -6,6 +6,7 @@
 #include <caf/system_messages.hpp>
 
 #include <troupe/adapter/actors.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/embed/supervisor.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -148,7 +149,7 @@ caf::actor supervisor::spawn_child(const std::function<caf::actor()>& spawn) {
   try {
     child = spawn();
   } catch (const std::exception& error) {
-    reason = std::string{"has thrown: "} + error.what() + "; fix the cause of that exception";
+    reason = formatted("has thrown: {}; fix the cause of that exception", error.what());
   }
   if (!child) {
     fail({troupe::client::fault::bad_arguments, "bad_arguments",

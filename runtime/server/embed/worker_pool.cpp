@@ -79,9 +79,9 @@ void worker_pool::on_child_end(const caf::actor_addr& child, const caf::error& r
   if (job == jobs_.end()) return;
   const auto ended = jobs_.extract(job);
   ended.mapped().on_worker_end(
-      "the worker ended without an answer" +
-      (reason ? ": " + short_error_text(reason, max_error_bytes_) : std::string{}) +
-      "; unless the pool has stopped it, check the worker actor's code");
+      formatted("the worker ended without an answer{}; unless the pool has stopped it, check the "
+                "worker actor's code",
+                reason ? ": " + short_error_text(reason, max_error_bytes_) : std::string{}));
 }
 
 }  // namespace troupe::embed

@@ -1,6 +1,7 @@
 #include "runtime/server/offline/backup_file.hpp"
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/snapshot_writer.hpp"
@@ -44,12 +45,12 @@ result<backup_info> read_backup_info(const std::string& file) {
 
 std::string reason_to_keep(const backup_info& older, const backup_info& newer) {
   if (!is_same_source(older.source, newer.source)) {
-    return "it is from " + source_name(older.source) + ", and the new backup is from " +
-           source_name(newer.source);
+    return formatted("it is from {}, and the new backup is from {}", source_name(older.source),
+                     source_name(newer.source));
   }
   if (older.last <= newer.last) return "";
-  return "its zxid " + to_string(older.last) + " is above the new backup's " +
-         to_string(newer.last);
+  return formatted("its zxid {} is above the new backup's {}", to_string(older.last),
+                   to_string(newer.last));
 }
 
 std::optional<failure> write_backup(stored_tree& tree, const backup_source& source,

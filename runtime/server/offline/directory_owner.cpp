@@ -9,6 +9,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 
 namespace troupe::offline {
@@ -66,9 +68,9 @@ bool is_another_servers_user(const owned_path& owner) {
 
 /// Sudo accepts no id without an account.
 std::string as_owner(const owned_path& owner, const std::string& command) {
-  if (const auto name = account_name(owner.user)) return "sudo -u " + *name + " " + command;
-  return "setpriv --reuid=" + std::to_string(owner.user) +
-         " --regid=" + std::to_string(owner.group) + " --clear-groups " + command;
+  if (const auto name = account_name(owner.user)) return formatted("sudo -u {} {}", *name, command);
+  return formatted("setpriv --reuid={} --regid={} --clear-groups {}", owner.user, owner.group,
+                   command);
 }
 
 }  // namespace
@@ -85,14 +87,14 @@ std::optional<failure> check_directory_owner(const std::string& directory,
   if (!exists) owner = parent_owner(path, import_source);
   if (!owner || !is_another_servers_user(*owner)) return {};
   const auto own_name = account_or_id(::geteuid());
-  return failure{"the data directory " + path.string() +
-                 (exists ? "" : " is for " + owner->path.string() + ", which") +
-                 " belongs to the user " + account_or_id(owner->user) +
-                 ". That user's server could not use files of the user " + own_name +
-                 ", so nothing was changed. Run `" + as_owner(*owner, command) +
-                 "`. If the server is to run as " + own_name + " from now on, first " +
-                 (exists ? "change the owner of all files in that directory"
-                         : "create the data directory for that user")};
+  return failure{
+      formatted("the data directory {}{} belongs to the user {}. That user's server could not use "
+                "files of the user {}, so nothing was changed. Run `{}`. If the server is to run "
+                "as {} from now on, first {}",
+                path.string(), exists ? "" : formatted(" is for {}, which", owner->path.string()),
+                account_or_id(owner->user), own_name, as_owner(*owner, command), own_name,
+                exists ? "change the owner of all files in that directory"
+                       : "create the data directory for that user")};
 }
 
 }  // namespace troupe::offline

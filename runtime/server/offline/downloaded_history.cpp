@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/log_walk.hpp"
 
@@ -28,8 +30,9 @@ std::string download_directory() {
 
 failure download_not_stored() {
   const auto reason = std::generic_category().message(errno);
-  return {"the server's files cannot be stored in " + download_directory() + ": " + reason +
-          "; set TMPDIR to a writable directory with more space"};
+  return {formatted("the server's files cannot be stored in {}: {}; set TMPDIR to a writable "
+                    "directory with more space",
+                    download_directory(), reason)};
 }
 
 int open_unnamed_file() {
@@ -56,9 +59,10 @@ public:
                              static_cast<off_t>(begin_ + offset));
     if (got >= 0) return static_cast<std::size_t>(got);
     const int code = errno;
-    return sdk::io_error{code, "the download in " + download_directory() +
-                                   " cannot be read: " + std::generic_category().message(code) +
-                                   "; check that disk, or set TMPDIR to another directory"};
+    return sdk::io_error{code,
+                         formatted("the download in {} cannot be read: {}; check that disk, or set "
+                                   "TMPDIR to another directory",
+                                   download_directory(), std::generic_category().message(code))};
   }
   sdk::io_result<std::uint64_t> size() override { return size_; }
 
@@ -99,8 +103,9 @@ public:
       }
       begin += file.size;
     }
-    return sdk::io_error{ENOENT, "the server has not sent its file " + path +
-                                     "; connect to another ensemble member, or use a backup"};
+    return sdk::io_error{ENOENT, formatted("the server has not sent its file {}; connect to "
+                                           "another ensemble member, or use a backup",
+                                           path)};
   }
   sdk::io_result<std::vector<std::string>> list(const std::string& path) override {
     std::vector<std::string> names;
@@ -180,8 +185,9 @@ result<stored_tree> downloaded_history::load_tree() {
     if (auto bad = read_log(tree->last(), apply)) return *bad;
   }
   if (tree->last() == point) return tree;
-  return failure{"the server's files do not contain transaction " + storage::to_text(point) +
-                 "; connect to another ensemble member, or use a backup"};
+  return failure{formatted("the server's files do not contain transaction {}; connect to another "
+                           "ensemble member, or use a backup",
+                           storage::to_text(point))};
 }
 
 std::optional<failure> downloaded_history::read_log(zxid after, const visitor& visit) const {
@@ -204,8 +210,9 @@ std::optional<failure> downloaded_history::read_log(zxid after, const visitor& v
     extent.end = {*number, file.size};
   }
   if (extent.segments.empty() || extent.segments.front().before.zxid > after)
-    return failure{"the server has not sent the log after " + storage::to_text(after) +
-                   "; connect to another ensemble member, or use a backup"};
+    return failure{formatted("the server has not sent the log after {}; connect to another "
+                             "ensemble member, or use a backup",
+                             storage::to_text(after))};
   storage::log_walk walk{*files_, manifest().instance, std::move(extent), keys_};
   return decode_log(*files_, walk, after, visit);
 }

@@ -6,6 +6,7 @@
 #include <sstream>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/origin_file.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
@@ -45,9 +46,9 @@ result<noted_position> read_note(sdk::disk& disk, const char* name) {
   if (!*text) return noted_position{};
   auto facts = note_facts({});
   if (const auto bad = storage::decode_facts(**text, note_title, facts))
-    return failure{disk.full_path(name) + " is corrupt: " + *bad +
-                   ". Put an intact copy back; or, if the migration is over, move ZooKeeper's "
-                   "version-2 directories away"};
+    return failure{formatted("{} is corrupt: {}. Put an intact copy back; or, if the migration is "
+                             "over, move ZooKeeper's version-2 directories away",
+                             disk.full_path(name), *bad)};
   return noted_position{{{facts[0].value}, static_cast<std::uint32_t>(facts[1].value)}};
 }
 

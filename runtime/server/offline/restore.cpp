@@ -7,6 +7,7 @@
 
 #include <troupe/base/history_origin.hpp>
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/storage/files/housekeeper.hpp"
 #include "actors/tree/codec/snapshot_stream.hpp"
@@ -26,7 +27,7 @@ std::string sign_of_use(const restore_options& options, sdk::disk& target) {
       history_swap{target, options.now}.was_interrupted())
     return "already holds the data of a Troupe server";
   for (const std::string name : {ensemble_file, "voters", superseded_file})
-    if (has_file(target, name)) return "holds the file '" + name + "' of a former member";
+    if (has_file(target, name)) return formatted("holds the file '{}' of a former member", name);
   return "";
 }
 
@@ -56,9 +57,9 @@ result<std::uint32_t> choose_epoch(const restore_source& source, const replaced_
                                    const restore_options& options) {
   auto highest = std::max(source.epoch, replaced.highest);
   if (highest > internal::max_restore_epoch - internal::restore_epoch_gap) {
-    return failure{"the source or " + options.directory + " has the epoch " +
-                   std::to_string(highest) +
-                   ", which cannot be raised; copy the znodes with 'troupe tree-export --from'"};
+    return failure{formatted("the source or {} has the epoch {}, which cannot be raised; copy the "
+                             "znodes with 'troupe tree-export --from'",
+                             options.directory, highest)};
   }
   // An unused epoch has no unknown successors, so a repeated restore needs no gap after it.
   if (replaced.is_unused) {
@@ -160,9 +161,9 @@ result<restore_report> restore(const restore_options& options) {
   const auto use = sign_of_use(options, *target);
   if (use.empty()) return restore_into(options, nullptr);
   if (!options.replace && options.from_directory.empty()) {
-    return failure{options.directory + " " + use +
-                   ". Nothing was changed; add --replace, which keeps that data in a subdirectory, "
-                   "or name a new or empty directory"};
+    return failure{formatted("{} {}. Nothing was changed; add --replace, which keeps that data in "
+                             "a subdirectory, or name a new or empty directory",
+                             options.directory, use)};
   }
   const auto lock = target->lock();
   if (!lock) return failure{lock.error().message};

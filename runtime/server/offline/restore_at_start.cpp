@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include <troupe/base/history_verdict.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/origin_file.hpp>
 
@@ -113,9 +114,10 @@ std::optional<failure> adopt_deployment(const compose::plan& deployment, restore
   if (wal == nullptr) {
     for (const auto& component : deployment.components) {
       if (component.type->gives.name != "storage") continue;
-      return failure{deployment.source + " keeps its data in " + component.type->name +
-                     ", but a restore writes only the files of storage.wal; restore a member "
-                     "that has that type, and let the other members copy its data"};
+      return failure{
+          formatted("{} keeps its data in {}, but a restore writes only the files of storage.wal; "
+                    "restore a member that has that type, and let the other members copy its data",
+                    deployment.source, component.type->name)};
     }
     return failure{deployment.source + " has no component of the type storage.wal, so its server "
                                        "would not read a restored directory; add one"};

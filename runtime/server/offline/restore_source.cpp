@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/base/history_verdict.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
 #include <troupe/sdk/origin_file.hpp>
 
@@ -53,8 +54,9 @@ result<restore_source> load_directory_source(const std::string& directory,
 
 std::optional<failure> check_stopped(const std::string& directory) {
   if (!is_in_use(directory)) return {};
-  return failure{"a server is using " + directory +
-                 ", so its files are changing; stop the server, or use 'troupe backup save'"};
+  return failure{formatted("a server is using {}, so its files are changing; stop the server, or "
+                           "use 'troupe backup save'",
+                           directory)};
 }
 
 std::uint64_t ensemble_in(sdk::disk& directory) {

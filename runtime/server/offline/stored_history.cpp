@@ -11,6 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_format.hpp"
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/clean_mark.hpp"
@@ -48,15 +50,16 @@ result<storage::shared_keys> read_keys(const std::string& path) {
   reactor::posix_disk disk{"."};
   auto text = read_start(disk, path, storage::max_key_file_bytes + 1);
   if (!text) {
-    return failure{"the key file " + path +
-                   " cannot be read: " + std::generic_category().message(text.error().code) +
-                   "; check the path and its permissions"};
+    return failure{
+        formatted("the key file {} cannot be read: {}; check the path and its permissions", path,
+                  std::generic_category().message(text.error().code))};
   }
   auto keys = storage::key_ring::parse(*text);
   storage::wipe(*text);
   if (keys) return keys;
-  return failure{"the key file " + path + " is unusable: " + keys.error().message +
-                 "; name an intact copy of the server's encryption_key_file"};
+  return failure{formatted(
+      "the key file {} is unusable: {}; name an intact copy of the server's encryption_key_file",
+      path, keys.error().message)};
 }
 
 bool is_in_use(const std::string& directory) {
@@ -69,14 +72,15 @@ std::optional<failure> check_key(sdk::disk& disk, const std::string& file,
   if (!start) return failure{start.error().message};
   const auto info = storage::inspect_file(*start);
   if (!info || !info->key_id || (keys && keys->has(*info->key_id))) return {};
-  const auto needs =
-      disk.full_path(file) + " is encrypted with the key " + storage::hex16(*info->key_id);
+  const auto needs = formatted("{} is encrypted with the key {}", disk.full_path(file),
+                               storage::hex16(*info->key_id));
   if (!keys) {
     return failure{needs + "; name the server's key file with --key-file, or for 'troupe export' "
                            "with --encryption-key-file"};
   }
-  return failure{needs + ", but the key file has only " + keys->list_ids() +
-                 "; add the missing key to it, on a new line"};
+  return failure{
+      formatted("{}, but the key file has only {}; add the missing key to it, on a new line", needs,
+                keys->list_ids())};
 }
 
 result<stored_history> stored_history::open(const std::string& directory,
@@ -104,8 +108,9 @@ std::optional<failure> stored_history::read_small_files() {
   const auto identity = storage::read_identity(*disk_);
   if (!identity) return identity.error();
   if (!*identity) {
-    return failure{disk_->full_path("") + " is not a data directory of Troupe: it has no file '" +
-                   storage::identity_file + "'; name a server's node.data_dir"};
+    return failure{formatted(
+        "{} is not a data directory of Troupe: it has no file '{}'; name a server's node.data_dir",
+        disk_->full_path(""), storage::identity_file)};
   }
   identity_ = **identity;
   const auto epochs = storage::read_epochs(*disk_);
@@ -177,10 +182,9 @@ std::optional<failure> stored_history::verify_log() {
   log_ = std::move(*found);
   const auto last = log_.last.zxid;
   if (!snapshots_.empty() && snapshots_.back().at > last) {
-    return failure{snapshots_.back().corruption +
-                   ". The log ends before this snapshot, with transaction " +
-                   storage::to_text(last) +
-                   ". If the snapshot stays unusable, use another member's data, or a backup"};
+    return failure{formatted("{}. The log ends before this snapshot, with transaction {}. If the "
+                             "snapshot stays unusable, use another member's data, or a backup",
+                             snapshots_.back().corruption, storage::to_text(last))};
   }
   if (*mark) {
     clean_ = true;
@@ -195,9 +199,9 @@ std::optional<failure> stored_history::verify_log() {
   if (const auto tail = storage::check_tail(*disk_, log_); !tail)
     return failure{tail.error().message};
   if (epochs_.accepted < epochs_.current || epochs_.accepted < last.epoch()) {
-    return failure{disk_->full_path(storage::epochs_file) +
-                   " is missing, or older than the log, which ends with transaction " +
-                   storage::to_text(last) + "; use another member's data, or a backup"};
+    return failure{formatted("{} is missing, or older than the log, which ends with transaction "
+                             "{}; use another member's data, or a backup",
+                             disk_->full_path(storage::epochs_file), storage::to_text(last))};
   }
   return {};
 }
@@ -230,11 +234,11 @@ decode_log(const sdk::disk& disk, storage::log_walk& walk, zxid after,
         decoded ? visit(*decoded, walk.place().point.hash) : result<bool>{decoded.error()};
     if (!more) {
       const auto end = walk.place().at;
-      return failure{disk.full_path(storage::segment_path(end.segment)) + ": transaction " +
-                     storage::to_text((*record)->zxid) + " near offset " +
-                     std::to_string(end.offset) + " is invalid: " + more.error().message +
-                     ". If a newer release wrote this data, run that release. Otherwise use "
-                     "another member's data, or a backup"};
+      return failure{
+          formatted("{}: transaction {} near offset {} is invalid: {}. If a newer release wrote "
+                    "this data, run that release. Otherwise use another member's data, or a backup",
+                    disk.full_path(storage::segment_path(end.segment)),
+                    storage::to_text((*record)->zxid), end.offset, more.error().message)};
     }
     if (!*more) return {};
   }

@@ -4,6 +4,8 @@
 #include <span>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/tree/codec/snapshot_codec.hpp"
 #include "actors/tree/core/applier.hpp"
@@ -27,9 +29,9 @@ result<storage::snapshot_header> read_backup_header(sdk::disk& disk, const std::
   bytes.resize(*got);
   const auto found = storage::decode_snapshot_header(bytes);
   if (found.header) return *found.header;
-  return failure{
-      disk.full_path(name) + ": cannot read a backup at offset 0: " + found.problem +
-      "; if the file is corrupt or of another kind, name an intact file from 'troupe backup save'"};
+  return failure{formatted("{}: cannot read a backup at offset 0: {}; if the file is corrupt or of "
+                           "another kind, name an intact file from 'troupe backup save'",
+                           disk.full_path(name), found.problem)};
 }
 
 /// An offline tree has no watches and no readers, so these stay empty.
@@ -58,8 +60,8 @@ result<stored_tree> stored_tree::load(const std::string& path, const std::string
   std::error_code ignored;
   if (!std::filesystem::is_directory(path, ignored)) return load_backup(path, *keys);
   if (is_in_use(path)) {
-    return failure{"a server is using " + path +
-                   "; stop it, or use a file from 'troupe backup save'"};
+    return failure{
+        formatted("a server is using {}; stop it, or use a file from 'troupe backup save'", path)};
   }
   const auto history = stored_history::open(path, *keys);
   if (!history) return history.error();
@@ -103,7 +105,7 @@ result<stored_tree> stored_tree::load_snapshot(sdk::disk& disk, const std::strin
   if (auto bad = check_key(disk, file, keys)) return *bad;
   const auto reader =
       storage::snapshot_reader::open(disk, header->instance, header->zxid, file, keys);
-  if (!reader) return failure{reader.error().message + "; " + corruption_advice};
+  if (!reader) return failure{formatted("{}; {}", reader.error().message, corruption_advice)};
   stored_tree loaded;
   if (auto bad = loaded.read_snapshot(**reader, file)) return *bad;
   return loaded;
@@ -123,12 +125,13 @@ std::optional<failure> stored_tree::read_snapshot(storage::snapshot_reader& read
     if (!chunk) return chunk.error();
     if (!*chunk) break;
     if (const auto problem = decoder.feed((*chunk)->view()); !problem.empty())
-      return failure{path + ": " + problem +
-                     ". If a newer release wrote this data, run that release. Otherwise use "
-                     "another backup, or another member's data"};
+      return failure{formatted("{}: {}. If a newer release wrote this data, run that release. "
+                               "Otherwise use another backup, or another member's data",
+                               path, problem)};
   }
   if (!loader.complete() || !decoder.between_records())
-    return failure{path + ": the snapshot's content is incomplete; " + corruption_advice};
+    return failure{
+        formatted("{}: the snapshot's content is incomplete; {}", path, corruption_advice)};
   return {};
 }
 

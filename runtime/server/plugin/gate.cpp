@@ -4,6 +4,7 @@
 #include <cstring>
 #include <iterator>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/fingerprint.hpp>
 
 #include <troupe/config/diagnostic.hpp>
@@ -38,7 +39,7 @@ constexpr checked_field fields[] = {
 
 const char* const rebuild = "build the plugin again with the headers of this program";
 
-std::string version_of(unsigned number) { return "version " + std::to_string(number); }
+std::string version_of(unsigned number) { return formatted("version {}", number); }
 
 bool shown(const char* text) { return text != nullptr && *text != '\0'; }
 
@@ -51,10 +52,11 @@ bool is_one_line(const std::string& text) {
 
 refusal mismatch(const checked_field& field, const std::string& their, const std::string& our,
                  const std::string& path) {
-  return {path + " is incompatible with this program in " + field.what + ": the plugin has " +
-              (their.empty() ? "nothing" : config::quoted(their)) + ", the program has " +
-              config::quoted(our),
-          field.hint};
+  return {
+      formatted("{} is incompatible with this program in {}: the plugin has {}, the program has {}",
+                path, field.what, their.empty() ? "nothing" : config::quoted(their),
+                config::quoted(our)),
+      field.hint};
 }
 
 void compare_fingerprints(const troupe_plugin_fingerprint& theirs,
@@ -72,9 +74,11 @@ void check_texts(const troupe_plugin_info& theirs, const std::string& path,
                  std::vector<refusal>& found) {
   const std::string name = theirs.name == nullptr ? "" : theirs.name;
   if (!is_plugin_name(name)) {
-    found.push_back({path + " declares the invalid plugin name " + config::quoted(name),
-                     "a name is a lower-case letter and then at most " +
-                         std::to_string(max_name - 1) + " characters from a-z, 0-9, _ and -"});
+    found.push_back(
+        {formatted("{} declares the invalid plugin name {}", path, config::quoted(name)),
+         formatted(
+             "a name is a lower-case letter and then at most {} characters from a-z, 0-9, _ and -",
+             max_name - 1)});
   }
   if (!shown(theirs.version) || !is_one_line(theirs.version)) {
     found.push_back(
@@ -103,18 +107,18 @@ std::vector<refusal> examine(const troupe_plugin_info& theirs,
                              const troupe_plugin_fingerprint& ours, const std::string& path) {
   if (std::memcmp(theirs.magic, TROUPE_PLUGIN_MAGIC, sizeof theirs.magic) != 0) {
     const auto magic = std::string{theirs.magic, sizeof theirs.magic};
-    return {{path + " is not a plugin: its descriptor begins with " +
-                 config::quoted(magic) + " instead of " + config::quoted(TROUPE_PLUGIN_MAGIC),
+    return {{formatted("{} is not a plugin: its descriptor begins with {} instead of {}", path,
+                       config::quoted(magic), config::quoted(TROUPE_PLUGIN_MAGIC)),
              "declare the plugin with the macro TROUPE_PLUGIN, which creates the descriptor"}};
   }
   if (theirs.abi != TROUPE_PLUGIN_ABI) {
-    return {{path + " uses plugin ABI " + version_of(theirs.abi) + ", but this program uses " +
-                 version_of(TROUPE_PLUGIN_ABI),
+    return {{formatted("{} uses plugin ABI {}, but this program uses {}", path,
+                       version_of(theirs.abi), version_of(TROUPE_PLUGIN_ABI)),
              rebuild}};
   }
   if (theirs.struct_size != sizeof(troupe_plugin_info)) {
-    return {{path + " has a plugin descriptor of " + std::to_string(theirs.struct_size) +
-                 " bytes, but this program expects " + std::to_string(sizeof(troupe_plugin_info)),
+    return {{formatted("{} has a plugin descriptor of {} bytes, but this program expects {}", path,
+                       theirs.struct_size, sizeof(troupe_plugin_info)),
              rebuild}};
   }
   std::vector<refusal> found;

@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -53,7 +54,8 @@ std::optional<refusal> look_for_incomplete(std::istream& file, const std::string
     if (!fs::is_regular_file(neighbour, absent)) continue;
     std::ifstream needed(neighbour, std::ios::binary);
     if (needed && is_incomplete(needed))
-      return refusal{shown + " needs " + config::quoted(name) + ", which is incomplete", hint};
+      return refusal{formatted("{} needs {}, which is incomplete", shown, config::quoted(name)),
+                     hint};
   }
   return std::nullopt;
 }
@@ -73,7 +75,7 @@ std::optional<refusal> look_at(const std::string& path, const std::string& shown
   std::ifstream file(path, std::ios::binary);
   char begin[SELFMAG] = {};
   if (!file || (!file.read(begin, sizeof begin) && !file.eof())) {
-    return refusal{shown + " cannot be read: " + std::strerror(errno),
+    return refusal{formatted("{} cannot be read: {}", shown, std::strerror(errno)),
                    "make it readable for the user that runs Troupe"};
   }
   if (std::memcmp(begin, ELFMAG, SELFMAG) != 0) {
@@ -96,7 +98,7 @@ std::string linker_error(const std::string& path) {
 result<void*, refusal> link_library(const std::string& path, const std::string& shown) {
   void* library = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
   if (library == nullptr) {
-    return refusal{shown + " cannot be loaded: " + linker_error(path),
+    return refusal{formatted("{} cannot be loaded: {}", shown, linker_error(path)),
                    "install any missing library that it needs; otherwise build it again for this "
                    "machine and this version of Troupe"};
   }
@@ -107,7 +109,7 @@ result<const troupe_plugin_info*, refusal> find_constant(void* library, const st
                                                          const char* symbol) {
   const auto* info = ::dlsym(library, symbol);
   if (info == nullptr) {
-    return refusal{shown + " is not a plugin: it does not export " + symbol,
+    return refusal{formatted("{} is not a plugin: it does not export {}", shown, symbol),
                    "declare the plugin with the macro TROUPE_PLUGIN, which exports that constant"};
   }
   return static_cast<const troupe_plugin_info*>(info);
@@ -210,7 +212,8 @@ result<plugin_library, refusal> open_present_code(const std::string& path,
     if (!(output << std::ifstream{path, std::ios::binary}.rdbuf() << std::flush)) {
       const std::string reason = std::strerror(errno);
       ::close(copy);
-      return refusal{shown + " cannot be copied into memory: " + reason, "restart the server"};
+      return refusal{formatted("{} cannot be copied into memory: {}", shown, reason),
+                     "restart the server"};
     }
     copies[digest] = copy_path;
   }

@@ -4,6 +4,7 @@
 #include <exception>
 #include <filesystem>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_context.hpp>
 
 #include "runtime/server/plugin/default_names.hpp"
@@ -51,7 +52,7 @@ public:
     std::error_code failed;
     const auto path = fs::canonical(file, failed).string();
     if (failed) {
-      refuse({"cannot open plugin " + shown_ + ": " + failed.message(),
+      refuse({formatted("cannot open plugin {}: {}", shown_, failed.message()),
               "check the path; a relative path starts at the deployment file's directory, or for "
               "--plugin at the working directory"});
     } else if (is_new(path)) {
@@ -70,11 +71,11 @@ private:
     auto meant = plugin_of_default_component(name);
     if (meant.empty() || !where_.find(meant)) meant = sdk::nearest(name, where_.names());
     refusal why;
-    why.message = "there is no plugin " + config::quoted(name) + ": no ";
-    why.message += printable(file_name_of(name)) + " in " + printable(where_.text());
+    why.message = formatted("there is no plugin {}: no ", config::quoted(name));
+    why.message += formatted("{} in {}", printable(file_name_of(name)), printable(where_.text()));
     why.hint = "add its directory with --plugin-path DIR or TROUPE_PLUGIN_PATH, "
                "or write { path: FILE }";
-    if (!meant.empty()) why.hint = "did you mean " + config::quoted(meant) + "?";
+    if (!meant.empty()) why.hint = formatted("did you mean {}?", config::quoted(meant));
     refuse(why);
     return {};
   }
@@ -85,7 +86,7 @@ private:
     for (const auto& other : seen_) {
       std::error_code failed;  // a file that has gone away meanwhile is not the same
       if (!fs::equivalent(path, other, failed)) continue;
-      refuse({shown_ + " is named twice", "both are " + printable(other) + "; remove one"});
+      refuse({shown_ + " is named twice", formatted("both are {}; remove one", printable(other))});
       return false;
     }
     seen_.push_back(path);
@@ -123,9 +124,9 @@ private:
         *running_, [&](const auto& plugin) { return plugin.name == name || plugin.path == path; });
     if (found == running_->end()) return false;
     if (const auto problem = find_file_problem(path, shown_)) {
-      refuse({problem->message, "do not restart this server: it runs the loaded version " +
-                                    found->version + ", but cannot start with this file; " +
-                                    problem->hint});
+      refuse({problem->message, formatted("do not restart this server: it runs the loaded version "
+                                          "{}, but cannot start with this file; {}",
+                                          found->version, problem->hint)});
     }
     admit({found->name, found->version, found->summary, path, digest_of_file(path), found->info},
           *found->info);
@@ -135,15 +136,15 @@ private:
   /// The constant is sound; what remains is whether the plugin fits beside the others.
   void admit(loaded_plugin plugin, const troupe_plugin_info& info) {
     if (!entry_->is_path && plugin.name != entry_->what.text) {
-      return refuse({"the plugin in " + shown_ + " is called " + config::quoted(plugin.name) +
-                         ", not " + config::quoted(entry_->what.text),
-                     "give the file's path, or rename it to " + file_name_of(plugin.name) +
-                         " and use the name " + config::quoted(plugin.name)});
+      return refuse({formatted("the plugin in {} is called {}, not {}", shown_,
+                               config::quoted(plugin.name), config::quoted(entry_->what.text)),
+                     formatted("give the file's path, or rename it to {} and use the name {}",
+                               file_name_of(plugin.name), config::quoted(plugin.name))});
     }
     for (const auto& other : loaded_) {
       if (other.name != plugin.name) continue;
-      return refuse({"there are two plugins called " + config::quoted(plugin.name) + ": " +
-                         printable(other.path) + " and " + shown_,
+      return refuse({formatted("there are two plugins called {}: {} and {}",
+                               config::quoted(plugin.name), printable(other.path), shown_),
                      "remove one of them"});
     }
     if (add_types(plugin, info)) loaded_.push_back(std::move(plugin));
@@ -178,20 +179,21 @@ private:
   }
 
   void refuse_types(const loaded_plugin& plugin, const std::string& why) {
-    refuse({shown_ + " could not add its component types: " + printable(why),
-            "report this bug to the author of the plugin " + config::quoted(plugin.name) + " " +
-                plugin.version});
+    refuse({formatted("{} could not add its component types: {}", shown_, printable(why)),
+            formatted("report this bug to the author of the plugin {} {}",
+                      config::quoted(plugin.name), plugin.version)});
   }
 
   void check_free(const loaded_plugin& plugin, const std::string& type) {
     const auto* taken = types_.find(type);
     if (taken == nullptr) return;
     const bool built_in = taken->plugin.empty();
-    refuse({shown_ + " defines the component type " + config::quoted(type) + ", which " +
-                (built_in ? "is built in"
-                          : "the plugin " + config::quoted(taken->plugin) + " also defines"),
-            built_in ? "the type needs another name, such as " + plugin.name + "." +
-                           type.substr(type.find('.') + 1)
+    refuse({formatted("{} defines the component type {}, which {}", shown_, config::quoted(type),
+                      built_in
+                          ? "is built in"
+                          : formatted("the plugin {} also defines", config::quoted(taken->plugin))),
+            built_in ? formatted("the type needs another name, such as {}.{}", plugin.name,
+                                 type.substr(type.find('.') + 1))
                      : "use only one of the two"});
   }
 

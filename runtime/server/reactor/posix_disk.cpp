@@ -14,6 +14,8 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/reactor/direct_writer.hpp"
 
 namespace troupe::reactor {
@@ -50,8 +52,8 @@ const char* advice(int code) {
 }
 
 io_error error(const char* operation, const std::string& path, int code = errno) {
-  return {code, std::string{"cannot "} + operation + " " + path + ": " + std::strerror(code) +
-                    advice(code)};
+  return {code,
+          formatted("cannot {} {}: {}{}", operation, path, std::strerror(code), advice(code))};
 }
 
 /// Calls `f` until it is not interrupted by a signal.
@@ -234,9 +236,10 @@ io_error directory_in_use(const std::string& root, const std::string& lock_path)
   const descriptor fd{
       uninterrupted([&] { return ::open(lock_path.c_str(), O_RDONLY | O_CLOEXEC); })};
   const auto holder = fd.get() < 0 ? std::string{} : holder_of(fd.get());
-  return {EWOULDBLOCK, "another server uses the data directory " + root +
-                           (holder.empty() ? "" : " (process " + holder + ")") +
-                           "; stop it, or use another data directory"};
+  return {EWOULDBLOCK,
+          formatted(
+              "another server uses the data directory {}{}; stop it, or use another data directory",
+              root, holder.empty() ? "" : formatted(" (process {})", holder))};
 }
 
 io_status sync_names(const std::string& directory) {
@@ -310,7 +313,7 @@ io_result<std::vector<std::string>> posix_disk::list(const std::string& path) {
 
 io_status posix_disk::rename(const std::string& from, const std::string& to) {
   if (::rename(full_path(from).c_str(), full_path(to).c_str()) != 0) {
-    return error("rename", full_path(from) + " to " + full_path(to));
+    return error("rename", formatted("{} to {}", full_path(from), full_path(to)));
   }
   return {};
 }

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
@@ -158,14 +159,15 @@ private:
 
   static void expect_count(const std::string& kind, std::size_t found, std::size_t expected) {
     if (found == expected) return;
-    throw std::runtime_error{"the mount has " + std::to_string(found) + " " + kind +
-                             " znodes instead of " + std::to_string(expected) +
-                             ", so an abandoned attempt has repeated, undone or taken something"};
+    throw std::runtime_error{formatted("the mount has {} {} znodes instead of {}, so an abandoned "
+                                       "attempt has repeated, undone or taken something",
+                                       found, kind, expected)};
   }
 
   static void expect_same_results(const contract_reply& first, const contract_reply& retry) {
     if (!first.succeeded || !retry.succeeded || first.text == retry.text) return;
-    throw std::runtime_error{"one attempt gets " + first.text + ", and another " + retry.text};
+    throw std::runtime_error{
+        formatted("one attempt gets {}, and another {}", first.text, retry.text)};
   }
 
   void expect_no_late_effect(const contract_call& call) {
@@ -202,7 +204,8 @@ private:
     settle();
     abandoning_client::abandon(first, end);
     if (const auto path = settle(); !path.empty())
-      throw std::runtime_error{"abandoning an attempt changes " + path + " while its retry waits"};
+      throw std::runtime_error{
+          formatted("abandoning an attempt changes {} while its retry waits", path)};
     if (second->reply())
       throw std::runtime_error{"the retry does not wait, but gets " + second->reply()->text};
     auto last = call;
@@ -290,9 +293,9 @@ private:
     } catch (const needs_other_identity&) {
       return;  // The port gets no entry in `expected`, and so no further runs.
     } catch (const std::exception& error) {
-      violations_.push_back(std::string{"abandoned attempt ("} +
-                            (port == client_port::http ? "HTTP, " : "native, ") + variant +
-                            "): " + method + ": " + error.what());
+      violations_.push_back(formatted("abandoned attempt ({}{}): {}: {}",
+                                      port == client_port::http ? "HTTP, " : "native, ", variant,
+                                      method, error.what()));
     }
   }
 

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::testing {
 namespace {
 
@@ -29,8 +31,8 @@ std::string abandon_plan::describe() const {
                              "overtaken by the retry", "at any step"};
   constexpr std::array ends{"closed", "left open", "closed after the retry", "cancelled",
                             "cancelled after the retry"};
-  return std::string{steps.at(static_cast<std::size_t>(step))} + ", " +
-         ends.at(static_cast<std::size_t>(end));
+  return formatted("{}, {}", steps.at(static_cast<std::size_t>(step)),
+                   ends.at(static_cast<std::size_t>(end)));
 }
 
 abandoning_client::abandoning_client(contract_world& world, client_port port)
@@ -56,7 +58,7 @@ abandoning_client::attempt abandoning_client::start(const contract_call& call) {
 abandoning_client::attempt abandoning_client::open(std::uint32_t member) {
   auto connection = port_->connect(first_attempt_host, member);
   if (!ensemble_.run_until([&] { return connection->is_open(); }))
-    throw std::runtime_error{"member " + std::to_string(member) + " accepts no connection"};
+    throw std::runtime_error{formatted("member {} accepts no connection", member)};
   return connection;
 }
 

@@ -7,6 +7,7 @@
 #include <stdexcept>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/sdk/typed/timer_store.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
@@ -85,7 +86,7 @@ private:
   }
 
   void report(const std::string& problem) {
-    violations_.push_back("access control: " + method_ + ": " + problem);
+    violations_.push_back(formatted("access control: {}: {}", method_, problem));
   }
 
   contract_call prepare(const sample_call& sample) {
@@ -118,7 +119,7 @@ private:
     const auto reply = world_->send(world_->from_stranger(call));
     if (reply.error != error_code::no_auth &&
         std::ranges::count(contract_.session_scoped, sample.method) == 0)
-      report("a caller without a grant gets " + reply.text + " instead of NOAUTH");
+      report(formatted("a caller without a grant gets {} instead of NOAUTH", reply.text));
     if (const auto path = first_difference(image_, world_->admin().settle()); !path.empty())
       report("a caller without a grant changes " + path);
   }
@@ -180,8 +181,8 @@ private:
       if (!first_remaining(timers)) continue;
       ensemble.run_for(refiring_time);
       if (const auto handler = first_remaining(timers)) {
-        throw std::runtime_error{"afterwards, the timer `" + *handler +
-                                 "` keeps failing: " + log_.timer_failure()};
+        throw std::runtime_error{formatted("afterwards, the timer `{}` keeps failing: {}", *handler,
+                                           log_.timer_failure())};
       }
     }
   }

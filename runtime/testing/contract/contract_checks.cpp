@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/recipe_contract.hpp>
 
@@ -45,7 +46,7 @@ public:
     run("retry", [this] { check_retry(true); });
     run("retry without a session", [this] { check_retry(false); });
     if (contract_.keeps_retry_records) run("reused key", [this] { check_reused_key(); });
-    const auto limit = ", max_mount_bytes: " + std::to_string(full_mount_bytes) + "B";
+    const auto limit = formatted(", max_mount_bytes: {}B", full_mount_bytes);
     run("full mount", [this] { check_full_mount(); }, limit);
     for (std::size_t index = 0; index < contract_.samples.size(); ++index)
       if (is_write(contract_.samples[index]))
@@ -61,9 +62,9 @@ public:
     violations_.append_range(access_violations(contract_, seed_, log_));
     violations_.append_range(waiting_order_violations(contract_, *schema_, seed_));
     for (const auto& receiver : log_.anonymous_receivers())
-      violations_.push_back("sender: (all): a message to " + receiver +
-                            " has no sender; set it to txn.caller(), txn.acting_caller() or "
-                            "sdk::as_server");
+      violations_.push_back(formatted("sender: (all): a message to {} has no sender; set it to "
+                                      "txn.caller(), txn.acting_caller() or sdk::as_server",
+                                      receiver));
     return violations_;
   }
 
@@ -82,7 +83,7 @@ private:
   }
 
   void report(const std::string& problem) {
-    violations_.push_back(check_ + ": " + method_ + ": " + problem);
+    violations_.push_back(formatted("{}: {}: {}", check_, method_, problem));
   }
 
   /// Makes `sample` the subject of reports, and brings `image_` up to date.
@@ -113,12 +114,12 @@ private:
 
   void expect_no_change(const std::string& subject, bool count_rewrites = true) {
     if (const auto path = settle(count_rewrites); !path.empty())
-      report(subject + " changes " + path);
+      report(formatted("{} changes {}", subject, path));
   }
 
   void expect_refusal(const std::string& subject, const contract_reply& reply, error_code wanted) {
     if (reply.error == wanted) return expect_no_change(subject + " is refused, but");
-    report(subject + " gets " + reply.text + " instead of " + std::string{to_string(wanted)});
+    report(formatted("{} gets {} instead of {}", subject, reply.text, to_string(wanted)));
     settle();
   }
 
@@ -172,7 +173,7 @@ private:
              bool same_results) {
     const auto reply = world_->send(call);
     if (same_results && reply.text != first.text)
-      report(subject + " gets " + reply.text + " instead of " + first.text);
+      report(formatted("{} gets {} instead of {}", subject, reply.text, first.text));
     expect_no_change(subject, contract_.keeps_retry_records);
   }
 
@@ -246,7 +247,7 @@ private:
       play(sample);
     method_ = "(setup)";
     for (const auto& path : missing)
-      report("cannot create " + path + "; choose a path whose parent a sample creates");
+      report(formatted("cannot create {}; choose a path whose parent a sample creates", path));
   }
 
   void check_damaged_state(std::size_t index) {

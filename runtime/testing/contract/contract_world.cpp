@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/testing/json_call.hpp"
 
 namespace troupe::testing {
@@ -12,13 +14,13 @@ namespace {
 
 sim_ensemble_options ensemble_for(const recipe_contract& contract, const std::string& options,
                                   bool has_ports) {
-  auto components = "  recipe: { " + contract.component + ", mount: " + contract.mount + options +
-                    " }\n" + contract.others;
+  auto components = formatted("  recipe: {{ {}, mount: {}{} }}\n{}", contract.component,
+                              contract.mount, options, contract.others);
   if (has_ports) {
-    components += "  test_native: { type: gateway.rpc, listen: \"0.0.0.0:" +
-                  std::to_string(contract_world::native_port) +
-                  "\" }\n  test_http: { type: gateway.http, api: true, listen: \"0.0.0.0:" +
-                  std::to_string(contract_world::http_port) + "\" }\n";
+    components +=
+        formatted("  test_native: {{ type: gateway.rpc, listen: \"0.0.0.0:{}\" }}\n  test_http: {{ "
+                  "type: gateway.http, api: true, listen: \"0.0.0.0:{}\" }}\n",
+                  contract_world::native_port, contract_world::http_port);
   }
   return {.components = components,
           .add = contract.add_types,
@@ -79,11 +81,12 @@ std::string contract_world::value_of(const std::string& placeholder) {
   const auto name = placeholder.substr(0, placeholder.find('/'));
   const auto found = latest_results_.find(&method_named(name));
   if (found == latest_results_.end())
-    throw missing_placeholder{"${" + placeholder + "} needs an earlier sample of " + name};
+    throw missing_placeholder{
+        formatted("${{{}}} needs an earlier sample of {}", placeholder, name)};
   const auto results = nlohmann::json::parse(found->second);
   const nlohmann::json::json_pointer pointer{placeholder.substr(name.size())};
   if (!results.contains(pointer))
-    throw missing_placeholder{"${" + placeholder + "} is missing from " + found->second};
+    throw missing_placeholder{formatted("${{{}}} is missing from {}", placeholder, found->second)};
   const auto text = results.at(pointer).dump();
   return text.starts_with('"') ? text.substr(1, text.size() - 2) : text;
 }
@@ -136,11 +139,12 @@ sim_call contract_world::encode(const contract_call& call) const {
 contract_reply contract_world::decode(const contract_call& call,
                                       const sim_host::answer& answer) const {
   if (answer.error != error_code::ok)
-    return {false, answer.error, std::string{to_string(answer.error)} + " (" + answer.why + ")"};
+    return {false, answer.error, formatted("{} ({})", to_string(answer.error), answer.why)};
   const auto results = schema_->decode(*call.method, answer.results);
   if (results) return {true, error_code::ok, *results};
   if (!results.error().from_recipe) throw std::runtime_error{results.error().message};
-  return {false, error_code::ok, results.error().code + " (" + results.error().message + ")"};
+  return {false, error_code::ok,
+          formatted("{} ({})", results.error().code, results.error().message)};
 }
 
 contract_reply contract_world::send(const contract_call& call) {

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::testing {
 namespace {
 
@@ -39,7 +41,7 @@ void check_call_growth(contract_world& world, const sample_call& sample, bool tr
       // The name of an enumerator has no variants.
       if (world.schema().encode(*call.method, call.params, call.request_id)) world.send(call);
     };
-    require_bounded_growth(world, "each call with a new `" + leaf.key().substr(1) + "`",
+    require_bounded_growth(world, formatted("each call with a new `{}`", leaf.key().substr(1)),
                            send_renamed);
   }
   require_bounded_growth(world, "each repetition",

@@ -4,6 +4,8 @@
 #include <kj/compat/http.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/testing/contract/port_client.hpp"
 
 namespace troupe::testing {
@@ -116,7 +118,7 @@ void play_setup(contract_world& world) {
     connection.post(route, params, {});
     const auto& reply = connection.reply();
     if (!world.ensemble().run_until([&] { return reply.has_value(); }) || !reply->succeeded)
-      throw std::runtime_error{route + " fails: " + (reply ? reply->text : "no answer")};
+      throw std::runtime_error{formatted("{} fails: {}", route, reply ? reply->text : "no answer")};
   }
 }
 

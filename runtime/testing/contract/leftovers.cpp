@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/recipe_contract.hpp>
 
@@ -28,7 +29,8 @@ mount_image live_once(contract_world& world, const std::vector<sample_call>& lif
     const auto call = world.resolve(with_unique_name(sample, name));
     const auto reply = world.send(call);
     if (sample.effect == call_effect::waits) continue;
-    if (!reply.succeeded) throw std::runtime_error{sample.method + " fails with " + reply.text};
+    if (!reply.succeeded)
+      throw std::runtime_error{formatted("{} fails with {}", sample.method, reply.text)};
     world.keep_results(call, reply);
   }
   if (!client.close() || !client.open()) throw std::runtime_error{"cannot replace the session"};
@@ -57,9 +59,9 @@ std::vector<std::string> leftover_violations(const recipe_contract& contract,
     // A periodic timer changes its name, but adds no znode.
     for (const auto& [path, node] : second)
       if (second.size() > first.size() && !first.contains(path))
-        violations.push_back("leftovers: " + path + " stays after its object's last use");
+        violations.push_back(formatted("leftovers: {} stays after its object's last use", path));
   } catch (const std::exception& error) {
-    violations.push_back(std::string{"leftovers: "} + error.what());
+    violations.push_back(formatted("leftovers: {}", error.what()));
   }
   sdk::log::set_level(sdk::log::level::info);
   return violations;

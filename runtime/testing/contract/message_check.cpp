@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/testing/contract/growth_check.hpp"
 
@@ -48,16 +49,16 @@ error_code send_sample(contract_world& world, const sample_message& message, con
 
 void check_sample_message(contract_world& world, const sample_message& message,
                           const std::string& id) {
-  const auto subject = "message to `" + message.target + "`";
+  const auto subject = formatted("message to `{}`", message.target);
   world.admin().restrict_to(contract_world::owner());
   if (const auto error = send_sample(world, message, id + "-denied", {"sasl", "stranger"});
       error != error_code::no_auth) {
-    throw std::runtime_error{"a " + subject + " from a sender without permissions gets " +
-                             std::string{to_string(error)} +
-                             " instead of NOAUTH; call txn.require()"};
+    throw std::runtime_error{formatted(
+        "a {} from a sender without permissions gets {} instead of NOAUTH; call txn.require()",
+        subject, to_string(error))};
   }
   if (const auto error = send_sample(world, message, id); error != error_code::ok)
-    throw std::runtime_error{"the " + subject + " fails with " + std::string{to_string(error)}};
+    throw std::runtime_error{formatted("the {} fails with {}", subject, to_string(error))};
   require_bounded_growth(world, "each " + subject, [&](const std::string& number) {
     send_sample(world, message, id + "-" + number);
   });

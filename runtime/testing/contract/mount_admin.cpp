@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::testing {
@@ -16,7 +17,7 @@ constexpr int max_settle_rounds = 100;
 
 void require_ok(error_code error, const std::string& action) {
   if (error != error_code::ok)
-    throw std::runtime_error{"cannot " + action + ": " + std::string{to_string(error)}};
+    throw std::runtime_error{formatted("cannot {}: {}", action, to_string(error))};
 }
 
 error_code outcome_of(const sim_client::write_answer& answer) {

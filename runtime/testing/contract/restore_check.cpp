@@ -10,6 +10,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::testing {
 namespace {
 
@@ -140,9 +142,9 @@ private:
     const auto highest = *lost.at(token).rbegin();
     const auto next = *tokens_.at(token).begin();
     if (next > highest) return;
-    throw std::runtime_error{"the token " + token + " goes from " + std::to_string(highest) +
-                             " to " + std::to_string(next) +
-                             "; use txn.id(), or continue above txn.token_floor()"};
+    throw std::runtime_error{formatted(
+        "the token {} goes from {} to {}; use txn.id(), or continue above txn.token_floor()", token,
+        highest, next)};
   }
 
   const recipe_contract& contract_;

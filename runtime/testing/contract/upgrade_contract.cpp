@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/testing/contract/erased_fields.hpp"
@@ -26,7 +27,7 @@ void add_result_values(const nlohmann::json& from, const std::string& place, res
     to[place] = from.dump();
     return;
   }
-  if (from.is_array()) to[place] = "a list of " + std::to_string(from.size());
+  if (from.is_array()) to[place] = formatted("a list of {}", from.size());
   for (const auto& item : from.items())
     add_result_values(item.value(), place + "/" + item.key(), to);
 }
@@ -77,7 +78,7 @@ private:
       // The old release may lack a result that a later sample needs, which only ends the run.
       if (check != "samples" && dynamic_cast<const missing_placeholder*>(&error) != nullptr)
         return world_.reset();
-      violations_.push_back(check + ": " + method_ + ": " + error.what());
+      violations_.push_back(formatted("{}: {}: {}", check, method_, error.what()));
       failed_.insert(check);
     }
     world_.reset();
@@ -149,9 +150,10 @@ private:
     const auto path = record_with_erased_field(expected_[index].change,
                                                {image_, world_->calls().admin().settle()});
     if (path.empty()) return;
-    throw std::runtime_error{"the previous release erases a field of " + path +
-                             " that the new one keeps; store that field only from a new data "
-                             "version on, and change records with update_record"};
+    throw std::runtime_error{
+        formatted("the previous release erases a field of {} that the new one keeps; store that "
+                  "field only from a new data version on, and change records with update_record",
+                  path)};
   }
 
   static void compare(const result_values& expected, const result_values& actual,
@@ -162,10 +164,9 @@ private:
     });
     if (wrong == expected.end()) return;
     const auto& place = wrong->first;
-    throw std::runtime_error{std::string{at_old_release ? "the previous" : "the new"} +
-                             " release returns " +
-                             (actual.contains(place) ? actual.at(place) : "nothing") + " for " +
-                             place.substr(1) + " instead of " + wrong->second};
+    throw std::runtime_error{formatted(
+        "{} release returns {} for {} instead of {}", at_old_release ? "the previous" : "the new",
+        actual.contains(place) ? actual.at(place) : "nothing", place.substr(1), wrong->second)};
   }
 
   /// The old release gets each call that it knows, and both releases get each read.
@@ -245,7 +246,7 @@ std::vector<std::string> upgrade_violations(const recipe_contract& contract,
     violations = upgrade_checker{examined_release::of(older), examined_release::of(contract), seed}
                      .run_all();
   } catch (const std::exception& error) {
-    violations.push_back(std::string{"samples: (setup): "} + error.what());
+    violations.push_back(formatted("samples: (setup): {}", error.what()));
   }
   sdk::log::set_level(sdk::log::level::info);
   return violations;

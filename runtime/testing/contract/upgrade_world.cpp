@@ -1,5 +1,7 @@
 #include "runtime/testing/contract/upgrade_world.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/sdk/versions/stored_version.hpp"
 
 namespace troupe::testing {
@@ -15,7 +17,7 @@ std::string hold_option(const examined_release& older, const examined_release& n
   if (newer.data_version < older.data_version)
     throw std::runtime_error{"the new release lacks a data version of the previous one"};
   if (newer.data_version == older.data_version) return {};
-  return ", max_data_version: " + std::to_string(older.data_version);
+  return formatted(", max_data_version: {}", older.data_version);
 }
 
 }  // namespace
@@ -43,8 +45,8 @@ void upgrade_world::heal() {
 
 void upgrade_world::restart_with(const recipe_contract& release,
                                  const std::set<std::uint32_t>& members) {
-  const auto components =
-      "  recipe: { " + release.component + ", mount: " + release.mount + " }\n" + release.others;
+  const auto components = formatted("  recipe: {{ {}, mount: {} }}\n{}", release.component,
+                                    release.mount, release.others);
   for (const auto member : members) {
     ensemble_.install(
         member, {.components = components, .add = release.add_types, .plugins = release.plugins});
@@ -74,8 +76,9 @@ void upgrade_world::upgrade() {
       return;
     ensemble_.run_for(std::chrono::seconds{1});
   }
-  throw std::runtime_error{"the upgrade to data version " + std::to_string(newer_.data_version) +
-                           " does not finish; a step fails, or never returns the empty position"};
+  throw std::runtime_error{formatted("the upgrade to data version {} does not finish; a step "
+                                     "fails, or never returns the empty position",
+                                     newer_.data_version)};
 }
 
 void upgrade_world::begin_conversion() {

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/testing/contract/abandoning_client.hpp"
 
 namespace troupe::testing {
@@ -54,14 +56,14 @@ public:
     served_counts counts;
     while (++index < samples_.size() && !std::ranges::all_of(line_, has_ended)) {
       play(samples_[index]);
-      const auto after = "after " + samples_[index].method + ", ";
+      const auto after = formatted("after {}, ", samples_[index].method);
       if (!eventually([this] { return is_in_order(); }))
         throw std::runtime_error{after + "a call has succeeded while an earlier one still waits"};
       const auto wanted = counts.size() < expected.size() ? expected[counts.size()] : 0;
       if (!eventually([&] { return served() >= wanted; }))
-        throw std::runtime_error{after + std::to_string(served()) + " calls have succeeded " +
-                                 "instead of " + std::to_string(wanted) +
-                                 ", so a caller that has left takes something or blocks the line"};
+        throw std::runtime_error{formatted("{}{} calls have succeeded instead of {}, so a caller "
+                                           "that has left takes something or blocks the line",
+                                           after, served(), wanted)};
       counts.push_back(served());
     }
     return counts;
@@ -105,7 +107,7 @@ private:
     const auto connection = client_->connect("client", 1);
     connection->send(call);
     if (!world_.ensemble().run_until([&] { return has_ended(connection); }))
-      throw std::runtime_error{"the sample of " + sample.method + " gets no answer"};
+      throw std::runtime_error{formatted("the sample of {} gets no answer", sample.method)};
     if (!waits && has_succeeded(connection)) world_.keep_results(call, *connection->reply());
     world_.admin().settle();
     return waits || has_succeeded(connection);
@@ -136,7 +138,7 @@ std::vector<std::string> waiting_order_violations(const recipe_contract& contrac
       if (line_run run{contract, schema, seed + index}; run.line_up(index, true))
         run.serve(index, counts);
     } catch (const std::exception& error) {
-      violations.push_back(check + ": " + sample.method + ": " + error.what());
+      violations.push_back(formatted("{}: {}: {}", check, sample.method, error.what()));
     }
   }
   return violations;

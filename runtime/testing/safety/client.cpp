@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::test::inline safety {
 
 using namespace std::chrono_literals;
@@ -54,7 +56,9 @@ sim_client::sim_client(testing::simulation& world, history& facts, settings how)
 
 sim_client::~sim_client() = default;
 
-void sim_client::violation(const std::string& what) { history_.violation(host_ + ": " + what); }
+void sim_client::violation(const std::string& what) {
+  history_.violation(troupe::formatted("{}: {}", host_, what));
+}
 
 // --------------------------------------------------------------- connection
 
@@ -70,9 +74,9 @@ std::string sim_client::describe() const {
   auto text = host_ + (connected_ ? ", connected" : link_ ? ", connecting" : ", not connected");
   if (!pending_.empty()) {
     const auto& first = pending_.front();
-    text += ", " + std::to_string(pending_.size()) + " requests wait, first of type " +
-            std::to_string(first.type) + " for '" + first.path + "' since " +
-            std::to_string((world_.now() - first.sent).count() / 1'000'000) + " ms";
+    text += troupe::formatted(", {} requests wait, first of type {} for '{}' since {} ms",
+                              pending_.size(), first.type, first.path,
+                              (world_.now() - first.sent).count() / 1'000'000);
   }
   return text;
 }

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/testing/safety/client.hpp"
 
 namespace troupe::test::inline safety {
@@ -48,7 +50,7 @@ void sim_client::take_packet(const std::string& bytes) {
       take_reply(in, xid, at, error);
     }
   } catch (const std::exception& broken) {
-    violation(std::string{"a packet that cannot be read: "} + broken.what());
+    violation(troupe::formatted("a packet that cannot be read: {}", broken.what()));
     drop();
   }
 }
@@ -83,8 +85,8 @@ void sim_client::session_is_gone() {
   if (!asked_for && how_.on_expired) {
     how_.on_expired(session_, heard_, granted_);
   } else if (!asked_for && world_.now() - heard_ < granted_) {
-    violation("session expired " + std::to_string((world_.now() - heard_).count() / 1'000'000) +
-              " ms after it was heard of, timeout " + std::to_string(granted_.count()) + " ms");
+    violation(troupe::formatted("session expired {} ms after it was heard of, timeout {} ms",
+                                (world_.now() - heard_).count() / 1'000'000, granted_.count()));
   }
   history_.session_ended(session_);
   session_ = {};
@@ -110,13 +112,13 @@ void sim_client::check_watch(const std::string& path, bool there, zxid mzxid, co
   const auto data = data_watches_.find(path);
   if (data != data_watches_.end() &&
       (data->second.there != there || (there && mzxid != data->second.mzxid))) {
-    violation("data of " + path + " came before the event that announces it");
+    violation(troupe::formatted("data of {} came before the event that announces it", path));
     data_watches_.erase(data);
   }
   const auto child = child_watches_.find(path);
   if (child == child_watches_.end()) return;
   if (!there || (full && full->pzxid != child->second)) {
-    violation("children of " + path + " came before the event that announces them");
+    violation(troupe::formatted("children of {} came before the event that announces them", path));
     child_watches_.erase(child);
   }
 }
@@ -143,7 +145,7 @@ void sim_client::take_reply(wire_reader in, std::int32_t xid, zxid at, std::int3
     return;
   }
   if (pending_.empty() || pending_.front().xid != xid) {
-    violation("a reply is out of order: xid " + std::to_string(xid));
+    violation(troupe::formatted("a reply is out of order: xid {}", xid));
     drop();
     return;
   }

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/testing/safety/clock_step.hpp"
 
 namespace troupe::test::inline safety {
@@ -117,7 +119,7 @@ void ensemble_faults::look_at_members() {
     const bool expected = one.excuse && why.find(*one.excuse) != std::string::npos;
     const bool too_slow = one.slow && why.find("did not stop in time") != std::string::npos;
     if (!expected && !too_slow) {
-      facts_.violation(one.server->host() + " stopped by itself: " + why);
+      facts_.violation(troupe::formatted("{} stopped by itself: {}", one.server->host(), why));
     }
     // What such a server left may still be lost with the power, or not.
     if (world_.random().chance(1, 2)) crash(one);

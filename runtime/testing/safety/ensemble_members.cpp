@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/server_files.hpp"
 #include "runtime/testing/merged_plan.hpp"
@@ -79,7 +81,7 @@ quorum_system voters_of(ensemble_shape shape) {
 }
 
 std::string file_header(std::size_t index) {
-  return "troupe: 1\nnode: { id: " + std::to_string(index + 1) + ", data_dir: data }";
+  return troupe::formatted("troupe: 1\nnode: {{ id: {}, data_dir: data }}", index + 1);
 }
 
 compose::plan plan_of(std::size_t index, const ensemble_options& options,
@@ -88,10 +90,10 @@ compose::plan plan_of(std::size_t index, const ensemble_options& options,
   std::string members = "{ ";
   for (std::size_t i = 1; i <= facts.members; ++i) {
     const auto id = std::to_string(i);
-    members += (i == 1 ? "" : ", ") + id + ": \"name" + id + ":2888\"";
+    members += troupe::formatted("{}{}: \"name{}:2888\"", i == 1 ? "" : ", ", id, id);
   }
   std::string text = member_deployment;
-  text.replace(text.find("MEMBERS"), 7, members + " }" + facts.more);
+  text.replace(text.find("MEMBERS"), 7, troupe::formatted("{} }}{}", members, facts.more));
   text.replace(text.find("SNAPSHOT"), 8, options.snapshots ? "150" : "100000");
   text.replace(text.find("LEASE"), 5, options.leases ? "300ms" : "0s");
   if (options.no_commit_delay) text.insert(text.find("    keep_bytes"), "    commit_delay: 0s\n");
@@ -99,7 +101,7 @@ compose::plan plan_of(std::size_t index, const ensemble_options& options,
     text.insert(text.find("    keep_bytes"), "    reconfig: true\n");
     text += "  operator:  { type: test.operator }\n";
   }
-  text += "plugins: [ " + options.plugins + " ]\n";
+  text += troupe::formatted("plugins: [ {} ]\n", options.plugins);
   return testing::merged_plan(file_header(index) + text, options.components, types);
 }
 

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/broadcast/codec/txn_origin.hpp"
 #include "runtime/base/internal/classic_stream.hpp"
 
@@ -16,7 +18,7 @@ std::string zxid_text(zxid z) {
   return out.str();
 }
 
-std::string name(server_id who) { return "server " + std::to_string(who.value); }
+std::string name(server_id who) { return troupe::formatted("server {}", who.value); }
 
 }  // namespace
 
@@ -38,8 +40,8 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
   auto& mine = members_[who];
   const link made{std::hash<std::string_view>{}(txn.body.view()), mine.last};
   if (txn.zxid <= mine.last) {
-    facts_.violation(name(who) + " applies " + zxid_text(txn.zxid) + " after " +
-                     zxid_text(mine.last));
+    facts_.violation(troupe::formatted("{} applies {} after {}", name(who), zxid_text(txn.zxid),
+                                       zxid_text(mine.last)));
   }
   mine.last = txn.zxid;
   if (history_.empty() || txn.zxid > history_.rbegin()->first) {
@@ -52,27 +54,28 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
       members_changed_(txn.zxid, parse_members(*text).value());
     const auto next = std::next(found);
     if (next != history_.end()) {
-      facts_.violation(name(who) + " applies " + zxid_text(txn.zxid) +
-                       ", which others have left out");
+      facts_.violation(troupe::formatted("{} applies {}, which others have left out", name(who),
+                                         zxid_text(txn.zxid)));
     }
   } else if (other.hash != made.hash) {
-    facts_.violation("two histories: " + name(who) + " has another " + zxid_text(txn.zxid));
+    facts_.violation(
+        troupe::formatted("two histories: {} has another {}", name(who), zxid_text(txn.zxid)));
   } else if (other.before != made.before) {
-    facts_.violation("two histories: " + zxid_text(txn.zxid) + " follows " +
-                     zxid_text(made.before) + " on " + name(who) + " and " +
-                     zxid_text(other.before) + " on others");
+    facts_.violation(troupe::formatted("two histories: {} follows {} on {} and {} on others",
+                                       zxid_text(txn.zxid), zxid_text(made.before), name(who),
+                                       zxid_text(other.before)));
   }
 }
 
 void ensemble_watch::leads(server_id who, std::uint32_t epoch) {
   const auto [found, fresh] = leaders_.emplace(epoch, who);
   if (!fresh) {
-    facts_.violation("epoch " + std::to_string(epoch) + " is led by " + name(found->second) +
-                     " and again by " + name(who));
+    facts_.violation(troupe::formatted("epoch {} is led by {} and again by {}", epoch,
+                                       name(found->second), name(who)));
   }
   if (promised_ && !promised_(epoch, members_[who].last)) {
-    facts_.violation(name(who) + " leads epoch " + std::to_string(epoch) +
-                     ", which no quorum has promised");
+    facts_.violation(
+        troupe::formatted("{} leads epoch {}, which no quorum has promised", name(who), epoch));
   }
   auto& mine = members_[who];
   mine.leads = true;
@@ -97,9 +100,9 @@ void ensemble_watch::check_age(server_id who, zxid shown, monotonic_time sent) {
     least = at;
   }
   if (shown >= least) return;
-  facts_.violation(name(who) + " answers a read with " + zxid_text(shown) +
-                   ", which is older than what was known " + std::to_string(oldest_state.count()) +
-                   " ms before, " + zxid_text(least));
+  facts_.violation(troupe::formatted(
+      "{} answers a read with {}, which is older than what was known {} ms before, {}", name(who),
+      zxid_text(shown), oldest_state.count(), zxid_text(least)));
 }
 
 // ------------------------------------------------------------------ sessions
@@ -148,9 +151,9 @@ void ensemble_watch::check_expired(session_id session, monotonic_time heard, mil
   const auto from = std::max(heard, what.leads_since);
   const auto listened = what.at - from - paused_within(members_[what.leader], from, what.at);
   if (listened >= timeout - expiry_slack) return;
-  facts_.violation("session expired early: " + name(what.leader) + " had listened for " +
-                   std::to_string(listened.count() / 1'000'000) + " ms, timeout " +
-                   std::to_string(timeout.count()) + " ms");
+  facts_.violation(
+      troupe::formatted("session expired early: {} had listened for {} ms, timeout {} ms",
+                        name(what.leader), listened.count() / 1'000'000, timeout.count()));
 }
 
 // -------------------------------------------------------------------- digests
@@ -181,8 +184,8 @@ std::optional<bool> ensemble_watch::all_equal() {
     if (mine.applied != first->applied) {
       equal = false;
     } else if (mine.digest != first->digest || mine.node_count != first->node_count) {
-      facts_.violation("the trees of " + name(first_id) + " and " + name(id) +
-                       " are different at " + zxid_text(mine.applied));
+      facts_.violation(troupe::formatted("the trees of {} and {} are different at {}",
+                                         name(first_id), name(id), zxid_text(mine.applied)));
     }
   }
   return equal;

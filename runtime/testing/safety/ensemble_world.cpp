@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/testing/safety/final_state.hpp"
 #include "runtime/testing/safety/foreign_directory.hpp"
@@ -189,8 +190,9 @@ std::string ensemble_world::describe_all() const {
   for (const auto& one : clients_)
     who += "; " + one->client.describe();
   for (const auto& one : ensemble_.members) {
-    who += "; " + one.server->host() + (one.server->running() ? " runs" : " is down ") +
-           (one.server->ready() ? "" : ", not ready ") + one.server->failure();
+    who += troupe::formatted("; {}{}{}{}", one.server->host(),
+                             one.server->running() ? " runs" : " is down ",
+                             one.server->ready() ? "" : ", not ready ", one.server->failure());
   }
   return who;
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/internal/classic_stream.hpp"
 
 namespace troupe::test::inline safety {
@@ -89,11 +91,12 @@ void history::find_origins() {
 void history::check_origin(const std::string& path, const fact& f) {
   const auto found = by_data_.find(*f.data);
   if (found == by_data_.end()) {
-    if (!f.data->empty()) violation(path + " holds what nobody wrote: " + f.data->substr(0, 20));
+    if (!f.data->empty())
+      violation(troupe::formatted("{} holds what nobody wrote: {}", path, f.data->substr(0, 20)));
     return;
   }
   auto& maker = writes_[found->second];
-  const auto name = path + " at " + hex(f.at) + " holds " + f.data->substr(0, 20);
+  const auto name = troupe::formatted("{} at {} holds {}", path, hex(f.at), f.data->substr(0, 20));
   if (maker.fate == fate::refused) violation(name + ", which was refused");
   // The first who sees it tells when a write without an answer happened.
   if (maker.fate == fate::unknown && maker.at == zxid{}) {
@@ -103,7 +106,8 @@ void history::check_origin(const std::string& path, const fact& f) {
     }
   }
   if (maker.at != f.mzxid) {
-    violation(name + " with mzxid " + hex(f.mzxid) + ", but it was written at " + hex(maker.at));
+    violation(troupe::formatted("{} with mzxid {}, but it was written at {}", name, hex(f.mzxid),
+                                hex(maker.at)));
   }
 }
 
@@ -143,13 +147,14 @@ void history::check_writes() {
     const auto [other, fresh] = by_zxid.emplace(one.at, number);
     if (!fresh) violation("two writes have zxid " + hex(one.at));
     if (one.at <= one.floor) {
-      violation("a write sent after somebody had seen " + hex(one.floor) + " got " + hex(one.at));
+      violation(troupe::formatted("a write sent after somebody had seen {} got {}", hex(one.floor),
+                                  hex(one.at)));
     }
     auto& last = last_of_client[one.client];
     if (one.at <= last) {
       const auto& first = one.effects.front();
-      violation("client " + std::to_string(one.client) + " wrote " + hex(one.at) + " (" +
-                first.path + " " + first.data.substr(0, 12) + ") after " + hex(last));
+      violation(troupe::formatted("client {} wrote {} ({} {}) after {}", one.client, hex(one.at),
+                                  first.path, first.data.substr(0, 12), hex(last)));
     }
     last = one.at;
   }
@@ -170,8 +175,8 @@ void history::check_sequences() {
     std::string last;
     for (const auto& [at, suffix] : created) {
       if (suffix <= last) {
-        violation("the sequence of " + parent + " went from " + last + " to " + suffix + " at " +
-                  hex(at));
+        violation(troupe::formatted("the sequence of {} went from {} to {} at {}", parent, last,
+                                    suffix, hex(at)));
       }
       last = suffix;
     }
@@ -192,7 +197,7 @@ void history::check_node(const std::string& path, std::vector<fact>& facts) {
 }
 
 void history::compare(const std::string& path, const fact& a, const fact& b) {
-  const auto where = path + " between " + hex(a.at) + " and " + hex(b.at) + ": ";
+  const auto where = troupe::formatted("{} between {} and {}: ", path, hex(a.at), hex(b.at));
   if (!a.there && !b.there) return;
   if (a.there && !b.there) {
     if (!removal_known(path, a.at, b.at, a.owner)) {
@@ -202,7 +207,8 @@ void history::compare(const std::string& path, const fact& a, const fact& b) {
   }
   if (!a.there) {
     if (b.czxid != zxid{} && b.czxid <= a.at) {
-      violation(where + "the node was created at " + hex(b.czxid) + " but was not there later");
+      violation(troupe::formatted("{}the node was created at {} but was not there later", where,
+                                  hex(b.czxid)));
     } else if (a.at == b.at) {
       violation(where + "the node is there and not there");
     }
@@ -213,8 +219,8 @@ void history::compare(const std::string& path, const fact& a, const fact& b) {
   }
   if (a.mzxid == zxid{} || b.mzxid == zxid{}) return;
   if (b.mzxid <= a.at && b.mzxid != a.mzxid) {
-    violation(where + "the change at " + hex(a.mzxid) + " is lost, the newest is that of " +
-              hex(b.mzxid));
+    violation(troupe::formatted("{}the change at {} is lost, the newest is that of {}", where,
+                                hex(a.mzxid), hex(b.mzxid)));
     return;
   }
   if (b.mzxid == a.mzxid && a.data && b.data && *a.data != *b.data) {
@@ -225,7 +231,7 @@ void history::compare(const std::string& path, const fact& a, const fact& b) {
 
 void history::compare_versions(const std::string& path, const fact& a, const fact& b) {
   if (a.czxid == zxid{} || b.czxid == zxid{} || a.version < 0 || b.version < 0) return;
-  const auto where = path + " between " + hex(a.at) + " and " + hex(b.at) + ": ";
+  const auto where = troupe::formatted("{} between {} and {}: ", path, hex(a.at), hex(b.at));
   if (a.czxid != b.czxid) {
     if (b.czxid <= a.at) violation(where + "another creation, but an older one");
     return;
@@ -242,8 +248,8 @@ void history::compare_versions(const std::string& path, const fact& a, const fac
   }
   const auto grown = b.version - a.version;
   if (grown < least || grown > most) {
-    violation(where + "the version grew by " + std::to_string(grown) + " with " +
-              std::to_string(least) + " to " + std::to_string(most) + " changes");
+    violation(troupe::formatted("{}the version grew by {} with {} to {} changes", where, grown,
+                                least, most));
   }
 }
 

@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::test::inline safety {
 
 struct lock_contest::contender {
@@ -114,8 +116,9 @@ void lock_contest::challenge(contender& rival) {
       if (std::exchange(holder.has_lost_lock, false)) ++takeovers_;
       if (!holder.has_lock || !holder.trusts_session(now)) return;
       const auto overlap = std::chrono::duration_cast<milliseconds>(*holder.session_until - now);
-      report_.violation("two clients hold " + holder.lock + "; the first trusts its session for " +
-                        std::to_string(overlap.count()) + " ms more");
+      report_.violation(
+          troupe::formatted("two clients hold {}; the first trusts its session for {} ms more",
+                            holder.lock, overlap.count()));
     };
     rival.client->create(holder->lock, {}, sim_client::ephemeral, check);
   }

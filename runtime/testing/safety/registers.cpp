@@ -1,5 +1,7 @@
 #include "runtime/testing/safety/registers.hpp"
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::test::inline safety {
 namespace {
 
@@ -55,10 +57,11 @@ std::string register_log::describe(const register_op& one) const {
   std::string value = one.value == register_op::some_value ? "something"
                       : one.value == register_op::empty    ? "nothing"
                                                            : values_[one.value];
-  std::string text = "client " + std::to_string(one.client) + "'s ";
+  std::string text = troupe::formatted("client {}'s ", one.client);
   if (one.fate == register_op::fate_t::refused) text += "refused ";
-  return text + kinds[static_cast<std::size_t>(one.kind)] + " of " + value + " between moments " +
-         std::to_string(one.called) + " and " + std::to_string(one.returned);
+  return troupe::formatted("{}{} of {} between moments {} and {}", text,
+                           kinds[static_cast<std::size_t>(one.kind)], value, one.called,
+                           one.returned);
 }
 
 std::vector<std::string> register_log::check(std::uint64_t max_steps) const {
@@ -70,12 +73,12 @@ std::vector<std::string> register_log::check(std::uint64_t max_steps) const {
   for (std::size_t i = 0; i < by_path.size(); ++i) {
     const auto found = check_register(by_path[i], max_steps);
     if (found.answer == linearizability::answer_t::no) {
-      wrong.push_back(paths_[i] + " is not linearizable: no place for " +
-                      describe(by_path[i][found.culprit]));
+      wrong.push_back(troupe::formatted("{} is not linearizable: no place for {}", paths_[i],
+                                        describe(by_path[i][found.culprit])));
     } else if (found.answer == linearizability::answer_t::undecided) {
-      wrong.push_back(paths_[i] + " may not be linearizable: the search is undecided after " +
-                      std::to_string(max_steps) + " steps, with no place so far for " +
-                      describe(by_path[i][found.culprit]));
+      wrong.push_back(troupe::formatted("{} may not be linearizable: the search is undecided after "
+                                        "{} steps, with no place so far for {}",
+                                        paths_[i], max_steps, describe(by_path[i][found.culprit])));
     }
   }
   return wrong;

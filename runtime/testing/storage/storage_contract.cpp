@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/history_hash.hpp>
 #include <troupe/testing/role_contract.hpp>
 
@@ -41,7 +42,7 @@ public:
         check_reads();
       }
     } catch (const storage_violation& found) {
-      return {step_ + ": " + found.what()};
+      return {formatted("{}: {}", step_, found.what())};
     }
     return {};
   }
@@ -327,7 +328,7 @@ private:
   /// Returns the position of the range's last transaction.
   [[nodiscard]] std::size_t check_range(std::size_t position, const messages::range& found) const {
     const auto after = model_.log[position].point;
-    expect(!found.gone, "the log after " + hex_text(after.zxid.value) + " is gone");
+    expect(!found.gone, formatted("the log after {} is gone", hex_text(after.zxid.value)));
     expect(!found.txns.empty() || position == model_.last(),
            "nothing follows " + hex_text(after.zxid.value));
     expect_point("the start of the range", found.after, after);
@@ -359,7 +360,8 @@ private:
 
   void expect_gone(zxid after, const std::string& reason) {
     const auto found = read_range(after);
-    expect(found.gone, "`gone` is not set, although " + hex_text(after.value) + " " + reason);
+    expect(found.gone,
+           formatted("`gone` is not set, although {} {}", hex_text(after.value), reason));
     expect(found.txns.empty(), "a range that is gone has transactions");
   }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/internal/classic_stream.hpp"
 #include "runtime/testing/storage/storage_rig.hpp"
 
@@ -19,11 +21,12 @@ void expect(bool holds, const std::string& problem) {
 
 void expect_point(const std::string& subject, role::storage::history_point found,
                   role::storage::history_point wanted) {
-  expect(found.zxid == wanted.zxid, subject + " is at " + hex_text(found.zxid.value) +
-                                        " instead of " + hex_text(wanted.zxid.value));
-  expect(found.hash == wanted.hash, subject + " has the hash " + hex_text(found.hash) +
-                                        " instead of " + hex_text(wanted.hash) + " at " +
-                                        hex_text(found.zxid.value) + "; use sdk::extend_history");
+  expect(found.zxid == wanted.zxid,
+         formatted("{} is at {} instead of {}", subject, hex_text(found.zxid.value),
+                   hex_text(wanted.zxid.value)));
+  expect(found.hash == wanted.hash,
+         formatted("{} has the hash {} instead of {} at {}; use sdk::extend_history", subject,
+                   hex_text(found.hash), hex_text(wanted.hash), hex_text(found.zxid.value)));
 }
 
 std::size_t storage_model::position_of(zxid wanted) const {
@@ -45,11 +48,10 @@ std::size_t storage_model::follow(std::size_t position, std::span<const encoded_
   for (const auto& txn : txns) {
     const auto name = hex_text(txn.zxid.value);
     expect(position_of(txn.zxid) == position + 1,
-           name + " must not follow " + hex_text(id(position).value));
+           formatted("{} must not follow {}", name, hex_text(id(position).value)));
     const auto& body = log[++position].body;
-    expect(txn.body.size() == body.size(), name + " has a body of " +
-                                               std::to_string(txn.body.size()) +
-                                               " bytes instead of " + std::to_string(body.size()));
+    expect(txn.body.size() == body.size(), formatted("{} has a body of {} bytes instead of {}",
+                                                     name, txn.body.size(), body.size()));
     expect(txn.body.view() == body.view(), name + " has another body");
   }
   return position;
@@ -73,7 +75,7 @@ void storage_model::check(const role::storage::described& found) const {
     const auto position = position_of(end.zxid);
     expect_point("an entry of epoch_ends", end, log[position].point);
     expect(position == last() || id(position + 1).epoch() != end.zxid.epoch(),
-           "epoch_ends lists " + hex_text(end.zxid.value) + ", which ends no epoch");
+           formatted("epoch_ends lists {}, which ends no epoch", hex_text(end.zxid.value)));
   }
   expect(found.epoch_ends.empty() ? id(last()) == zxid{} : found.epoch_ends.back() == found.last,
          "epoch_ends does not end with the end of the history");
@@ -81,12 +83,12 @@ void storage_model::check(const role::storage::described& found) const {
 
 void storage_model::check(const role::storage::epochs& found) const {
   const auto text = [](const role::storage::epochs& of) {
-    return "accepted " + std::to_string(of.accepted) + ", current " + std::to_string(of.current) +
-           (of.member ? ", member" : "") + (of.shared ? ", shared" : "") +
-           (of.offered ? ", offered" : "");
+    return formatted("accepted {}, current {}{}{}{}", of.accepted, of.current,
+                     of.member ? ", member" : "", of.shared ? ", shared" : "",
+                     of.offered ? ", offered" : "");
   };
   expect(text(found) == text(epochs),
-         "the epochs are (" + text(found) + ") instead of (" + text(epochs) + ")");
+         formatted("the epochs are ({}) instead of ({})", text(found), text(epochs)));
 }
 
 void storage_model::check(const role::storage::recovery::end& found) const {
@@ -97,9 +99,9 @@ void storage_model::check(const role::storage::recovery::end& found) const {
   // The level of an append that was not acknowledged may be stored or not.
   const auto wanted = std::clamp(found.required_level, durable_level, sent_level);
   expect(found.required_level == wanted,
-         "required_level is " + std::to_string(static_cast<int>(found.required_level)) +
-             " instead of " + std::to_string(static_cast<int>(wanted)) +
-             "; store the level of an append before its transactions");
+         formatted("required_level is {} instead of {}; store the level of an append before its "
+                   "transactions",
+                   static_cast<int>(found.required_level), static_cast<int>(wanted)));
 }
 
 }  // namespace troupe::testing

@@ -6,6 +6,7 @@
 #include <string>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_context.hpp>
 
 #include "runtime/server/embed/builtins.hpp"
@@ -81,8 +82,8 @@ storage_rig::storage_rig(const composition& storage, std::uint64_t seed)
                 return sdk::component_instance{
                     sdk::spawn_pinned<probe>(context.unit, context, *this)};
               }});
-  plan_ = merged_plan("plugins: [ " + storage.plugins + " ]" + rig_deployment, storage.components,
-                      types_);
+  plan_ = merged_plan(formatted("plugins: [ {} ]{}", storage.plugins, rig_deployment),
+                      storage.components, types_);
   plan_.data_dir = (root_.path / "data").string();
   std::filesystem::create_directory(plan_.data_dir);
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::broadcast::zab {
 
@@ -148,9 +149,9 @@ outcome follower::take(const cut& message) {
     return give_up(bug_reason("the leader requested a truncation at the wrong time"));
   if (!shared_.log.cut(message.after)) {
     shared_.out.emplace_back(
-        effect::diverged{"the leader requested a truncation after " + to_string(message.after) +
-                         ", but that zxid is missing here or precedes this server's last commit, " +
-                         to_string(shared_.log.committed())});
+        effect::diverged{formatted("the leader requested a truncation after {}, but that zxid is "
+                                   "missing here or precedes this server's last commit, {}",
+                                   to_string(message.after), to_string(shared_.log.committed()))});
     return give_up("the histories contradict each other");
   }
   ++cutting_;
@@ -196,12 +197,11 @@ void follower::located(std::uint64_t token, std::optional<std::uint64_t> hash) {
   history_complete_ = false;
   differs_ = true;
   cut_leaders_entries();
-  shared_.out.emplace_back(
-      effect::alarm{"histories_differ", "this server's history up to " + to_string(claimed_.at) +
-                                            " differs from that of the leader, server " +
-                                            std::to_string(leader_.value) +
-                                            "; report a bug, unless a data directory was "
-                                            "restored or copied"});
+  shared_.out.emplace_back(effect::alarm{
+      "histories_differ",
+      formatted("this server's history up to {} differs from that of the leader, server {}; report "
+                "a bug, unless a data directory was restored or copied",
+                to_string(claimed_.at), leader_.value)});
   say(history_differs{});
 }
 
@@ -236,9 +236,9 @@ outcome follower::take(const snapshot_begin& message) {
     return give_up(bug_reason("the leader sent a snapshot at the wrong time"));
   if ((message.at < shared_.log.committed() && !shared_.log.is_imported()) ||
       message.at.epoch() > shared_.epochs.accepted)
-    return give_up("the leader's snapshot at " + to_string(message.at) +
-                   " is older than this server's last commit, or from an epoch that this server "
-                   "has not promised");
+    return give_up(formatted("the leader's snapshot at {} is older than this server's last commit, "
+                             "or from an epoch that this server has not promised",
+                             to_string(message.at)));
   installing_ = installation::pieces;
   chunks_ = {};
   const auto last = shared_.log.last();
@@ -365,11 +365,11 @@ outcome follower::take(const tree_differs& message) {
   if (!serving())
     return give_up(bug_reason("the leader compared trees before this server was serving"));
   distrusts_tree_ = true;
-  shared_.out.emplace_back(
-      effect::alarm{"trees_differ", "this server's tree differs from a quorum's at " +
-                                        to_string(message.at) +
-                                        "; the leader sends a snapshot. Report a bug, unless a "
-                                        "data directory was restored or copied"});
+  shared_.out.emplace_back(effect::alarm{
+      "trees_differ",
+      formatted("this server's tree differs from a quorum's at {}; the leader sends a snapshot. "
+                "Report a bug, unless a data directory was restored or copied",
+                to_string(message.at))});
   return give_up("this server joins again to receive a snapshot");
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::broadcast::zab {
 
 leader::leader(common shared)
@@ -231,7 +233,7 @@ outcome leader::hand_over(const std::string& reason, server_id heir) {
 
 outcome leader::lead_for(server_id pinned) {
   if (!established() || hands_over()) return outcome::goes_on;
-  const auto name = "server " + std::to_string(pinned.value) + ", the fixed leader, ";
+  const auto name = formatted("server {}, the fixed leader, ", pinned.value);
   const auto* const heir = learners_.find(pinned);
   if (heir == nullptr) return end_attempt(name + "has left");
   const bool caught_up = heir->accepted() && heir->durable >= shared_.log.committed();
@@ -248,7 +250,7 @@ outcome leader::leave_if_handed_over() {
 }
 
 outcome leader::take(learner& from, const leave& message) {
-  shared_.note("learner_left", "server " + std::to_string(from.id.value) + ": " + message.reason);
+  shared_.note("learner_left", formatted("server {}: {}", from.id.value, message.reason));
   learners_.remove(from);
   return outcome::goes_on;
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::broadcast::zab {
 
@@ -410,11 +411,11 @@ void member::watch_disk() {
     disk_lags_ = false;
   } else if (!disk_lags_ && now_ - due_since_ > fixed_.sync_limit) {
     disk_lags_ = true;
-    out_.emplace_back(
-        effect::alarm{"disk_lags", "this server has not logged " + to_string(due_) +
-                                       ", which was committed more than sync_limit ago; it does "
-                                       "not count towards the quorum until its disk catches up; "
-                                       "check the disk"});
+    out_.emplace_back(effect::alarm{
+        "disk_lags",
+        formatted("this server has not logged {}, which was committed more than sync_limit ago; it "
+                  "does not count towards the quorum until its disk catches up; check the disk",
+                  to_string(due_))});
     if (leads() && !for_good_) hand_over("the leader's disk is full or too slow");
   }
 }

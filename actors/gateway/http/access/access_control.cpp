@@ -168,8 +168,8 @@ std::optional<failure> access_control::load_tokens(sdk::disk& disk,
                                                    std::optional<result<std::string>> contents) {
   if (tokens_file_.empty()) return std::nullopt;
   const auto unusable = [&](const std::string& reason) {
-    return failure{"tokens_file " + disk.full_path(tokens_file_) + ": " + reason + "; " +
-                   tokens_hint};
+    return failure{
+        formatted("tokens_file {}: {}; {}", disk.full_path(tokens_file_), reason, tokens_hint)};
   };
   if (!contents) contents = read_tokens_file(disk, tokens_file_);
   if (!contents->ok()) return unusable(contents->error().message);

@@ -40,8 +40,8 @@ result<token_table::hash> parse_token(std::string_view word) {
   if (word.find_first_not_of(allowed) != word.npos)
     return failure{"the line must begin with a token of letters, digits and -._~+/="};
   if (word.size() < token_table::min_token_bytes) {
-    return failure{"the token is shorter than " + std::to_string(token_table::min_token_bytes) +
-                   " characters"};
+    return failure{
+        formatted("the token is shorter than {} characters", token_table::min_token_bytes)};
   }
   return internal::sha256(word);
 }
@@ -80,7 +80,7 @@ result<token_table> token_table::parse(std::string_view text) {
     text.remove_prefix(std::min(line_end + 1, text.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const auto at_line = [number](const std::string& message) {
-      return failure{"line " + std::to_string(number) + ": " + message};
+      return failure{formatted("line {}: {}", number, message)};
     };
     const auto word = line.substr(0, line.find_first_of(line_blanks));
     const auto token_hash = parse_token(word);

@@ -7,6 +7,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/gateway/http/api/access_routes.hpp"
@@ -205,7 +206,8 @@ void api_record::conclude(role::api::reply& reply) {
   if (is_responding(state())) {
     TROUPE_CHECK(is_watch_, "only a watch responds before its call has ended");
     if (!last_event_.empty()) return;
-    last_event_ = "event: error\ndata: " + problem_json(error_of(reply, plan_.path)) + "\n\n";
+    last_event_ =
+        formatted("event: error\ndata: {}\n\n", problem_json(error_of(reply, plan_.path)));
     if (state() == request_state::awaiting_output) send_events();
     return;
   }

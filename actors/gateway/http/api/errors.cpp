@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/http/api/json.hpp"
 
@@ -99,16 +100,18 @@ api_error bad_request(std::string detail) { return {400, "bad_request", std::mov
 
 api_error session_required(std::string_view purpose) {
   return {400, "session_required",
-          std::string{purpose} + " needs a session; open one with POST /v1/sessions and send its "
-                                 "token in the header Troupe-Session"};
+          formatted("{} needs a session; open one with POST /v1/sessions and send its token in the "
+                    "header Troupe-Session",
+                    purpose)};
 }
 
 api_error error_of(error_code code, std::string path) {
   const auto* found = std::ranges::find(error_mappings, code, &error_mapping::error);
   if (found == std::end(error_mappings))
     return {500, "internal",
-            "the request failed with the unexpected error " + std::string{to_string(code)} +
-                "; check the server's log, and report a bug if this recurs",
+            formatted("the request failed with the unexpected error {}; check the server's log, "
+                      "and report a bug if this recurs",
+                      to_string(code)),
             std::move(path)};
   return {found->status, found->code, found->detail, std::move(path)};
 }
@@ -127,9 +130,9 @@ api_error error_of(const write_result& result, std::string path) {
     error.code = "tree_full";
     error.detail = result.path.empty()
                        ? "the tree has reached max_bytes of tree.znode; delete znodes"
-                       : "the mount " + result.path +
-                             " has reached its max_mount_bytes, or the share of max_bytes for "
-                             "messages; consume or delete its data";
+                       : formatted("the mount {} has reached its max_mount_bytes, or the share of "
+                                   "max_bytes for messages; consume or delete its data",
+                                   result.path);
   } else if (result.error == error_code::throttled && result.number != 0) {
     error.detail =
         "the records kept for retries have reached max_retry_bytes of tree.znode; retry later";

@@ -7,6 +7,7 @@
 #include <absl/strings/match.h>
 
 #include <troupe/base/session_password.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
 #include "runtime/base/internal/sha256.hpp"
@@ -39,8 +40,9 @@ std::vector<zxid> last_zxids_of(const api_headers& headers) {
     const auto item = rest.substr(0, rest.find(','));
     const auto value = parse_integer<std::uint64_t>(without_blanks(item));
     if (!value || all.size() == api_limits::last_zxids) {
-      throw bad_request("the header Troupe-Last-Zxid must be a value of Troupe-Zxid, or up to " +
-                        std::to_string(api_limits::last_zxids) + " of them with commas between");
+      throw bad_request(formatted("the header Troupe-Last-Zxid must be a value of Troupe-Zxid, or "
+                                  "up to {} of them with commas between",
+                                  api_limits::last_zxids));
     }
     all.push_back(zxid{*value});
     rest.remove_prefix(std::min(item.size() + 1, rest.size()));
@@ -57,18 +59,18 @@ std::optional<api_error> origin_refusal(const api_request& request,
                                                           : request.target.authority;
   if (!is_allowed_host(authority, allowed_hosts)) {
     return api_error{403, "forbidden_host",
-                     "the host name of '" + authority +
-                         "' is not allowed; add it to the option allowed_hosts of gateway.http, or "
-                         "use an IP address"};
+                     formatted("the host name of '{}' is not allowed; add it to the option "
+                               "allowed_hosts of gateway.http, or use an IP address",
+                               authority)};
   }
   const auto& origin = request.headers.origin;
   if (origin && !equal_ignoring_case(*origin, "http://" + authority) &&
       !equal_ignoring_case(*origin, "https://" + authority) &&
       (public_origin.empty() || !equal_ignoring_case(*origin, public_origin))) {
     return api_error{403, "forbidden_origin",
-                     "a page of the origin '" + *origin +
-                         "' may not use this API; if that is your proxy, set the option public_url "
-                         "of gateway.http"};
+                     formatted("a page of the origin '{}' may not use this API; if that is your "
+                               "proxy, set the option public_url of gateway.http",
+                               *origin)};
   }
   return std::nullopt;
 }
@@ -135,8 +137,8 @@ std::optional<role::api::session_token> session_of(const api_headers& headers) {
 std::uint64_t request_id_for_key(const api_request& request, const std::string& method) {
   const auto& key = *request.headers.idempotency_key;
   if (key.empty() || key.size() > api_limits::key_bytes) {
-    auto error = bad_request("the Idempotency-Key must have 1 to " +
-                             std::to_string(api_limits::key_bytes) + " bytes");
+    auto error = bad_request(
+        formatted("the Idempotency-Key must have 1 to {} bytes", api_limits::key_bytes));
     error.limit = api_limits::key_bytes;
     error.size = key.size();
     throw api_error{std::move(error)};

@@ -153,7 +153,7 @@ std::string object_reader::place_of(std::string_view name) const {
 }
 
 api_error object_reader::invalid(std::string_view name, const std::string& rule) const {
-  api_error error{400, "invalid_value", place_of(name) + " " + rule};
+  api_error error{400, "invalid_value", formatted("{} {}", place_of(name), rule)};
   error.field = place_of(name);
   return error;
 }
@@ -182,8 +182,7 @@ std::optional<std::int64_t> object_reader::integer(const char* name, std::int64_
   if (!value) return std::nullopt;
   const auto number = integer_of<std::int64_t>(*value);
   if (number && *number >= min && *number <= max) return number;
-  throw invalid(name,
-                "must be an integer from " + std::to_string(min) + " to " + std::to_string(max));
+  throw invalid(name, formatted("must be an integer from {} to {}", min, max));
 }
 
 std::uint64_t object_reader::id(const char* name) {

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/version.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
@@ -48,8 +49,8 @@ milliseconds checked_wait(std::int64_t wait_ms, bool may_be_unlimited) {
   if (may_be_unlimited) return wait_ms < 0 ? unlimited : std::min(wait, unlimited);
   if (wait_ms >= 0 && wait <= api_limits::wait) return wait;
   const auto limit = static_cast<std::uint64_t>(api_limits::wait.count());
-  const auto message = "wait_ms must be from 0 to " + std::to_string(limit) +
-                       " for this call; repeat the call to wait longer";
+  const auto message = formatted(
+      "wait_ms must be from 0 to {} for this call; repeat the call to wait longer", limit);
   throw api_error{400, "invalid_value", message, {}, limit, 0, "wait_ms"};
 }
 
@@ -112,8 +113,9 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const auto found = components_.find(component);
   if (found == components_.end()) {
     throw api_error{404, "unknown_recipe",
-                    "no running recipe is called '" + std::string{component} +
-                        "'; /v1/recipes lists them, and /health names those that have failed"};
+                    formatted("no running recipe is called '{}'; /v1/recipes lists them, and "
+                              "/health names those that have failed",
+                              component)};
   }
   const auto& recipe = *found->second;
   if (!recipe.schema) throw api_error{501, "unimplemented", recipe.schema.error().message};

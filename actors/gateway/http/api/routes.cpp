@@ -6,6 +6,7 @@
 
 #include <xxhash.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/gateway/http/api/errors.hpp"
@@ -19,7 +20,7 @@ constexpr unsigned checksum_bits = 11;
 
 /// Keeps another write with the same key from getting the first one's response.
 std::uint64_t request_checksum(const api_request& request) {
-  auto text = request.method + ' ' + request.target.path;
+  auto text = formatted("{} {}", request.method, request.target.path);
   for (const auto& [name, value] : request.target.arguments)
     text.append("&").append(name).append("=").append(value);
   const auto seed = XXH3_64bits(text.data(), text.size());
@@ -144,7 +145,7 @@ void allow_methods(const api_request& request, std::string_view methods) {
   // The parser accepts only known methods, and none of them is a part of an allowed one.
   if (methods.find(request.method) != methods.npos) return;
   api_error error{405, "method_not_allowed",
-                  "this route allows only the methods " + std::string{methods}};
+                  formatted("this route allows only the methods {}", methods)};
   error.allow = methods;
   throw api_error{std::move(error)};
 }
@@ -157,8 +158,9 @@ void allow_parameters(const api_request& request, std::initializer_list<std::str
     std::string allowed;
     for (const auto known : names)
       allowed += (allowed.empty() ? "" : ", ") + std::string{known};
-    throw bad_request("the query parameter '" + name + "' is unknown or repeated; this request " +
-                      "takes " + (allowed.empty() ? "none" : allowed));
+    throw bad_request(
+        formatted("the query parameter '{}' is unknown or repeated; this request takes {}", name,
+                  allowed.empty() ? "none" : allowed));
   }
 }
 
@@ -172,7 +174,7 @@ bool flag_parameter(const api_request& request, std::string_view name) {
   const auto value = parameter(request, name);
   if (!value || *value == "false") return false;
   if (value->empty() || *value == "true") return true;
-  throw bad_request("the query parameter '" + std::string{name} + "' must be true or false");
+  throw bad_request(formatted("the query parameter '{}' must be true or false", name));
 }
 
 role::api::write write_action(const api_request& request, write_op op, bool creates_ephemeral) {

@@ -6,6 +6,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/client_info.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/gateway/http/api/headers.hpp"
@@ -88,10 +89,10 @@ std::string waiting_requests::refuse(const std::string& client) {
                        {"do", "make the client open fewer watches and waiting calls, or raise "
                               "max_connections of gateway.http"}});
   }
-  return "all " + std::to_string(max_slots_) +
-         " slots for watches and waiting calls (three quarters of max_connections) are taken, "
-         "and " +
-         client + " has its share; retry later, or raise that option of gateway.http";
+  return formatted(
+      "all {} slots for watches and waiting calls (three quarters of max_connections) are taken, "
+      "and {} has its share; retry later, or raise that option of gateway.http",
+      max_slots_, client);
 }
 
 void waiting_requests::report(std::vector<std::pair<std::string, std::string>>& facts) const {

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/http/api/json.hpp"
 
 namespace troupe::http {
@@ -33,7 +35,7 @@ std::string event_text(const role::tree::tree_change& change, bool with_id) {
   if (change.what != change_kind::deleted) event["stat"] = stat_json(change.stat);
   if (change.what != change_kind::deleted && change.what != change_kind::acl_changed)
     put_data(event, change.data.view());
-  return (with_id ? "id: " + id + "\n" : "") + "data: " + dump(event) + "\n\n";
+  return formatted("{}data: {}\n\n", with_id ? formatted("id: {}\n", id) : "", dump(event));
 }
 
 template <class... Numbers>
@@ -64,7 +66,7 @@ std::vector<shared_payload> change_events(const role::api::changes& changes, con
       if (plan.recursive || change.path == plan.path) shown.push_back(&change);
     } else if (plan.recursive) {
       events.push_back(std::make_shared<payload>(
-          payload{"event: skipped\ndata: " + dump(json{{"path", change.path}}) + "\n\n"}));
+          payload{formatted("event: skipped\ndata: {}\n\n", dump(json{{"path", change.path}}))}));
     }
   }
   events.reserve(events.size() + shown.size() + 1);
@@ -81,7 +83,7 @@ std::vector<shared_payload> change_events(const role::api::changes& changes, con
   if (!has_id && !contents_continue) {
     const auto id = std::to_string(changes.through.value);
     events.push_back(std::make_shared<payload>(
-        payload{"event: progress\nid: " + id + "\ndata: {\"zxid\":\"" + id + "\"}\n\n"}));
+        payload{formatted("event: progress\nid: {}\ndata: {{\"zxid\":\"{}\"}}\n\n", id, id)}));
   }
   return events;
 }

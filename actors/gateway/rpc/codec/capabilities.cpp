@@ -6,6 +6,7 @@
 #include <coordination.capnp.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/version.hpp>
 
 #include "actors/gateway/rpc/codec/administer.hpp"
@@ -104,7 +105,7 @@ public:
     auto facts = context.getResults().initServer();
     facts.setLeastVersion(protocol_version);
     facts.setNewestVersion(protocol_version);
-    facts.setProduct(("Troupe " + std::string{version}).c_str());
+    facts.setProduct((formatted("Troupe {}", version)).c_str());
     facts.setServer(board.server().server.value);
     facts.setMode(to_wire(board.server().mode));
     facts.setZxid(board.applied().value);

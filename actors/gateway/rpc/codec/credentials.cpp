@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/rpc/codec/values.hpp"
 #include "actors/gateway/sessions/logins.hpp"
 
@@ -50,9 +52,9 @@ std::optional<problem> take_credential(const link_context& link, api::Credential
   if (accepted) return std::nullopt;
   auto error = as_problem(error_code::auth_failed);
   if (outcome == identity_set::outcome::too_many) {
-    error.text = "a session can have at most " + std::to_string(identity_set::most) +
-                 " identities, with " + std::to_string(identity_set::most_bytes) +
-                 " bytes in total; send fewer or shorter credentials";
+    error.text = formatted("a session can have at most {} identities, with {} bytes in total; send "
+                           "fewer or shorter credentials",
+                           identity_set::most, identity_set::most_bytes);
   } else {
     error.text = presented.has_token()
                      ? gateways::invalid_token

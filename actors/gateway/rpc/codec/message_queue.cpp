@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdint>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::rpc::codec {
 namespace {
 
@@ -73,8 +75,9 @@ void message_queue::find_unusual() {
   const std::uint64_t segments = std::uint64_t{number_at(rest_, 0)} + 1;
   if (segments > most_segments) {
     // The released HTTP libraries recognise this port by "Cap'n Proto" in the first 128 bytes.
-    problem_ = "invalid Cap'n Proto message: it claims " + std::to_string(segments) +
-               " segments; check that the client uses the native protocol on this port";
+    problem_ = formatted("invalid Cap'n Proto message: it claims {} segments; check that the "
+                         "client uses the native protocol on this port",
+                         segments);
     return;
   }
   const auto table = (segments / 2 + 1) * word_bytes;
@@ -83,8 +86,9 @@ void message_queue::find_unusual() {
   for (std::uint64_t i = 1; i <= segments; ++i)
     size += std::uint64_t{number_at(rest_, i * sizeof(std::uint32_t))} * word_bytes;
   if (size > most_bytes_) {
-    problem_ = "a message of " + std::to_string(size) + " bytes exceeds max_message_bytes (" +
-               std::to_string(most_bytes_) + "); send less, or raise that option";
+    problem_ = formatted(
+        "a message of {} bytes exceeds max_message_bytes ({}); send less, or raise that option",
+        size, most_bytes_);
     return;
   }
   if (rest_.size() >= size) next_bytes_ = static_cast<std::size_t>(size);

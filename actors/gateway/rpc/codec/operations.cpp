@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/gateway/rpc/codec/values.hpp"
@@ -126,8 +127,8 @@ private:
 
   create_op create(api::Create::Reader from) const {
     if (from.getKind() > api::NodeKind::TTL)
-      bad("unknown kind of znode: " + std::to_string(static_cast<int>(from.getKind())) +
-          "; upgrade the server");
+      bad(formatted("unknown kind of znode: {}; upgrade the server",
+                    static_cast<int>(from.getKind())));
     return {text(from.getPath()),
             get_data(from),
             access_list(from.getAcl(), from.hasAcl()),
@@ -182,8 +183,8 @@ private:
   revert_op revert(api::Revert::Reader from) const {
     const auto decode_step = [this](api::Revert::Step::Reader step) {
       if (step.getAction() > api::Revert::Action::REMOVE)
-        bad("unknown revert action " + std::to_string(static_cast<int>(step.getAction())) +
-            "; upgrade the server");
+        bad(formatted("unknown revert action {}; upgrade the server",
+                      static_cast<int>(step.getAction())));
       return revert_step{static_cast<revert_step::action>(step.getAction()),
                          create(step.getNode()),
                          step.getVersion(),
@@ -252,8 +253,8 @@ private:
       return guard_op{text(from.getGuard().getPath()), {from.getGuard().getToken()}};
     case op::CHOOSE: {
       if (depth >= script_op::deepest)
-        bad("choose operations can be nested at most " + std::to_string(script_op::deepest) +
-            " levels deep");
+        bad(formatted("choose operations can be nested at most {} levels deep",
+                      script_op::deepest));
       const auto choice = from.getChoose();
       return choose_op{steps(choice.getWhen(), depth + 1), steps(choice.getThen(), depth + 1),
                        steps(choice.getOtherwise(), depth + 1)};
@@ -332,8 +333,8 @@ private:
     default: {
       problem why;
       why.error = error_code::unimplemented;
-      why.text = "this server does not know operation " +
-                 std::to_string(static_cast<int>(from.which())) + "; upgrade the server";
+      why.text = formatted("this server does not know operation {}; upgrade the server",
+                           static_cast<int>(from.which()));
       throw not_possible{std::move(why)};
     }
     }
@@ -382,8 +383,7 @@ private:
     case api::WatchKind::RECURSIVE:
       return watch_selector::persistent_recursive;
     }
-    bad("unknown kind of watch: " + std::to_string(static_cast<int>(kind)) +
-        "; upgrade the server");
+    bad(formatted("unknown kind of watch: {}; upgrade the server", static_cast<int>(kind)));
   }
 
   const link_limits& limits_;

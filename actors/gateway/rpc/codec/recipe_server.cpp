@@ -9,6 +9,7 @@
 #include <kj/debug.h>
 #include <recipe.capnp.h>
 #include <troupe/adapter/cancellable_call.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/recipe_codec.hpp>
 
 #include "actors/gateway/rpc/codec/detached_calls.hpp"
@@ -134,7 +135,7 @@ kj::Exception::Type type_of(error_code error) {
 }
 
 [[noreturn]] void fail(const role::recipe::answered& refused) {
-  const auto text = std::string{to_string(refused.error)} + ": " + refused.why;
+  const auto text = formatted("{}: {}", to_string(refused.error), refused.why);
   const auto type =
       refused.about.result_gone ? kj::Exception::Type::FAILED : type_of(refused.error);
   kj::throwFatalException(kj::Exception(type, __FILE__, __LINE__, kj::heapString(text.c_str())));
@@ -269,7 +270,8 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   if (!link_->recipes->mounts().contains(mount_))
     return never(refused(
         error_code::no_node,
-        "no recipe is mounted at " + mount_ + "; `troupe recipe list` shows the mounts", {mount_}));
+        formatted("no recipe is mounted at {}; `troupe recipe list` shows the mounts", mount_),
+        {mount_}));
   if (interface_id == capnp::typeId<api::DetachedCalls>()) return call_detached(method, params);
   ++link_->unreported.requests;
   role::recipe::call made;
@@ -283,9 +285,9 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
   const auto bytes = made.params.size();
   if (bytes > most_recipe_bytes)
     return never(refused(error_code::limit_exceeded,
-                         "the call's parameters have " + std::to_string(bytes) +
-                             " bytes; the limit for a recipe call is " +
-                             std::to_string(most_recipe_bytes) + " bytes, so send less",
+                         formatted("the call's parameters have {} bytes; the limit for a recipe "
+                                   "call is {} bytes, so send less",
+                                   bytes, most_recipe_bytes),
                          {mount_, most_recipe_bytes, bytes}));
   if (const auto most = link_->limits->outstanding_bytes; link_->recipe_bytes + bytes > most)
     return never(refused(error_code::throttled,

@@ -8,6 +8,7 @@
 
 #include <capnp/rpc.capnp.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/leader_wait.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -108,8 +109,9 @@ kj::Own<capnp::MessageReader> rpc_link::take_message() {
     if (direct_.take_end(message)) continue;
     auto left = take(message);
     if (open_calls_.size() + direct_.open() > limits_.open_calls) {
-      end("the client has more than max_open_calls (" + std::to_string(limits_.open_calls) +
-              ") unanswered or unfinished calls; send fewer at once, or raise that option",
+      end(formatted("the client has more than max_open_calls ({}) unanswered or unfinished calls; "
+                    "send fewer at once, or raise that option",
+                    limits_.open_calls),
           true);
     }
     if (over_limits(0)) paused_ = true;
@@ -133,7 +135,7 @@ kj::Own<capnp::MessageReader> rpc_link::take(message_words message) {
     count_call(*left);
   });
   KJ_IF_MAYBE (error, failed) {
-    end(std::string{error->getDescription().cStr()} + "; check the client's library", true);
+    end(formatted("{}; check the client's library", error->getDescription().cStr()), true);
   }
   return left;
 }
@@ -356,8 +358,9 @@ void rpc_link::advance() {
 
 void rpc_link::end_if_due() {
   if (context_->event_bytes > limits_.unsent_event_bytes) {
-    end("the client does not read its events: they exceed max_unsent_event_bytes (" +
-            std::to_string(limits_.unsent_event_bytes) + "); read faster, or raise that option",
+    end(formatted("the client does not read its events: they exceed max_unsent_event_bytes ({}); "
+                  "read faster, or raise that option",
+                  limits_.unsent_event_bytes),
         true);
   } else if (context_->leases > 0 && context_->lease_era != context_->recipes->mounts().era()) {
     // The client comes back, and asks for its leases again by the calls that gave them.
@@ -422,9 +425,9 @@ void rpc_link::tick(monotonic_time now) {
   }
   if (sums_.sessions > 0 || context_->open_reloads > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
-    end("the client has had no session for handshake_timeout (" +
-            std::to_string(limits_.handshake_timeout / milliseconds{1}) +
-            " ms); open a session right after connecting, or raise that option",
+    end(formatted("the client has had no session for handshake_timeout ({} ms); open a session "
+                  "right after connecting, or raise that option",
+                  limits_.handshake_timeout / milliseconds{1}),
         true);
   }
   if (why_.empty()) {

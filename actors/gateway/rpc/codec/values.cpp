@@ -1,6 +1,7 @@
 #include "actors/gateway/rpc/codec/values.hpp"
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::rpc::codec {
 namespace {
@@ -118,13 +119,14 @@ problem as_problem(const write_result& refused) {
   if (tree_is_full || refused.error == error_code::limit_exceeded)
     why.limit = static_cast<std::uint64_t>(refused.number);
   if (tree_is_full && !refused.path.empty()) {
-    why.text = "the mount " + refused.path + " cannot grow because of a limit of " +
-               std::to_string(why.limit) +
-               " bytes (its max_mount_bytes, or the part of the tree's max_bytes that the messages "
-               "of all recipes may use); consume messages, or delete data";
+    why.text = formatted("the mount {} cannot grow because of a limit of {} bytes (its "
+                         "max_mount_bytes, or the part of the tree's max_bytes that the messages "
+                         "of all recipes may use); consume messages, or delete data",
+                         refused.path, why.limit);
   } else if (tree_is_full) {
-    why.text = "the tree has reached its limit of " + std::to_string(why.limit) +
-               " bytes (max_bytes of tree.znode); delete znodes";
+    why.text = formatted(
+        "the tree has reached its limit of {} bytes (max_bytes of tree.znode); delete znodes",
+        why.limit);
   }
   return why;
 }

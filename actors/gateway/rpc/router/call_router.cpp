@@ -6,6 +6,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/rpc/codec/recipe_link.hpp"
 
@@ -370,11 +371,11 @@ void call_router::finish_hosted(call_record& call, role::recipe::answered&& answ
   if (const auto size = answer.results.size(); size > most_recipe_bytes) {
     for (const auto capability : answer.capabilities)
       mounts_.recipe(ended.mount).send(role::recipe::released{capability});
-    answer = error_answer(error_code::limit_exceeded,
-                          "the recipe's answer has " + std::to_string(size) +
-                              " bytes; the limit between members is " +
-                              std::to_string(most_recipe_bytes) +
-                              " bytes; the call may have taken effect; request less data per call");
+    answer =
+        error_answer(error_code::limit_exceeded,
+                     formatted("the recipe's answer has {} bytes; the limit between members is {} "
+                               "bytes; the call may have taken effect; request less data per call",
+                               size, most_recipe_bytes));
   }
   answer.call = ended.origin.number;
   const server_id member{static_cast<std::uint32_t>(ended.origin.source)};

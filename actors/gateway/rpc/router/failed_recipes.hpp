@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/roles/failures.hpp>
 
@@ -36,8 +37,8 @@ public:
   [[nodiscard]] std::optional<std::string> explain(std::string_view path) const {
     for (const auto& failed : recipes_) {
       if (is_at_or_below(path, failed.mount))
-        return "component '" + failed.component + "' (" + failed.type +
-               ") is down: " + failed.reason + "; an operator must fix this on the server";
+        return formatted("component '{}' ({}) is down: {}; an operator must fix this on the server",
+                         failed.component, failed.type, failed.reason);
     }
     return std::nullopt;
   }

@@ -1,6 +1,7 @@
 #include "actors/gateway/rpc/router/mount_table.hpp"
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::rpc {
@@ -73,10 +74,10 @@ std::optional<role::recipe::answered> mount_table::refusal(const std::string& mo
     return missing_recipe(mount, "on the leader, " + *reason);
   const auto found = recipes_.find(mount);
   if (found == recipes_.end())
-    return missing_recipe(mount, "no recipe is mounted at " + mount +
-                                     " on the leader; if the recipe is new, add it to the "
-                                     "deployment file of every member, and run `troupe reload` on "
-                                     "each");
+    return missing_recipe(
+        mount, formatted("no recipe is mounted at {} on the leader; if the recipe is new, add it "
+                         "to the deployment file of every member, and run `troupe reload` on each",
+                         mount));
   if (target.number == 0 || target.generation == found->second.generation) return std::nullopt;
   return role::recipe::answered{
       0,

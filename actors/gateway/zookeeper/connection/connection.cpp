@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/words/four_letter_word.hpp"
 
 namespace troupe::zk {
@@ -74,17 +76,17 @@ void connection::process(monotonic_time now) {
     if (phase_ == phase::greeting && process_greeting()) return;
     const auto next = frames_.next();
     if (next.what == frame_splitter::outcome::bad_length) {
-      close("a packet of " + std::to_string(next.length) +
-                " bytes is outside the range from 0 to max_packet_bytes (" +
-                std::to_string(limits_.packet_bytes) +
-                "); check the client's protocol and TLS settings, send less, or raise that option",
-            true);
+      close(
+          formatted("a packet of {} bytes is outside the range from 0 to max_packet_bytes ({}); "
+                    "check the client's protocol and TLS settings, send less, or raise that option",
+                    next.length, limits_.packet_bytes),
+          true);
       return;
     }
     if (phase_ == phase::greeting && next.length > largest_first_packet) {
-      close("a first packet of " + std::to_string(next.length) + " bytes exceeds the limit of " +
-                std::to_string(largest_first_packet) +
-                " bytes; check that the client uses ZooKeeper's protocol",
+      close(formatted("a first packet of {} bytes exceeds the limit of {} bytes; check that the "
+                      "client uses ZooKeeper's protocol",
+                      next.length, largest_first_packet),
             true);
       return;
     }
@@ -200,9 +202,9 @@ void connection::tick(monotonic_time now) {
   case phase::reporting:
     if (now - past_.accepted > limits_.handshake_timeout) {
       ++counters_.handshake_timeouts;
-      abort("no session within handshake_timeout (" +
-                std::to_string(limits_.handshake_timeout / milliseconds{1}) +
-                " ms); check the client and the network, run `troupe doctor`, or raise that option",
+      abort(formatted("no session within handshake_timeout ({} ms); check the client and the "
+                      "network, run `troupe doctor`, or raise that option",
+                      limits_.handshake_timeout / milliseconds{1}),
             true);
     }
     return;

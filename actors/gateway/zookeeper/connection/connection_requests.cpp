@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/gateway/zookeeper/codec/keeper.hpp"
 #include "actors/gateway/zookeeper/connection/connection.hpp"
@@ -319,11 +320,11 @@ void connection::event(std::string_view frame) {
   if (phase_ != phase::serving) return;
   if (output_.size() <= limits_.unsent_event_bytes) multi_read_bytes_ = 0;
   if (output_.size() > limits_.unsent_event_bytes + multi_read_bytes_) {
-    return abort("the client does not read its events fast enough: the unsent output exceeds "
-                 "max_unsent_event_bytes (" +
-                     std::to_string(limits_.unsent_event_bytes) +
-                     "); make the client read faster, or raise that option",
-                 true);
+    return abort(
+        formatted("the client does not read its events fast enough: the unsent output exceeds "
+                  "max_unsent_event_bytes ({}); make the client read faster, or raise that option",
+                  limits_.unsent_event_bytes),
+        true);
   }
   output_.end().append(frame);
   ++past_.packets.packets_sent;

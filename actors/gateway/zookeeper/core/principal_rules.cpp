@@ -6,6 +6,8 @@
 #include <regex>
 #include <stdexcept>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::zk {
 namespace {
 
@@ -43,7 +45,7 @@ bool skip_prefix(std::string_view& text, std::string_view prefix) {
 std::string_view take_until(std::string_view& text, char end) {
   const auto length = text.find(end);
   if (length == std::string_view::npos)
-    throw std::invalid_argument{std::string{"lacks a closing '"} + end + "'"};
+    throw std::invalid_argument{formatted("lacks a closing '{}'", end)};
   const auto taken = text.substr(0, length);
   text.remove_prefix(length + 1);
   return taken;
@@ -58,8 +60,7 @@ std::regex compile_pattern(std::string_view pattern) {
     compiled.assign(pattern.begin(), pattern.end());
     return compiled;
   } catch (const std::regex_error&) {
-    throw std::invalid_argument{"has the invalid regular expression '" + std::string{pattern} +
-                                "'"};
+    throw std::invalid_argument{formatted("has the invalid regular expression '{}'", pattern)};
   }
 }
 
@@ -70,8 +71,8 @@ void check_references(std::string_view text, std::size_t max) {
   };
   for (auto i = text.find('$'); i != std::string_view::npos; i = text.find('$', i + 1)) {
     if (!digit_at(i + 1) || digit_at(i + 2) || static_cast<std::size_t>(text[i + 1] - '0') > max)
-      throw std::invalid_argument{"has an invalid reference in '" + std::string{text} +
-                                  "'; the highest valid one is $" + std::to_string(max)};
+      throw std::invalid_argument{
+          formatted("has an invalid reference in '{}'; the highest valid one is ${}", text, max)};
   }
 }
 
@@ -149,7 +150,7 @@ result<principal_rules> principal_rules::parse(std::string_view text) {
     try {
       parsed.rules_.push_back(std::make_shared<const rule>(text));
     } catch (const std::invalid_argument& error) {
-      return failure{"rule " + std::to_string(parsed.rules_.size() + 1) + " " + error.what()};
+      return failure{formatted("rule {} {}", parsed.rules_.size() + 1, error.what())};
     }
   }
 }

@@ -17,7 +17,7 @@ result<sasl_users> parse_sasl_users(std::string_view text) {
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty() || line.starts_with('#')) continue;
     const auto invalid = [number](const char* problem) {
-      return failure{"line " + std::to_string(number) + " " + problem};
+      return failure{formatted("line {} {}", number, problem)};
     };
     if (std::ranges::any_of(line, [](unsigned char c) { return c < ' ' && c != '\t'; }))
       return invalid("contains a control character; remove it, or save the file as UTF-8 text");

@@ -8,6 +8,8 @@
 #include <sasl/sasl.h>
 #include <sasl/saslplug.h>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/sasl/optional_library.hpp"
 
 namespace troupe::zk {
@@ -167,8 +169,8 @@ struct cyrus_session::state {
         return "the user is not in sasl_users_file; add the user, or correct the client's user "
                "name";
       if (status == SASL_BADAUTH)
-        return "wrong password for the user " + context.name +
-               "; use the password in sasl_users_file";
+        return formatted("wrong password for the user {}; use the password in sasl_users_file",
+                         context.name);
     }
     const char* const text = connection ? TROUPE_SASL(sasl_errdetail)(connection)
                                         : TROUPE_SASL(sasl_errstring)(status, nullptr, nullptr);
@@ -214,9 +216,10 @@ sasl_result cyrus_session::step(std::string_view token) {
                                             &output, &output_length);
   }
   if (status != SASL_OK && status != SASL_CONTINUE)
-    return {.error = std::string{mechanism} + ": " +
-                     session.describe(status, "; check the SASL configuration and credentials of "
-                                              "both the client and the server")};
+    return {.error = formatted("{}: {}", mechanism,
+                               session.describe(status,
+                                                "; check the SASL configuration and credentials of "
+                                                "both the client and the server"))};
   sasl_result outcome;
   // The Java client recognises the end of a GSSAPI exchange by the null token.
   if (output_length != 0) outcome.token.emplace(output, output_length);
@@ -235,11 +238,12 @@ std::optional<failure> cyrus_session::check_installed(sasl_mechanism mechanism) 
   const std::string name = name_of(mechanism);
   if (TROUPE_SASL(sasl_listmech)(probe.connection, nullptr, " ", " ", " ", &names, nullptr,
                                  nullptr) == SASL_OK &&
-      std::strstr(names, (" " + name + " ").c_str()))
+      std::strstr(names, (formatted(" {} ", name)).c_str()))
     return std::nullopt;
-  return failure{"Cyrus SASL lacks the mechanism " + name + "; install libsasl2-modules" +
-                 (mechanism == sasl_mechanism::gssapi ? "-gssapi-mit (Red Hat: cyrus-sasl-gssapi)"
-                                                      : " (Red Hat: cyrus-sasl-md5)")};
+  return failure{formatted("Cyrus SASL lacks the mechanism {}; install libsasl2-modules{}", name,
+                           mechanism == sasl_mechanism::gssapi
+                               ? "-gssapi-mit (Red Hat: cyrus-sasl-gssapi)"
+                               : " (Red Hat: cyrus-sasl-md5)")};
 }
 
 #undef TROUPE_SASL

@@ -4,6 +4,8 @@
 
 #include <gssapi/gssapi_krb5.h>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/sasl/optional_library.hpp"
 
 namespace troupe::zk {
@@ -21,7 +23,7 @@ std::string describe_gss_status(OM_uint32 major_status, OM_uint32 minor_status) 
   TROUPE_KERBEROS(gss_display_status)
   (&ignored, minor_status != 0 ? minor_status : major_status,
    minor_status != 0 ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, GSS_C_NO_OID, &position, &text);
-  if (text.value == nullptr) return "GSSAPI error " + std::to_string(major_status);
+  if (text.value == nullptr) return formatted("GSSAPI error {}", major_status);
   std::string message{static_cast<const char*>(text.value), text.length};
   TROUPE_KERBEROS(gss_release_buffer)(&ignored, &text);
   return message;
@@ -63,8 +65,8 @@ public:
     const auto location = "FILE:" + path;
     if (const auto code = TROUPE_KERBEROS(krb5_kt_resolve)(context_, location.c_str(), &keytab_))
       return error("cannot open " + path, code, keytab_advice);
-    const auto action = "cannot read a key of " +
-                        (principal.empty() ? "zookeeper/HOST" : principal) + " from " + path;
+    const auto action = formatted("cannot read a key of {} from {}",
+                                  principal.empty() ? "zookeeper/HOST" : principal, path);
     if (const auto code = principal.empty() ? find_service_key() : 0)
       return error(action, code, keytab_advice);
     OM_uint32 minor_status = 0;
@@ -72,8 +74,8 @@ public:
     const auto major_status = TROUPE_KERBEROS(gss_krb5_import_cred)(
         &minor_status, nullptr, principal_, keytab_, &credential);
     if (major_status != GSS_S_COMPLETE)
-      return failure{action + ": " + describe_gss_status(major_status, minor_status) + "; " +
-                     keytab_advice};
+      return failure{formatted("{}: {}; {}", action,
+                               describe_gss_status(major_status, minor_status), keytab_advice)};
     return kerberos_acceptor{{credential, release_credential}, realm_};
   }
 
@@ -99,7 +101,7 @@ private:
 
   failure error(const std::string& action, krb5_error_code code, const std::string& advice) {
     const char* const text = TROUPE_KERBEROS(krb5_get_error_message)(context_, code);
-    failure made{action + ": " + text + "; " + advice};
+    failure made{formatted("{}: {}; {}", action, text, advice)};
     TROUPE_KERBEROS(krb5_free_error_message)(context_, text);
     return made;
   }

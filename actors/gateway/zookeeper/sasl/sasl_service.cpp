@@ -3,6 +3,7 @@
 #include <span>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/disk.hpp>
 
 #include "actors/gateway/zookeeper/sasl/cyrus_session.hpp"
@@ -17,7 +18,7 @@ result<sasl_users> read_sasl_users(sdk::disk& disk, const std::string& path) {
   const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
   if (!size) return failure{size.error().message};
   auto users = parse_sasl_users(std::string_view{text}.substr(0, *size));
-  if (!users) return failure{disk.full_path(path) + ": " + users.error().message};
+  if (!users) return failure{formatted("{}: {}", disk.full_path(path), users.error().message)};
   return users;
 }
 
@@ -29,8 +30,9 @@ result<cyrus_session::secrets> load_secrets(sasl_mechanism mechanism, const sasl
                      "change the client's mechanism"};
     auto users = read_sasl_users(disk, settings.users_file);
     if (!users)
-      return failure{"sasl_users_file: " + users.error().message +
-                     "; that file must be readable and have one USER:PASSWORD per line"};
+      return failure{formatted(
+          "sasl_users_file: {}; that file must be readable and have one USER:PASSWORD per line",
+          users.error().message)};
     return cyrus_session::secrets{*std::move(users)};
   }
   if (settings.keytab.empty())
@@ -67,9 +69,9 @@ public:
     if (outcome.user.empty() || !default_realm_) return outcome;
     auto user = settings.rules.map(outcome.user, *default_realm_);
     if (!user)
-      return {.error = "the principal " + outcome.user +
-                       " is anonymous or unsupported; use NAME@REALM or NAME/HOST@REALM, with at "
-                       "most 512 bytes and no backslash"};
+      return {.error = formatted("the principal {} is anonymous or unsupported; use NAME@REALM or "
+                                 "NAME/HOST@REALM, with at most 512 bytes and no backslash",
+                                 outcome.user)};
     outcome.user = *std::move(user);
     return outcome;
   }

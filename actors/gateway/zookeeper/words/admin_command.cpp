@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::zk {
 
 const std::vector<admin_command> admin_commands = {
@@ -46,7 +48,7 @@ std::string admin_index() {
   std::string page;
   for (const auto& one : admin_commands) {
     const std::string name{one.name};
-    page += "<a href=\"/commands/" + name + "\">" + name + "</a>\n<br/>\n";
+    page += formatted("<a href=\"/commands/{}\">{}</a>\n<br/>\n", name, name);
   }
   return page;
 }

@@ -1,6 +1,8 @@
 // What words and commands say of an ensemble.
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/words/admin_command.hpp"
 #include "actors/gateway/zookeeper/words/reports.hpp"
 
@@ -29,7 +31,7 @@ std::string peer_state(const inspection& ensemble) {
   std::string role = "observing";
   if (is_voter(ensemble)) role = "following";
   if (ensemble.leader == ensemble.self) role = "leading";
-  return role + " - " + ensemble.phase;
+  return formatted("{} - {}", role, ensemble.phase);
 }
 
 void add_of_leader(const inspection& ensemble, named_values& to) {

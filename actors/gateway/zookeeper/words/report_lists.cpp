@@ -2,6 +2,8 @@
 
 #include <troupe/base/znode_path.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/words/reports.hpp"
 #include "runtime/base/internal/c_locale.hpp"
 
@@ -31,10 +33,9 @@ std::string expiry_sets(const std::vector<expiry_set>& sets) {
   std::size_t members = 0;
   for (const auto& set : sets)
     members += set.members.size();
-  std::string text =
-      " Sets (" + std::to_string(sets.size()) + ")/(" + std::to_string(members) + "):\n";
+  std::string text = formatted(" Sets ({})/({}):\n", sets.size(), members);
   for (const auto& set : sets) {
-    text += std::to_string(set.members.size()) + " expire at " + date(set.at) + ":\n";
+    text += formatted("{} expire at {}:\n", set.members.size(), date(set.at));
     for (const auto& member : set.members)
       text += "\t" + member + "\n";
   }
@@ -46,14 +47,13 @@ std::string expiry_sets(const std::vector<expiry_set>& sets) {
 std::string render_dump(const std::vector<expiry_set>& sessions, const paths_by_session& ephemerals,
                         const std::vector<expiry_set>& connections) {
   std::string text = "SessionTracker dump:\nSession" + expiry_sets(sessions);
-  text += "ephemeral nodes dump:\nSessions with Ephemerals (" + std::to_string(ephemerals.size()) +
-          "):\n";
+  text += formatted("ephemeral nodes dump:\nSessions with Ephemerals ({}):\n", ephemerals.size());
   for (const auto& [session, paths] : ephemerals) {
     text += hex(session.value) + ":\n";
     for (const auto& path : paths)
       text += "\t" + path + "\n";
   }
-  return text + "Connections dump:\nConnections" + expiry_sets(connections);
+  return formatted("{}Connections dump:\nConnections{}", text, expiry_sets(connections));
 }
 
 std::string render_wchc(const paths_by_session& watches) {

@@ -1,5 +1,7 @@
 #include "actors/gateway/zookeeper/words/reports.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/internal/numbers.hpp"
 
 namespace troupe::zk {
@@ -8,33 +10,32 @@ namespace {
 std::string number(std::uint64_t value) { return std::to_string(value); }
 
 std::string latency_line(const latency_summary& latency) {
-  return "Latency min/avg/max: " + number(latency.smallest_ms()) + "/" +
-         number(latency.average_ms()) + "/" + number(latency.largest_ms()) + "\n";
+  return formatted("Latency min/avg/max: {}/{}/{}\n", number(latency.smallest_ms()),
+                   number(latency.average_ms()), number(latency.largest_ms()));
 }
 
 /// A leader's, as in ZooKeeper: a line of its own, behind all that parsers look for.
 std::string proposal_sizes(const server_facts& server) {
   const auto& here = server.ensemble;
   if (here.mode != role::broadcast::server_mode::leader) return {};
-  return "Proposal sizes last/min/max: " + std::to_string(here.last_proposal) + "/" +
-         std::to_string(here.smallest_proposal) + "/" + std::to_string(here.largest_proposal) +
-         "\n";
+  return formatted("Proposal sizes last/min/max: {}/{}/{}\n", here.last_proposal,
+                   here.smallest_proposal, here.largest_proposal);
 }
 
 /// The lines that srvr and stat share.
 std::string counters(const server_facts& server) {
-  return latency_line(server.counters.all.latency) +
-         "Received: " + number(server.counters.all.packets_received) +
-         "\nSent: " + number(server.counters.all.packets_sent) +
-         "\nConnections: " + number(server.connections) +
-         "\nOutstanding: " + number(server.counters.outstanding) +
-         "\nZxid: " + hex(server.applied.value) + "\nMode: " + server.mode +
-         "\nNode count: " + number(server.node_count) + "\n" + proposal_sizes(server);
+  return formatted("{}Received: {}\nSent: {}\nConnections: {}\nOutstanding: {}\nZxid: {}\nMode: "
+                   "{}\nNode count: {}\n{}",
+                   latency_line(server.counters.all.latency),
+                   number(server.counters.all.packets_received),
+                   number(server.counters.all.packets_sent), number(server.connections),
+                   number(server.counters.outstanding), hex(server.applied.value), server.mode,
+                   number(server.node_count), proposal_sizes(server));
 }
 
 std::string version_line(const server_facts& server) {
-  return "Zookeeper version: " + server.version + "\n" +
-         (server.read_only ? "READ-ONLY mode; serving only read-only clients\n" : "");
+  return formatted("Zookeeper version: {}\n{}", server.version,
+                   server.read_only ? "READ-ONLY mode; serving only read-only clients\n" : "");
 }
 
 /// Interest in events of the socket, as Java's selector numbers them: reading 1, writing 4.
@@ -44,9 +45,9 @@ std::string interest(const connection_facts& one) {
 }
 
 std::string connection_head(const connection_facts& one) {
-  return " /" + one.peer + "[" + interest(one) + "](queued=" + number(one.outstanding) +
-         ",recved=" + number(one.past.packets.packets_received) +
-         ",sent=" + number(one.past.packets.packets_sent);
+  return formatted(" /{}[{}](queued={},recved={},sent={}", one.peer, interest(one),
+                   number(one.outstanding), number(one.past.packets.packets_received),
+                   number(one.past.packets.packets_sent));
 }
 
 std::string session_part(const connection_facts& one) {
@@ -141,17 +142,17 @@ std::string render_values(const named_values& values) {
 }
 
 std::string render_wchs(std::uint64_t connections, std::uint64_t paths, std::uint64_t watches) {
-  return number(connections) + " connections watching " + number(paths) +
-         " paths\nTotal watches:" + number(watches) + "\n";
+  return formatted("{} connections watching {} paths\nTotal watches:{}\n", number(connections),
+                   number(paths), number(watches));
 }
 
 std::string render_dirs(std::uint64_t data_bytes) {
   // Log and snapshots share one directory here; it is not counted twice.
-  return "datadir_size: " + number(data_bytes) + "\nlogdir_size: 0\n";
+  return formatted("datadir_size: {}\nlogdir_size: 0\n", number(data_bytes));
 }
 
 std::string render_hash(zxid at, std::uint64_t digest) {
-  return internal::hex_number(at.value) + ": " + number(digest) + "\n";
+  return formatted("{}: {}\n", internal::hex_number(at.value), number(digest));
 }
 
 }  // namespace troupe::zk

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/policy/changes.hpp"
@@ -98,13 +99,14 @@ write_result draft_document(const check_context& in, const access_op& op,
 }
 
 std::string not_admin_reason(const access_policy& policy, const identities& caller) {
-  return policy.describe(caller) +
-         " is not an administrator: that needs the grant admin on /, or an identity from the "
-         "option admins of gateway.http on the leader" +
-         (policy.requires_admin() ? ""
-                                  : "; while that option is unset, root, the server's user and "
-                                    "the users in node.local_admins are also accepted at a "
-                                    "loopback address, if they have all permissions on /");
+  return formatted("{} is not an administrator: that needs the grant admin on /, or an identity "
+                   "from the option admins of gateway.http on the leader{}",
+                   policy.describe(caller),
+                   policy.requires_admin()
+                       ? ""
+                       : "; while that option is unset, root, the server's user and "
+                         "the users in node.local_admins are also accepted at a "
+                         "loopback address, if they have all permissions on /");
 }
 
 }  // namespace

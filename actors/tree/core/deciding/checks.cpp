@@ -8,6 +8,7 @@
 #include <troupe/base/membership.hpp>
 #include <troupe/base/quarantine_path.hpp>
 #include <troupe/base/restore_info.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/access.hpp"
@@ -44,8 +45,9 @@ std::optional<std::string> system_denial(const check_context& in, mount_guard::w
   if (path == quarantine_path || path == restores_path) return std::string{};
   if (!is_at_or_below(path, quota_root) || !policy.requires_admin() || policy.is_admin(in.who))
     return std::nullopt;
-  return policy.describe(in.who) + " is not an administrator, and only administrators change " +
-         std::string{quota_root} + "; log in as an administrator";
+  return formatted(
+      "{} is not an administrator, and only administrators change {}; log in as an administrator",
+      policy.describe(in.who), quota_root);
 }
 
 void give_acl(const check_context& in, node_view& to, const acl& list) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/tree/core/deciding/checks.hpp"
 #include "actors/tree/core/deciding/mount_guards.hpp"
 #include "actors/tree/core/state/access.hpp"
@@ -38,18 +40,18 @@ void decision_run::spend(std::size_t accesses) {
   accesses_ += accesses;
   if (accesses_ <= options_.decision_accesses) return;
   exceeded_ = true;
-  throw decision_over_budget{"the request needs more than " +
-                             std::to_string(options_.decision_accesses) +
-                             " accesses to the tree (option decision_accesses of tree.znode); "
-                             "split the request, or raise the option"};
+  throw decision_over_budget{
+      formatted("the request needs more than {} accesses to the tree (option decision_accesses of "
+                "tree.znode); split the request, or raise the option",
+                options_.decision_accesses)};
 }
 
 void decision_run::spend_bytes(std::size_t bytes) {
   bytes_ += bytes;
   if (bytes_ <= most_bytes) return;
   exceeded_ = true;
-  throw decision_over_budget{"the request writes more than " + std::to_string(most_bytes) +
-                             " bytes; split it into smaller requests"};
+  throw decision_over_budget{formatted(
+      "the request writes more than {} bytes; split it into smaller requests", most_bytes)};
 }
 
 std::optional<tree_view::node_facts> decision_run::node(std::string_view path) {

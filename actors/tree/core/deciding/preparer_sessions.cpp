@@ -6,6 +6,7 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/client_info.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/tree/core/deciding/checks.hpp"
 #include "actors/tree/core/deciding/decision_run.hpp"
@@ -148,10 +149,11 @@ void preparer::leave(std::vector<remains> what, txn& into) {
     const auto path = one.node.path;
     const auto error = check_and_draft(in, one.node, into.changes);
     if (error != error_code::ok)
-      guards_.complain({complaint::kind::guard_failed, "the cleanup of an expired session",
-                        "the znode that replaces an ephemeral znode cannot be created: " +
-                            std::string{to_string(error)},
-                        heir, path});
+      guards_.complain(
+          {complaint::kind::guard_failed, "the cleanup of an expired session",
+           formatted("the znode that replaces an ephemeral znode cannot be created: {}",
+                     to_string(error)),
+           heir, path});
   }
 }
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "actors/tree/core/state/largest_object.hpp"
 
@@ -21,8 +22,7 @@ bool exceeds_budget(std::int64_t bytes, std::uint64_t limit, size_budget::writer
 
 std::string too_young_note(std::int64_t amount, const char* unit) {
   if (amount <= 0) return {};
-  return "; empty objects take " + std::to_string(amount) + unit +
-         ", but are too young to be removed";
+  return formatted("; empty objects take {}{}, but are too young to be removed", amount, unit);
 }
 
 /// A quota can cover the objects of several users.
@@ -55,9 +55,9 @@ decision_refused quota_excess::refusal(const state& committed, const identities&
   const auto young = of_bytes ? too_young_note(account.too_young.bytes, " bytes")
                               : too_young_note(account.too_young.count, " znodes");
   return {error_code::quota_exceeded,
-          quota->description() + " allows " + std::to_string(limit) +
-              (of_bytes ? " bytes" : " znodes") + ", and this call needs " + std::to_string(size) +
-              young + "; " + advice + ", or raise the quota",
+          formatted("{} allows {}{}, and this call needs {}{}; {}, or raise the quota",
+                    quota->description(), limit, of_bytes ? " bytes" : " znodes", size, young,
+                    advice),
           {std::string{quota->subject}, static_cast<std::uint64_t>(limit),
            static_cast<std::uint64_t>(size)}};
 }
@@ -87,19 +87,21 @@ std::optional<quota_excess> tree_growth::exceeded_quota(bool is_new_work) const 
 }
 
 std::string size_budget::excess::message() const {
-  const auto bytes = std::to_string(limit) + " bytes";
+  const auto bytes = formatted("{} bytes", limit);
   const auto young = too_young_note(too_young, " bytes");
   if (of == kind::tree)
-    return "the tree has reached or would exceed its limit of " + bytes +
-           " (max_bytes of tree.znode)" + young + "; delete znodes, or raise the option";
+    return formatted("the tree has reached or would exceed its limit of {} (max_bytes of "
+                     "tree.znode){}; delete znodes, or raise the option",
+                     bytes, young);
   if (of == kind::mount) {
-    return "the mount " + mount + " would exceed its limit of " + bytes + " (max_mount_bytes)" +
-           young + "; consume or delete its data, or raise the option";
+    return formatted("the mount {} would exceed its limit of {} (max_mount_bytes){}; consume or "
+                     "delete its data, or raise the option",
+                     mount, bytes, young);
   }
-  return "the mount " + mount +
-         " cannot grow, because the messages of all mounts would exceed their share of " + bytes +
-         " (three quarters of the memory left below max_bytes of tree.znode)" + young +
-         "; consume or delete messages, or raise the option";
+  return formatted("the mount {} cannot grow, because the messages of all mounts would exceed "
+                   "their share of {} (three quarters of the memory left below max_bytes of "
+                   "tree.znode){}; consume or delete messages, or raise the option",
+                   mount, bytes, young);
 }
 
 std::int64_t size_budget::tree_bytes() const {

@@ -131,9 +131,9 @@ private:
     }
     if (!is_user_name(op_.role)) return invalid_name("role");
     if (std::erase(user_.roles, op_.role) != 0) return std::nullopt;
-    return policy_refusal(error_code::no_node, "user " + user_name_ + " does not have the role " +
-                                                   op_.role + "; see `troupe user show " +
-                                                   user_name_ + "`");
+    return policy_refusal(error_code::no_node,
+                          formatted("user {} does not have the role {}; see `troupe user show {}`",
+                                    user_name_, op_.role, user_name_));
   }
 
   [[nodiscard]] std::string_view revoked_id() const {
@@ -158,9 +158,9 @@ private:
       const auto subject = checked_identity(given);
       if (!subject) return subject.error();
       if (const auto owner = policy_.owner_of(*subject); !owner.empty() && owner != user_name_) {
-        return policy_refusal(error_code::node_exists, masked_text(*subject) + " belongs to user " +
-                                                           std::string{owner} +
-                                                           "; remove it from that user first");
+        return policy_refusal(error_code::node_exists,
+                              formatted("{} belongs to user {}; remove it from that user first",
+                                        masked_text(*subject), owner));
       }
       if (std::ranges::count(user_.identities, *subject) != 0) continue;
       if (user_.identities.size() >= access_limits::identities_per_user)
@@ -181,9 +181,9 @@ private:
       };
       if (std::erase_if(user_.identities, is_meant) != 0) continue;
       return policy_refusal(error_code::no_node,
-                            "user " + user_name_ + " does not have " +
-                                (subject ? masked_text(*subject) : "that identity") +
-                                "; see `troupe user show " + user_name_ + "`");
+                            formatted("user {} does not have {}; see `troupe user show {}`",
+                                      user_name_, subject ? masked_text(*subject) : "that identity",
+                                      user_name_));
     }
     return std::nullopt;
   }
@@ -224,10 +224,10 @@ private:
     const bool has_path = held != role_.grants.end();
     if (op_.what == access_op::action::revoke) {
       if (!has_path || (held->permissions & op_.permissions) == 0) {
-        return policy_refusal(error_code::no_node, "role " + op_.role + " has no grant of " +
-                                                       grant_permissions_text(op_.permissions) +
-                                                       " on exactly " + op_.path +
-                                                       "; see `troupe role show " + op_.role + '`');
+        return policy_refusal(
+            error_code::no_node,
+            formatted("role {} has no grant of {} on exactly {}; see `troupe role show {}`",
+                      op_.role, grant_permissions_text(op_.permissions), op_.path, op_.role));
       }
       held->permissions &= ~op_.permissions;
       if (held->permissions == 0) role_.grants.erase(held);
@@ -247,8 +247,9 @@ private:
   [[nodiscard]] problem check_unused() const {
     for (const auto& [name, user] : policy_.users()) {
       if (std::ranges::count(user->roles, op_.role) == 0) continue;
-      return policy_refusal(error_code::not_empty, "user " + name + " has the role " + op_.role +
-                                                       "; revoke it from all users first");
+      return policy_refusal(
+          error_code::not_empty,
+          formatted("user {} has the role {}; revoke it from all users first", name, op_.role));
     }
     return std::nullopt;
   }
@@ -297,11 +298,12 @@ result<record_change, write_result> plan_change(const access_policy& policy, con
                             "auth enable --audit-only`");
   }
   if (op.mode == access_mode::on && !policy.is_admin(caller)) {
-    return invalid_argument("access control would lock out " + policy.describe(caller) +
-                            "; log in as a user with the grant admin on /, or with an identity "
-                            "from the option admins of gateway.http. To create such a user, run "
-                            "`troupe user add root`, `troupe role grant admins admin /`, "
-                            "`troupe user grant root admins` and `troupe token create root`");
+    return invalid_argument(
+        formatted("access control would lock out {}; log in as a user with the grant admin on /, "
+                  "or with an identity from the option admins of gateway.http. To create such a "
+                  "user, run `troupe user add root`, `troupe role grant admins admin /`, `troupe "
+                  "user grant root admins` and `troupe token create root`",
+                  policy.describe(caller)));
   }
   return record_change{std::string{access_path}, to_record(op.mode)};
 }
@@ -310,9 +312,9 @@ result<identity, write_result> checked_identity(const identity& given) {
   const auto subject = login_identity(given);
   if (!subject) {
     return invalid_argument(
-        "an identity must be x509:SUBJECT (such as x509:CN=ann), sasl:NAME, digest:NAME:HASH, "
-        "ip:ADDRESS or world:anyone, with at most " +
-        std::to_string(access_limits::identity_bytes) + " bytes");
+        formatted("an identity must be x509:SUBJECT (such as x509:CN=ann), sasl:NAME, "
+                  "digest:NAME:HASH, ip:ADDRESS or world:anyone, with at most {} bytes",
+                  access_limits::identity_bytes));
   }
   if (subject->scheme == "digest" && !has_digest_hash(subject->id)) {
     return invalid_argument("digest:NAME:HASH takes a hash, not the password; `printf %s "
@@ -326,24 +328,25 @@ std::optional<write_result> check_grant(const std::string& path, std::int32_t pe
     return invalid_argument("a grant needs one or more of the permissions read, write and admin");
   if (path.size() > access_limits::path_bytes || !is_valid_path(path) ||
       path.find('*') < path.size() - 1) {
-    return invalid_argument("the path of a grant must be a valid znode path of at most " +
-                            std::to_string(access_limits::path_bytes) +
-                            " bytes; only its last character may be `*`");
+    return invalid_argument(formatted("the path of a grant must be a valid znode path of at most "
+                                      "{} bytes; only its last character may be `*`",
+                                      access_limits::path_bytes));
   }
   if (!is_at_or_below(path, access_path)) return std::nullopt;
-  return invalid_argument("a grant cannot give access to " + std::string{access_path} +
-                          "; to make a user an administrator, grant admin on /");
+  return invalid_argument(formatted(
+      "a grant cannot give access to {}; to make a user an administrator, grant admin on /",
+      access_path));
 }
 
 write_result invalid_name(const std::string& kind) {
-  return invalid_argument("the name of a " + kind +
-                          " must have 1 to 64 ASCII letters, digits or the characters `_.@-`, and "
-                          "start with a letter or digit");
+  return invalid_argument(formatted("the name of a {} must have 1 to 64 ASCII letters, digits or "
+                                    "the characters `_.@-`, and start with a letter or digit",
+                                    kind));
 }
 
 write_result over_limit(std::size_t limit, const std::string& things) {
   return {error_code::limit_exceeded,
-          "the limit is " + std::to_string(limit) + ' ' + things + "; remove some first",
+          formatted("the limit is {} {}; remove some first", limit, things),
           {},
           static_cast<std::int64_t>(limit)};
 }
@@ -378,7 +381,7 @@ write_result unknown_name(std::string_view kind, const std::string& name) {
   const std::string noun{kind};
   if (!is_user_name(name)) return invalid_name(noun);
   return policy_refusal(error_code::no_node,
-                        "there is no " + noun + ' ' + name + "; see `troupe " + noun + " list`");
+                        formatted("there is no {} {}; see `troupe {} list`", noun, name, noun));
 }
 
 identities all_logins(const access_policy& policy, const std::string& name,

@@ -43,7 +43,7 @@ statement_set statements_of(const std::string& name, const access_user& user) {
   const auto head = "user " + name;
   statement_set found{statement{head}};
   for (const auto& subject : user.identities)
-    found.insert({head + " identity " + masked_text(subject), {}, subject.id});
+    found.insert({formatted("{} identity {}", head, masked_text(subject)), {}, subject.id});
   for (const auto& role : user.roles)
     found.insert({std::string{head}.append(" role ").append(role)});
   return found;
@@ -55,7 +55,7 @@ statement_set statements_of(const std::string& name, const access_role& role) {
   for (const auto& [path, permissions] : role.grants)
     for (const auto permission : {grant_read, grant_write, grant_admin})
       if ((permissions & permission) != 0)
-        found.insert({head + ' ' + grant_permissions_text(permission), path});
+        found.insert({formatted("{} {}", head, grant_permissions_text(permission)), path});
   return found;
 }
 
@@ -67,8 +67,8 @@ statement_set statements_of(const std::string& path, const quota_limits& limits)
       text.append(text.empty() ? "" : ",").append(name).append("=") +=
           std::to_string(limits.*field);
   if (text.empty()) return {};
-  return {
-      statement{"quota " + text + (limits.group.empty() ? "" : ",group=" + limits.group), path}};
+  return {statement{
+      formatted("quota {}{}", text, limits.group.empty() ? "" : ",group=" + limits.group), path}};
 }
 
 /// The parents of the objects of all mounted recipes.
@@ -97,7 +97,7 @@ std::set<std::string> lines_of(const statement_set& statements,
       };
       if (std::ranges::all_of(parents, has_name)) target = name;
     }
-    lines.insert(target.empty() ? fact.head : fact.head + ' ' + target);
+    lines.insert(target.empty() ? fact.head : formatted("{} {}", fact.head, target));
   }
   return lines;
 }
@@ -324,7 +324,7 @@ private:
     differ<access_user>(name, &user, nullptr);
     write_user(name, nullptr);
     if (user.tokens.empty()) return;
-    warnings_.push_back("removing user " + name + " revokes its tokens for good");
+    warnings_.push_back(formatted("removing user {} revokes its tokens for good", name));
   }
 
   void plan_user(const std::string& name, const listed_user& listed) {
@@ -334,7 +334,7 @@ private:
     for (const auto& [text, entry] : listed.identities) {
       const auto& [subject, line] = entry;
       if (const auto owner = after_.owner_of(subject); !owner.empty() && owner != name)
-        refuse(line, masked_text(subject) + " belongs to user " + std::string{owner},
+        refuse(line, formatted("{} belongs to user {}", masked_text(subject), owner),
                "an identity has one user; list that user in the file without it");
       user.identities.push_back(subject);
     }
@@ -391,11 +391,11 @@ private:
       const std::string team{claim.first};
       const auto listed = teams_.find(team);
       if (listed == teams_.end() ||
-          !added_.contains({"role " + team + " admin", claim.second->path}))
+          !added_.contains({formatted("role {} admin", team), claim.second->path}))
         return false;
       refuse(listed->second,
-             "team " + team + " cannot own " + claim.second->path + ": team " +
-                 std::string{held.first} + " owns " + held.second->path,
+             formatted("team {} cannot own {}: team {} owns {}", team, claim.second->path,
+                       held.first, held.second->path),
              "give one of them other names with `owns:`; if one is no team, list its role below "
              "`roles:`");
       return true;

@@ -4,6 +4,8 @@
 #include <map>
 #include <set>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/tree/core/state/state.hpp"
 
 namespace troupe::tree {
@@ -87,9 +89,9 @@ std::optional<std::string> overcommit_warning(const document_scope& scope,
   }
   if (scope.max_tree_bytes == 0 || std::cmp_less_equal(sum, scope.max_tree_bytes))
     return std::nullopt;
-  return "the hard quotas allow " + std::to_string(sum) + " bytes together, but the tree holds " +
-         std::to_string(scope.max_tree_bytes) +
-         ", so teams can fill it for each other; lower them, or raise max_bytes of tree.znode";
+  return formatted("the hard quotas allow {} bytes together, but the tree holds {}, so teams can "
+                   "fill it for each other; lower them, or raise max_bytes of tree.znode",
+                   sum, scope.max_tree_bytes);
 }
 
 }  // namespace troupe::tree

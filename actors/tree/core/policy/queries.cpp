@@ -142,21 +142,21 @@ policy_json explain_access(const overlay& tree, const access_op& op, const acces
   const auto permission = grant_permissions_text(op.permissions);
 
   policy_json grant;
-  auto reason = "no role of user " + op.user + " grants " + permission + " on " + op.path;
+  auto reason = formatted("no role of user {} grants {} on {}", op.user, permission, op.path);
   if (match.grant != nullptr) {
     grant = grant_json(*match.grant);
     grant["user"] = match.user;
     grant["role"] = match.role;
-    reason = "role " + std::string{match.role} + " grants " +
-             grant_permissions_text(match.grant->permissions) + " on " + match.grant->path;
+    reason = formatted("role {} grants {} on {}", match.role,
+                       grant_permissions_text(match.grant->permissions), match.grant->path);
   } else if (is_granted) {
     reason = policy.is_admin(logins)
                  ? "the option admins of gateway.http names an identity of user " + op.user
                  : "every user may read " + op.path;
   }
   if (!passes_acl) {
-    reason += std::string{is_granted ? ", but" : ", and"} + " the ACL of " +
-              list["path"].get<std::string>() + " does not allow it";
+    reason += formatted("{} the ACL of {} does not allow it", is_granted ? ", but" : ", and",
+                        list["path"].get<std::string>());
   }
   return {{"allowed", is_granted && passes_acl},
           {"mode", to_string(policy.mode())},

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/ensemble_finding.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::tree {
 namespace {
@@ -85,12 +86,12 @@ bool add_if_nearly_full(const quota_table::entry& quota, quotas_by_share& into) 
     if (limit < 0 || used < limit - limit / 5) return;
     const auto* const state = used > limit ? " is exceeded" : used == limit ? " is full" : "";
     const auto name = quota.limits.group.empty() ? std::string{quota.subject} : quota.limits.group;
-    const auto usage = " (" + std::to_string(used) + " of " + std::to_string(limit) + unit;
-    limits.emplace(static_cast<double>(used + 1) / (static_cast<double>(limit) + 1),
-                   health::named_object{std::string{quota.stem}, name + state + usage,
-                                        "The quota " + name +
-                                            (used < limit ? " is nearly full" : state) + usage +
-                                            "."});
+    const auto usage = formatted(" ({} of {}{}", used, limit, unit);
+    limits.emplace(
+        static_cast<double>(used + 1) / (static_cast<double>(limit) + 1),
+        health::named_object{
+            std::string{quota.stem}, name + state + usage,
+            formatted("The quota {}{}{}.", name, used < limit ? " is nearly full" : state, usage)});
   };
   check(needed_usage(quota).bytes, quota.limits.bytes_hard, " bytes)");
   check(needed_usage(quota).count, quota.limits.count_hard, " znodes)");

@@ -26,7 +26,7 @@ std::string_view take_field(std::string_view& rest, char separator) {
   return field;
 }
 
-std::string to_record(access_mode mode) { return "mode " + std::string{to_string(mode)} + '\n'; }
+std::string to_record(access_mode mode) { return formatted("mode {}\n", to_string(mode)); }
 
 std::string to_record(const access_user& user) {
   std::string text;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::tree {
 
@@ -56,11 +57,10 @@ void watch_budget::release(account& holder, std::size_t path_size) {
 }
 
 std::string watch_budget::refusal_reason() const {
-  return "the watch was not set: it exceeds the share of " + refused_client_ +
-         ", whose watches take " + std::to_string(refused_bytes_) + " of " +
-         std::to_string(limit_) +
-         " bytes (max_watch_bytes of tree.znode); remove watches, use one recursive watch for a "
-         "subtree, or raise that option";
+  return formatted("the watch was not set: it exceeds the share of {}, whose watches take {} of {} "
+                   "bytes (max_watch_bytes of tree.znode); remove watches, use one recursive watch "
+                   "for a subtree, or raise that option",
+                   refused_client_, refused_bytes_, limit_);
 }
 
 }  // namespace troupe::tree

@@ -1,5 +1,6 @@
 #include "actors/tree/core/snapshots/snapshot_loader.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/digest.hpp"
@@ -111,15 +112,14 @@ node* snapshot_loader::place_for(const snapshot::znode& r) {
 std::string snapshot_loader::add_one(const snapshot::znode& r) {
   const auto list = lists_.find(r.acl);
   if (list == lists_.end())
-    return "the snapshot's node " + std::string{r.path} +
-           " uses an access control list that the snapshot lacks";
+    return formatted("the snapshot's node {} uses an access control list that the snapshot lacks",
+                     r.path);
   if (r.kind == node_kind::ephemeral &&
       !state_.sessions_.own(session_id{r.owner_or_ttl}, std::string{r.path}))
-    return "the snapshot's node " + std::string{r.path} + " belongs to an unknown session";
+    return formatted("the snapshot's node {} belongs to an unknown session", r.path);
   node* made = place_for(r);
   if (!made)
-    return "the snapshot's node " + std::string{r.path} +
-           " is invalid, has no parent or is a duplicate";
+    return formatted("the snapshot's node {} is invalid, has no parent or is a duplicate", r.path);
   made->czxid = r.czxid;
   made->mzxid = r.mzxid;
   made->ctime_ms = r.ctime_ms;

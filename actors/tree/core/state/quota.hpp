@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/mount_table.hpp"
 #include "actors/tree/core/state/node_store.hpp"
@@ -95,7 +97,7 @@ public:
     std::int64_t acl_bytes = 0;
 
     [[nodiscard]] std::string description() const {
-      return limits.group.empty() ? "the quota on " + std::string{subject}
+      return limits.group.empty() ? formatted("the quota on {}", subject)
                                   : "the quota of " + limits.group;
     }
     [[nodiscard]] bool covers(std::string_view path) const noexcept {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::groups::routing {
 namespace {
@@ -132,7 +133,7 @@ std::string link_table::obstacle(member_id peer) const {
   const auto found = links_.find(peer);
   if (found == links_.end() || !found->second.waiting_since) return {};
   const auto& state = found->second;
-  if (!state.error.empty()) return state.address + ": " + state.error;
+  if (!state.error.empty()) return formatted("{}: {}", state.address, state.error);
   return state.address + (state.phase == link_phase::connecting ? ": the call has not returned"
                                                                 : ": the member does not answer");
 }

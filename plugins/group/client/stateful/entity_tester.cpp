@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include <troupe/adapter/relay.hpp>
+#include <troupe/base/text.hpp>
 
 #include "../failures.hpp"
 #include "saved_entity.hpp"
@@ -64,9 +65,9 @@ caf::message entity_tester::handle(const std::string& key, caf::message content,
       throw std::length_error{error->message};
     loaded.emplace(rules_.erased, key, state(key));
   } catch (const std::exception& error) {
-    return failed_answer({troupe::client::fault::refused,
-                          std::string{name_of(entity_error::spawn_failed)},
-                          "the entity " + key_as_text(key) + " cannot start: " + error.what()});
+    return failed_answer(
+        {troupe::client::fault::refused, std::string{name_of(entity_error::spawn_failed)},
+         formatted("the entity {} cannot start: {}", key_as_text(key), error.what())});
   }
   const auto prepared = loaded->prepare(std::move(content));
   const auto& call = prepared->call;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "../failures.hpp"
 
@@ -36,13 +37,14 @@ saved_entity::saved_entity(std::shared_ptr<const detail::erased_rules> rules, st
     state_ = rules_->decode(stored);
     encoding_ = rules_->encode(state_.get());
   } catch (...) {
-    throw std::runtime_error{"its stored state cannot be decoded, and stays as it is: " +
-                             text_of_thrown() + "; `troupe group state` prints it"};
+    throw std::runtime_error{formatted("its stored state cannot be decoded, and stays as it is: "
+                                       "{}; `troupe group state` prints it",
+                                       text_of_thrown())};
   }
 }
 
 call_error saved_entity::refusal(const std::string& reason) const {
-  return bad_request("the entity " + key_as_text(key_) + " " + reason);
+  return bad_request(formatted("the entity {} {}", key_as_text(key_), reason));
 }
 
 std::unique_ptr<saved_entity::prepared_request> saved_entity::prepare(caf::message request) const {
@@ -63,9 +65,9 @@ std::unique_ptr<saved_entity::prepared_request> saved_entity::prepare(caf::messa
     else if (!call.error)
       plan_save(*prepared);
   } catch (...) {
-    call.error =
-        to_caf_error(rules_failure(std::string{step} + " of the entity " + key_as_text(key_) +
-                                   " has failed, so nothing is saved: " + text_of_thrown()));
+    call.error = to_caf_error(
+        rules_failure(formatted("{} of the entity {} has failed, so nothing is saved: {}", step,
+                                key_as_text(key_), text_of_thrown())));
   }
   return prepared;
 }
@@ -108,8 +110,9 @@ std::vector<call_error> saved_entity::commit(prepared_request& saved) {
       try {
         function();
       } catch (...) {
-        errors.push_back(rules_failure("an after_save function of the entity " + key_as_text(key_) +
-                                       " has thrown: " + text_of_thrown()));
+        errors.push_back(
+            rules_failure(formatted("an after_save function of the entity {} has thrown: {}",
+                                    key_as_text(key_), text_of_thrown())));
       }
     }
   }

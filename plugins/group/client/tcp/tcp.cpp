@@ -21,6 +21,7 @@
 #include <caf/send.hpp>
 #include <caf/system_messages.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "broker_adapter.hpp"
@@ -103,7 +104,7 @@ public:
   caf::expected<std::string> listen(const caf::actor& member) override {
     if (!own_) return network_error("a member must listen; give groups::tcp a host and a port");
     const auto refuse = [this](const std::string& reason) {
-      return network_error("cannot listen at " + to_string(*own_) + ": " + reason);
+      return network_error(formatted("cannot listen at {}: {}", to_string(*own_), reason));
     };
     auto socket = sockets::listen(*own_);
     if (!socket) return refuse(socket.error());
@@ -123,7 +124,8 @@ public:
 
   caf::expected<caf::actor> connect(const std::string& address) override {
     auto member = reach(system_, address);
-    if (!member) return network_error("cannot connect to " + address + ": " + member.error());
+    if (!member)
+      return network_error(formatted("cannot connect to {}: {}", address, member.error()));
     return std::move(*member);
   }
 
@@ -142,9 +144,10 @@ std::shared_ptr<network> tcp(caf::actor_system& system, std::string host, std::u
   sdk::address own{std::move(host), port};
   if (!sdk::is_loopback(own) && !settings.trusted_network) {
     throw std::invalid_argument{
-        "groups::tcp refuses to listen at " + to_string(own) +
-        ", because any host that reaches this port could call the entities. Listen at 127.0.0.1, "
-        "or let only your own hosts reach the port and pass {.trusted_network = true}"};
+        formatted("groups::tcp refuses to listen at {}, because any host that reaches this port "
+                  "could call the entities. Listen at 127.0.0.1, or let only your own hosts reach "
+                  "the port and pass {{.trusted_network = true}}",
+                  to_string(own))};
   }
   return std::make_shared<tcp_network>(system, std::move(own));
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace locks {
@@ -114,8 +115,9 @@ std::optional<refusal> lock_call::final_error() const {
   if (error_) return error_;
   if (cancelled_) return cancelled_attempt();
   if (!deadlock_) return std::nullopt;
-  return refusal{refusal_kind::deadlock,
-                 "deadlock: " + deadlock_->text + "; release what the caller holds, and retry"};
+  return refusal{
+      refusal_kind::deadlock,
+      troupe::formatted("deadlock: {}; release what the caller holds, and retry", deadlock_->text)};
 }
 
 bool lock_call::ends_earlier_lease() const {

@@ -2,6 +2,7 @@
 
 #include <schemas/scheduler.capnp.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/codec/struct_codec.hpp>
 #include <troupe/commands/session.hpp>
 
@@ -65,10 +66,12 @@ void task_door::throw_error(const call_error& error, const std::string& mount) {
   case fault::not_leader:
   case fault::call_again:
   case fault::session_moved:
-    throw not_connected("the scheduler at " + mount + " is unavailable: " + text +
-                        "; if this recurs, check the servers with `troupe doctor`");
+    throw not_connected(formatted("the scheduler at {} is unavailable: {}; if this recurs, check "
+                                  "the servers with `troupe doctor`",
+                                  mount, text));
   case fault::unimplemented:
-    throw call_refused(text + "; if " + mount + " is not a scheduler, name one with --mount");
+    throw call_refused(
+        formatted("{}; if {} is not a scheduler, name one with --mount", text, mount));
   default:
     throw call_refused(text);
   }

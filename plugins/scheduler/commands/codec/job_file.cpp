@@ -15,6 +15,7 @@
 
 #include <troupe/base/masked_url.hpp>
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 #include <troupe/sdk/component_type.hpp>
 
@@ -112,8 +113,8 @@ private:
       } else if (const auto [first, is_new] = seen.emplace(name_of(*field), entry.key.text);
                  !is_new) {
         errors_.error(entry.key.where,
-                      config::quoted(entry.key.text) + " sets the same field as " +
-                          config::quoted(first->second) + " above",
+                      formatted("{} sets the same field as {} above",
+                                config::quoted(entry.key.text), config::quoted(first->second)),
                       "remove one of them");
       } else if (entry.value.is_null()) {
         continue;
@@ -130,14 +131,14 @@ private:
   bool expect(const located_value& value, located_value::shape wanted) {
     if (value.kind == wanted && !value.broken) return true;
     if (!value.broken)
-      errors_.error(value.where, std::string{"expected "} + config::describe(wanted) + ", found " +
-                                     config::describe(value.kind));
+      errors_.error(value.where, formatted("expected {}, found {}", config::describe(wanted),
+                                           config::describe(value.kind)));
     return false;
   }
 
   void unknown(const std::vector<capnp::StructSchema::Field>& fields,
                const config::located_text& key) {
-    const auto message = "there is no field " + config::quoted(key.text) + " here";
+    const auto message = formatted("there is no field {} here", config::quoted(key.text));
     if (name_of(fields.front().getContainingStruct()) == "Job" && is_key_of_task(key.text)) {
       errors_.error(key.where, message, "it belongs to a task; move it to an entry under `tasks:`");
       return;
@@ -155,7 +156,7 @@ private:
     if (meant.empty()) meant = sdk::nearest(key.text, old_names);
     errors_.error(key.where, message,
                   meant.empty() ? "the valid fields are " + config::all_of(names)
-                                : "did you mean " + config::quoted(meant) + "?");
+                                : formatted("did you mean {}?", config::quoted(meant)));
   }
 
   void put(capnp::DynamicStruct::Builder into, capnp::StructSchema::Field field,
@@ -196,8 +197,8 @@ private:
     const auto bare = config::parse_integer(value.text).value;
     if (bare && key_has_unit) return bare;
     errors_.error(value.where,
-                  config::quoted(value.text) + " " +
-                      (bare ? "has no unit" : with_unit.error().reason),
+                  formatted("{} {}", config::quoted(value.text),
+                            bare ? "has no unit" : with_unit.error().reason),
                   with_unit.error().hint.empty() ? "write a smaller value"
                                                  : with_unit.error().hint);
     return std::nullopt;
@@ -248,7 +249,8 @@ private:
       const auto& [name, text] = value.entries[i];
       list[i].setName(capnp::Text::Reader{name.text.c_str(), name.text.size()});
       if (text.is_null() && !text.broken)
-        errors_.error(name.where, "the variable " + config::quoted(name.text) + " has no value",
+        errors_.error(name.where,
+                      formatted("the variable {} has no value", config::quoted(name.text)),
                       "write NAME: VALUE, or NAME: \"\" for an empty value");
       else if (expect(text, located_value::shape::scalar))
         list[i].setValue(capnp::Text::Reader{text.text.c_str(), text.text.size()});
@@ -261,17 +263,16 @@ private:
       if (folded_word(value.text) == folded_word(words[i]) || value.text == std::to_string(i))
         return static_cast<std::int64_t>(i);
     if (!words.empty()) {
-      errors_.error(value.where,
-                    config::quoted(value.text) + " is not " +
-                        config::one_of(std::vector<std::string>{words.begin(), words.end()}));
+      errors_.error(value.where, formatted("{} is not {}", config::quoted(value.text),
+                                           config::one_of(std::vector<std::string>{words.begin(),
+                                                                                   words.end()})));
       return std::nullopt;
     }
     const auto got = checked(value, config::parse_integer(value.text));
     const auto [least, most] = name_of(field) == "backlog" ? range{0, scheduler::max_backlog}
                                                            : range_of(field.getType().which());
     if (!got || (*got >= least && *got <= most)) return got;
-    errors_.error(value.where, value.text + " is not between " + std::to_string(least) + " and " +
-                                   std::to_string(most));
+    errors_.error(value.where, formatted("{} is not between {} and {}", value.text, least, most));
     return std::nullopt;
   }
 
@@ -432,7 +433,7 @@ std::string errors_of_document(const std::string& name, const yaml_document& doc
 job_file read_job_file(const std::string& name, std::string text) {
   if (text.find('\n') == std::string::npos) std::ranges::replace(text, '\r', '\n');
   auto documents = parse_job_documents(text);
-  if (!documents) return {{}, name + ": error: " + documents.error().message + "\n"};
+  if (!documents) return {{}, formatted("{}: error: {}\n", name, documents.error().message)};
   job_file file;
   std::size_t invalid = 0;
   for (auto& [source, tree] : *documents) {
@@ -443,7 +444,7 @@ job_file read_job_file(const std::string& name, std::string text) {
     if (tree && errors.empty()) continue;
     file.errors += errors_of_document(name, source);
     if (++invalid < max_invalid_documents) continue;
-    file.errors += name + ": stopped after " + std::to_string(invalid) + " invalid documents\n";
+    file.errors += formatted("{}: stopped after {} invalid documents\n", name, invalid);
     break;
   }
   if (!file.errors.empty()) file.jobs.clear();

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/job_inputs.hpp"
 
 namespace scheduler {
@@ -60,7 +62,7 @@ std::string missing_worker(std::string_view ready_class, const std::string& stor
   if (!is(obstacle::no_worker) && !is(obstacle::job)) return {};
   const auto needed = kind_of_class(ready_class).value_or(worker_kind::any);
   if (needed == worker_kind::any) return stored_obstacle;
-  return stored_obstacle + ": " + std::string{to_string(kind_obstacle(needed))};
+  return troupe::formatted("{}: {}", stored_obstacle, to_string(kind_obstacle(needed)));
 }
 
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept {

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "core/cron/cron_field.hpp"
 
 namespace scheduler {
@@ -31,12 +33,13 @@ constexpr std::array<std::array<std::string_view, 2>, 7> shorthands = {{
 }};
 
 troupe::failure not_an_expression(std::string_view text, std::size_t fields) {
-  const std::string start = "\"" + std::string{text} + "\" is not a cron expression; ";
+  const std::string start = troupe::formatted("\"{}\" is not a cron expression; ", text);
   if (text.find("\xC2\xA0") != text.npos)
     return {start + "it has a no-break space (U+00A0), so type ordinary spaces"};
-  return {start + (fields == 7 ? "a year or a command is not supported, so " : "") +
-          "write five fields (minute hour day month weekday), six with seconds in front, or one "
-          "of @hourly, @daily, @weekly, @monthly, @yearly"};
+  return {
+      troupe::formatted("{}{}write five fields (minute hour day month weekday), six with seconds "
+                        "in front, or one of @hourly, @daily, @weekly, @monthly, @yearly",
+                        start, fields == 7 ? "a year or a command is not supported, so " : "")};
 }
 
 /// The first bit at `from` or above; 64 if there is none.

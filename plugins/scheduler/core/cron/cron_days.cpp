@@ -3,6 +3,8 @@
 #include <array>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "core/cron/cron_field.hpp"
 
 namespace scheduler {
@@ -23,9 +25,10 @@ bool ends_with_letter(std::string_view text, std::string_view letter) {
 }
 
 troupe::failure invalid_day(std::string_view element) {
-  return {"\"" + std::string{element} +
-          "\" in the field day is not understood; write L or L-1 to L-30 to count from the last "
-          "day of the month, or LW or 1W to 31W for the nearest workday"};
+  return {troupe::formatted(
+      "\"{}\" in the field day is not understood; write L or L-1 to L-30 to count from the last "
+      "day of the month, or LW or 1W to 31W for the nearest workday",
+      element)};
 }
 
 /// Returns the Monday to Friday nearest to day `target`, in a month of `length` days.
@@ -85,9 +88,10 @@ std::optional<troupe::failure> cron_days::add_weekday(std::string_view element) 
   const auto nth =
       is_last ? std::optional{0U} : parse_cron_value(element.substr(hash + 1), {"week", 1, 5});
   if (!weekday || !nth) {
-    return troupe::failure{"\"" + std::string{element} +
-                           "\" in the field weekday is not understood; write FRI#1 to FRI#5 for "
-                           "the first to fifth Friday of the month, or FRIL for the last"};
+    return troupe::failure{
+        troupe::formatted("\"{}\" in the field weekday is not understood; write FRI#1 to FRI#5 for "
+                          "the first to fifth Friday of the month, or FRIL for the last",
+                          element)};
   }
   nth_weekdays_ |= mask(7 * *nth + *weekday % 7);
   return std::nullopt;

@@ -18,11 +18,9 @@ bool parse_number(std::string_view text, unsigned& to) noexcept {
 }
 
 troupe::failure bad(std::string_view text, const cron_field& field, const std::string& why) {
-  auto message =
-      "\"" + std::string{text} + "\" in the field " + std::string{field.name} + " " + why;
-  return {message + "; it takes " + std::to_string(field.low) + " to " +
-          std::to_string(field.high) + (field.words.empty() ? "," : ", names,") +
-          " ranges, lists and steps"};
+  auto message = troupe::formatted("\"{}\" in the field {} {}", text, field.name, why);
+  return {troupe::formatted("{}; it takes {} to {}{} ranges, lists and steps", message, field.low,
+                            field.high, field.words.empty() ? "," : ", names,")};
 }
 
 bool parse_value(std::string_view text, const cron_field& field, unsigned& to) noexcept {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/cron/cron_field.hpp"
 
@@ -25,12 +26,12 @@ std::string portable_schedule(std::string text) {
   const auto words = cron_words(text);
   if (words.size() != 2) return text;
   if (equal_ignoring_case(words[0], "@at")) {
-    if (const auto time = troupe::read_time(words[1])) return "@at " + std::to_string(time->ms);
+    if (const auto time = troupe::read_time(words[1])) return troupe::formatted("@at {}", time->ms);
   } else if (equal_ignoring_case(words[0], "@every") && !is_portable_interval(words[1])) {
     constexpr std::chrono::seconds second{1};
     const auto period = troupe::read_duration(words[1]);
     if (period && (*period % second).count() == 0)
-      return "@every " + std::to_string(*period / second) + "s";
+      return troupe::formatted("@every {}s", *period / second);
   }
   return text;
 }

@@ -6,6 +6,7 @@
 
 #include <troupe/base/prng.hpp>
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/cron/cron_field.hpp"
 
@@ -69,8 +70,9 @@ std::optional<instant> next_of(const single_schedule& when, instant after) {
 
 std::optional<troupe::failure> adopt_zone(const std::string& named, std::string& zone) {
   if (!zone.empty() && zone != named) {
-    return troupe::failure{"the schedule names the time zone " + named + ", but the job names " +
-                           zone + "; remove one of them"};
+    return troupe::failure{troupe::formatted(
+        "the schedule names the time zone {}, but the job names {}; remove one of them", named,
+        zone)};
   }
   zone = named;
   return std::nullopt;
@@ -85,9 +87,9 @@ std::optional<troupe::failure> move_leading_zone(std::string& text, std::string&
     return std::nullopt;
   const std::string named{words.front().substr(equals + 1)};
   if (named.empty() || words.size() == 1) {
-    return troupe::failure{"\"" + text +
-                           "\" is incomplete; write a time zone and a schedule, such as "
-                           "CRON_TZ=Europe/Berlin 0 5 * * *"};
+    return troupe::failure{troupe::formatted("\"{}\" is incomplete; write a time zone and a "
+                                             "schedule, such as CRON_TZ=Europe/Berlin 0 5 * * *",
+                                             text)};
   }
   if (auto error = adopt_zone(named, zone)) return error;
   text.erase(0, static_cast<std::size_t>(words[1].data() - text.data()));
@@ -115,9 +117,9 @@ troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& 
     const auto period = troupe::read_duration(argument);
     constexpr std::chrono::seconds second{1};
     if (!period || *period < second || (*period % second).count() != 0) {
-      return troupe::failure{"\"" + std::string{text} +
-                             "\" is not an interval; write whole seconds, "
-                             "at least one, such as @every 1h30m or @every 90s"};
+      return troupe::failure{troupe::formatted("\"{}\" is not an interval; write whole seconds, at "
+                                               "least one, such as @every 1h30m or @every 90s",
+                                               text)};
     }
     return schedule{interval_schedule{*period / std::chrono::milliseconds{1}}};
   }
@@ -127,9 +129,10 @@ troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& 
         std::from_chars(argument.data(), argument.data() + argument.size(), when);
     if (error != std::errc{} || end != argument.data() + argument.size() || when <= 0 ||
         when > farthest) {
-      return troupe::failure{"\"" + std::string{text} +
-                             "\" is not a time; write one such as @at 2026-11-22T05:00:00Z, "
-                             "or the milliseconds since 1970, such as @at 1766000000000"};
+      return troupe::failure{
+          troupe::formatted("\"{}\" is not a time; write one such as @at 2026-11-22T05:00:00Z, or "
+                            "the milliseconds since 1970, such as @at 1766000000000",
+                            text)};
     }
     return schedule{single_schedule{when}};
   }

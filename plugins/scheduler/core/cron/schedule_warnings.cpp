@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include <troupe/base/text.hpp>
+
 #include "core/cron/cron_field.hpp"
 
 namespace scheduler {
@@ -34,13 +36,14 @@ void check_step(std::string_view element, const step_scope& scope, warning_list&
   if (step <= scope.size && (is_range || scope.size % step == 0 || scope.unit == "weekday")) return;
   const auto number = std::to_string(step);
   const std::string unit{scope.unit}, container{scope.container};
-  auto text = "\"" + std::string{element} + "\" does not mean every " + number + " " + unit +
-              "s, because a step starts again each " + container;
-  if (step > scope.size) text += "; it matches one " + unit + " per " + container;
+  auto text =
+      troupe::formatted("\"{}\" does not mean every {} {}s, because a step starts again each {}",
+                        element, number, unit, container);
+  if (step > scope.size) text += troupe::formatted("; it matches one {} per {}", unit, container);
   if (scope.is_clock || scope.unit == "day")
-    text += "; for an even interval write @every " + number + unit.front();
+    text += troupe::formatted("; for an even interval write @every {}{}", number, unit.front());
   else
-    text += "; list the " + unit + "s that you mean";
+    text += troupe::formatted("; list the {}s that you mean", unit);
   warnings.push_back(std::move(text));
 }
 
@@ -63,9 +66,9 @@ void check_cron(std::vector<std::string_view> fields, warning_list& warnings) {
                           "first of six fields is read as the seconds here; remove the last field");
   const bool like_quartz = day == "?" || weekday.find_first_of("#Ll") != weekday.npos;
   if (like_quartz && has_weekday_number(weekday))
-    warnings.push_back("in the weekday \"" + std::string{weekday} +
-                       "\", 1 is Monday, but in Quartz and AWS 1 is Sunday; write names such as "
-                       "MON-FRI");
+    warnings.push_back(troupe::formatted("in the weekday \"{}\", 1 is Monday, but in Quartz and "
+                                         "AWS 1 is Sunday; write names such as MON-FRI",
+                                         weekday));
   if (day.find_first_of("*?") != 0 && weekday.find_first_of("*?") != 0)
     warnings.emplace_back(
         "both day and weekday are restricted, so the job fires when either "
@@ -89,9 +92,9 @@ std::vector<std::string> schedule_warnings(std::string_view text, const schedule
     warnings.push_back(start +
                        "no date in the next twelve years matches it; check the day and the month");
   else if (once->at < year_1973)
-    warnings.push_back(start +
-                       "@at takes milliseconds since 1970; if you meant seconds, write @at " +
-                       std::to_string(once->at) + "000");
+    warnings.push_back(troupe::formatted(
+        "{}@at takes milliseconds since 1970; if you meant seconds, write @at {}000", start,
+        once->at));
   else
     warnings.push_back(start + "its time is in the past; write a future time");
   return warnings;

@@ -4,6 +4,7 @@
 #include <array>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/base/text.hpp>
 
 namespace scheduler {
 
@@ -111,10 +112,10 @@ bool may_outlive(const attempt_record& attempt) noexcept {
 
 std::string last_loss_error(const task_record& task) {
   const bool is_silent = task.why == reason::heartbeat_timeout;
-  return "lost the worker " + task.attempts.back().worker +
-         "; the task may block or kill the worker's process: do such work in a child process, or "
-         "raise " +
-         (is_silent ? "heartbeat_timeout" : "worker_grace");
+  return troupe::formatted("lost the worker {}; the task may block or kill the worker's process: "
+                           "do such work in a child process, or raise {}",
+                           task.attempts.back().worker,
+                           is_silent ? "heartbeat_timeout" : "worker_grace");
 }
 
 }  // namespace scheduler

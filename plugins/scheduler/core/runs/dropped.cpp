@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "core/znodes/layout.hpp"
 
 namespace scheduler {
@@ -89,12 +91,12 @@ std::string why_dropped(const dropped_range& what) {
            "(backlog, overlap, max_active)";
   const auto missed =
       what.step_seconds > 0
-          ? "the clock stepped forward by " + std::to_string(what.step_seconds) + " s, to " +
-                run_of(what.noticed) + ", and "
-          : "it was noticed only at " + run_of(what.noticed) +
-                ", for example because there was no leader, the job was paused or its quota was "
-                "full, and ";
-  const auto active = "another run was active, most recently " + what.active + ", ";
+          ? troupe::formatted("the clock stepped forward by {} s, to {}, and ", what.step_seconds,
+                              run_of(what.noticed))
+          : troupe::formatted("it was noticed only at {}, for example because there was no leader, "
+                              "the job was paused or its quota was full, and ",
+                              run_of(what.noticed));
+  const auto active = troupe::formatted("another run was active, most recently {}, ", what.active);
   switch (what.why) {
   case drop_reason::missed_but_newest:
     return missed + "only the newest missed fire time starts a run (misfire: fire_once)";
@@ -104,8 +106,9 @@ std::string why_dropped(const dropped_range& what) {
     return missed + "missed fire times start no run (misfire: skip)";
   case drop_reason::too_late:
     if (what.waited) {
-      return "it waited for other runs to end, and was still queued at " + run_of(what.noticed) +
-             ", which is past its start deadline (overlap: queue, start_deadline)";
+      return troupe::formatted("it waited for other runs to end, and was still queued at {}, which "
+                               "is past its start deadline (overlap: queue, start_deadline)",
+                               run_of(what.noticed));
     }
     return missed + "its start deadline had passed (start_deadline)";
   case drop_reason::most_active:

@@ -4,6 +4,8 @@
 #include <set>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/dag.hpp"
 #include "core/runs/job_inputs.hpp"
 
@@ -19,8 +21,8 @@ bool is_length(duration value) { return value >= 0 && value <= max_duration; }
 std::string quote(std::string_view text) { return "\"" + std::string{text.substr(0, 80)} + "\""; }
 
 std::string bad_name(std::string_view what, std::string_view name) {
-  return "has the invalid " + std::string{what} + " " + quote(name) +
-         "; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
+  return troupe::formatted("has the invalid {} {}; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+                           what, quote(name));
 }
 
 /// Empty if nothing is wrong.
@@ -31,7 +33,7 @@ std::string problem_of_needs(const demand& needs) {
   for (const auto& [name, amount] : needs.needs) {
     if (!is_name(name)) return bad_name("resource name", name);
     if (amount < 0 || amount > (std::int64_t{1} << 50)) {
-      return "needs " + std::to_string(amount) + " of " + name + "; write 0 to 2^50";
+      return troupe::formatted("needs {} of {}; write 0 to 2^50", amount, name);
     }
   }
   if (needs.costs.size() > 64) return "has costs for more than 64 labels; remove some";
@@ -54,7 +56,7 @@ std::string problem_of_limits(const task_definition& task) {
     if (!is_length(length))
       return "has a duration that is negative or over ten years; write 0 to ten years";
   if (task.retry.most_attempts == 0 || task.retry.most_attempts > 1000) {
-    return "has max_attempts " + std::to_string(task.retry.most_attempts) + "; write 1 to 1000";
+    return troupe::formatted("has max_attempts {}; write 1 to 1000", task.retry.most_attempts);
   }
   if (task.retry.growth_percent < 100 || task.retry.growth_percent > 1000) {
     return "has a growth_percent that is out of range; write 100 to 1000";
@@ -65,17 +67,19 @@ std::string problem_of_limits(const task_definition& task) {
 
 std::string problem_of(const task_definition& task) {
   if (task.payload.size() > most_payload) {
-    return "has a payload of " + std::to_string(task.payload.size()) + " bytes; at most " +
-           std::to_string(most_payload) + " are allowed, so move the content to a file";
+    return troupe::formatted(
+        "has a payload of {} bytes; at most {} are allowed, so move the content to a file",
+        task.payload.size(), most_payload);
   }
   if (task.command.size() > most_payload) {
-    return "has a command of " + std::to_string(task.command.size()) + " bytes; at most " +
-           std::to_string(most_payload) + " are allowed, so move the content to a file";
+    return troupe::formatted(
+        "has a command of {} bytes; at most {} are allowed, so move the content to a file",
+        task.command.size(), most_payload);
   }
   if (task.command.find('\0') != std::string::npos)
     return "has a command with a zero byte; remove that byte";
   if (task.priority < least_priority || task.priority > most_priority) {
-    return "has priority " + std::to_string(task.priority) + "; write 0 (lowest) to 9 (highest)";
+    return troupe::formatted("has priority {}; write 0 (lowest) to 9 (highest)", task.priority);
   }
   if (task.weight == 0 || task.weight > 1000)
     return "has a weight that is out of range; write 1 to 1000";
@@ -91,15 +95,18 @@ std::string problem_of_upstream(const task_definition& task, const std::set<std:
   std::set<std::string> seen;
   for (const auto& before : task.upstream) {
     if (!names.contains(before))
-      return "depends on " + quote(before) +
-          ", which is not a task of this job; correct its depends_on";
-    if (!seen.insert(before).second) return "depends on " + quote(before) + " twice; name it once";
+      return troupe::formatted(
+          "depends on {}, which is not a task of this job; correct its depends_on", quote(before));
+    if (!seen.insert(before).second)
+      return troupe::formatted("depends on {} twice; name it once", quote(before));
   }
   if (!task.near.empty() && !seen.contains(task.near)) {
-    return "is near " + quote(task.near) + ", which is not in its depends_on; add it there";
+    return troupe::formatted("is near {}, which is not in its depends_on; add it there",
+                             quote(task.near));
   }
   if (!task.each_of.empty() && !seen.contains(task.each_of)) {
-    return "has for_each " + quote(task.each_of) + ", which is not in its depends_on; add it there";
+    return troupe::formatted("has for_each {}, which is not in its depends_on; add it there",
+                             quote(task.each_of));
   }
   return {};
 }
@@ -107,12 +114,12 @@ std::string problem_of_upstream(const task_definition& task, const std::set<std:
 std::string problem_of(const job_definition& job) {
   if (!is_name(job.name)) return "it " + bad_name("name", job.name);
   if (job.tasks.empty() || job.tasks.size() > most_tasks) {
-    return "it has " + std::to_string(job.tasks.size()) + " tasks; write 1 to " +
-           std::to_string(most_tasks);
+    return troupe::formatted("it has {} tasks; write 1 to {}", job.tasks.size(), most_tasks);
   }
   if (tasks_at_first(job) > most_tasks) {
-    return "it has more than " + std::to_string(most_tasks) +
-           " tasks, shards included; use fewer shards, or split the job";
+    return troupe::formatted(
+        "it has more than {} tasks, shards included; use fewer shards, or split the job",
+        most_tasks);
   }
   for (const auto length : {job.spread, job.misfire.tolerance, job.misfire.start_deadline,
                             job.grace, job.cancel_grace, job.promise})
@@ -126,12 +133,12 @@ std::string problem_of(const job_definition& job) {
   if (job.overlap.backlog > max_backlog) return "backlog is above the limit of 1000000; lower it";
   if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660; lower it";
   if (job.follows.size() > most_followed) {
-    return "it follows more than " + std::to_string(most_followed) + " jobs; remove some";
+    return troupe::formatted("it follows more than {} jobs; remove some", most_followed);
   }
   for (std::size_t i = 0; i < job.follows.size(); ++i) {
     if (!is_name(job.follows[i])) return "`follows` " + bad_name("job name", job.follows[i]);
     if (std::count(job.follows.begin(), job.follows.end(), job.follows[i]) > 1) {
-      return "it follows " + quote(job.follows[i]) + " twice; name it once";
+      return troupe::formatted("it follows {} twice; name it once", quote(job.follows[i]));
     }
   }
   return {};
@@ -147,19 +154,22 @@ std::size_t tasks_at_first(const job_definition& job) noexcept {
 }
 
 troupe::result<bool> check_job(const job_definition& job) {
-  const auto name = "job " + quote(job.name) + ": ";
+  const auto name = troupe::formatted("job {}: ", quote(job.name));
   if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};
   std::set<std::string> names;
   for (const auto& task : job.tasks) {
-    if (!is_name(task.name)) return failure{name + "a task " + bad_name("name", task.name)};
+    if (!is_name(task.name))
+      return failure{troupe::formatted("{}a task {}", name, bad_name("name", task.name))};
     if (!names.insert(task.name).second) {
-      return failure{name + "two tasks are named " + quote(task.name) + "; rename one of them"};
+      return failure{troupe::formatted("{}two tasks are named {}; rename one of them", name,
+                                       quote(task.name))};
     }
   }
   for (const auto& task : job.tasks) {
     auto problem = problem_of(task);
     if (problem.empty()) problem = problem_of_upstream(task, names);
-    if (!problem.empty()) return failure{name + "the task " + quote(task.name) + " " + problem};
+    if (!problem.empty())
+      return failure{troupe::formatted("{}the task {} {}", name, quote(task.name), problem)};
   }
   if (auto problem = problem_of_inputs(job); !problem.empty()) return failure{name + problem};
   if (const auto cycle = find_cycle(job.tasks)) {
@@ -176,19 +186,19 @@ troupe::result<bool> check_new_job(const job_definition& job) {
   for (const auto& task : job.tasks) {
     for (const auto& rule : task.retry.errors) {
       if (is_length(rule.backoff)) continue;
-      return failure{"job " + quote(job.name) + ": the task " + quote(task.name) +
-                     " has a backoff for the error class " + quote(rule.error_class) +
-                     " that is negative or over ten years; write 0 to ten years"};
+      return failure{troupe::formatted("job {}: the task {} has a backoff for the error class {} "
+                                       "that is negative or over ten years; write 0 to ten years",
+                                       quote(job.name), quote(task.name), quote(rule.error_class))};
     }
     if (task.each_of.empty()) continue;
     const auto many = std::any_of(job.tasks.begin(), job.tasks.end(), [&](const auto& one) {
       return one.name == task.each_of && (one.shards > 0 || !one.each_of.empty());
     });
     if (!many) continue;
-    return failure{"job " + quote(job.name) + ": the task " + quote(task.name) + " has for_each " +
-                   quote(task.each_of) +
-                   ", which is fanned out itself and so has no items; add a task between them that "
-                   "produces the items"};
+    return failure{
+        troupe::formatted("job {}: the task {} has for_each {}, which is fanned out itself and so "
+                          "has no items; add a task between them that produces the items",
+                          quote(job.name), quote(task.name), quote(task.each_of))};
   }
   return true;
 }

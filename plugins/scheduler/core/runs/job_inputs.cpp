@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include <troupe/base/text.hpp>
+
 #include "core/cron/dates.hpp"
 #include "core/znodes/text.hpp"
 
@@ -23,13 +25,12 @@ std::string quoted_input(std::string_view text) {
 }
 
 std::string over_input_limit(std::size_t count, std::string_view what, std::size_t limit) {
-  return "has " + std::to_string(count) + " " + std::string{what} + "; at most " +
-         std::to_string(limit) + " are allowed";
+  return troupe::formatted("has {} {}; at most {} are allowed", count, what, limit);
 }
 
 /// A secret's name is also a file name. These characters cannot leave the secrets directory.
 std::string problem_of_variable_name(std::string_view key, const std::string& name) {
-  const auto start = "has the name " + quoted_input(name) + " in " + std::string{key};
+  const auto start = troupe::formatted("has the name {} in {}", quoted_input(name), key);
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
   const auto is_allowed = [&](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || is_digit(c);
@@ -51,14 +52,15 @@ std::string problem_of_environment(const variables& env, const std::vector<std::
   for (const auto& [name, value] : env) {
     if (auto problem = problem_of_variable_name("env", name); !problem.empty()) return problem;
     if (value.find('\0') != std::string::npos)
-      return "has a zero byte in the variable " + name + "; remove that byte";
+      return troupe::formatted("has a zero byte in the variable {}; remove that byte", name);
     bytes += name.size() + value.size();
   }
   if (bytes > max_env_bytes)
     return over_input_limit(bytes, "bytes in env", max_env_bytes) + ", so move values to a file";
   for (const auto& name : secrets) {
     if (auto problem = problem_of_variable_name("secrets", name); !problem.empty()) return problem;
-    if (env.contains(name)) return "has " + name + " in both env and secrets; remove one of them";
+    if (env.contains(name))
+      return troupe::formatted("has {} in both env and secrets; remove one of them", name);
   }
   return {};
 }
@@ -68,8 +70,9 @@ std::string problem_of_skip_dates(const job_definition& job) {
     return over_input_limit(job.skip_dates.size(), "skip_dates", max_skip_dates);
   for (const auto& date : job.skip_dates) {
     if (is_skip_date(date)) continue;
-    return "has " + quoted_input(date) +
-           " in skip_dates, which is not a date; write YYYY-MM-DD, or MM-DD for every year";
+    return troupe::formatted(
+        "has {} in skip_dates, which is not a date; write YYYY-MM-DD, or MM-DD for every year",
+        quoted_input(date));
   }
   if (!job.skip_dates.empty() && job.schedule.empty())
     return "has skip_dates but no schedule; add a schedule, or remove the dates";
@@ -90,8 +93,9 @@ std::string problem_of_failure_shape(const job_definition& job) {
   if (targets > 1)
     return "has several actions in on_failure; keep one of receiver, webhook, queue, topic and job";
   if (!action.job.empty() && !is_name(action.job)) {
-    return "has the invalid job name " + quoted_input(action.job) +
-           " in on_failure; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
+    return troupe::formatted(
+        "has the invalid job name {} in on_failure; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+        quoted_input(action.job));
   }
   return {};
 }
@@ -110,7 +114,7 @@ std::string problem_of_inputs(const job_definition& job) {
     if (!problem.empty()) return "it " + problem;
   for (const auto& task : job.tasks)
     if (const auto problem = problem_of_environment(task.env, task.secrets); !problem.empty())
-      return "the task " + quoted_input(task.name) + " " + problem;
+      return troupe::formatted("the task {} {}", quoted_input(task.name), problem);
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace scheduler {
 namespace {
@@ -33,8 +34,7 @@ std::string task_difference(const task_definition& before, const task_definition
     return "no longer depends on " + removed;
   if (before.each_of != after.each_of) return "has another `for_each`";
   if (before.shards == after.shards) return {};
-  return "has " + std::to_string(after.shards) + " shards instead of " +
-         std::to_string(before.shards);
+  return troupe::formatted("has {} shards instead of {}", after.shards, before.shards);
 }
 
 class repair_planner {
@@ -167,12 +167,12 @@ std::string graph_difference(const std::vector<task_definition>& before,
   const auto old_names = defined_names(before);
   const auto new_names = defined_names(after);
   if (const auto removed = first_missing(old_names, new_names); !removed.empty())
-    return "the task " + removed + " was removed";
+    return troupe::formatted("the task {} was removed", removed);
   if (const auto added = first_missing(new_names, old_names); !added.empty())
-    return "the task " + added + " was added";
+    return troupe::formatted("the task {} was added", added);
   for (std::size_t i = 0; i < before.size(); ++i)
     if (const auto change = task_difference(before[i], after[i]); !change.empty())
-      return "the task \"" + before[i].name + "\" " + change;
+      return troupe::formatted("the task \"{}\" {}", before[i].name, change);
   return {};
 }
 

@@ -4,6 +4,8 @@
 #include <array>
 #include <concepts>
 
+#include <troupe/base/text.hpp>
+
 #include "core/assignment/job_filter.hpp"
 #include "core/znodes/text_fields.hpp"
 
@@ -17,7 +19,7 @@ constexpr std::array<std::string_view, 4> report_states = {"running", "succeeded
                                                            "cancelled"};
 
 std::string field(std::string_view key, std::string_view value) {
-  return std::string{key} + ": " + std::string{value} + "\n";
+  return troupe::formatted("{}: {}\n", key, value);
 }
 std::string field(std::string_view key, std::integral auto value) {
   return field(key, std::to_string(value));
@@ -55,8 +57,8 @@ std::string in_one_line(std::string text) {
 }
 
 failure not_a_number(std::string_view what) {
-  return {"a numeric field of this " + std::string{what} +
-      " is not a whole number or is out of range; correct it"};
+  return {troupe::formatted(
+      "a numeric field of this {} is not a whole number or is out of range; correct it", what)};
 }
 
 bool take(std::string_view& from, std::uint64_t bytes, std::string& to) {
@@ -67,8 +69,8 @@ bool take(std::string_view& from, std::uint64_t bytes, std::string& to) {
 }
 
 failure invalid_field(const text_fields& fields, std::string_view key, std::string_view expected) {
-  return {"the field " + std::string{key} + " is \"" + std::string{fields.text(key).substr(0, 40)} +
-          "\"; write " + std::string{expected}};
+  return {troupe::formatted("the field {} is \"{}\"; write {}", key, fields.text(key).substr(0, 40),
+                            expected)};
 }
 
 constexpr std::string_view resource_prefix = "resource-";
@@ -107,7 +109,7 @@ std::string worker_lines(std::string_view text) {
 std::optional<failure> find_conflict(const text_fields& fields) {
   for (const auto& [key, value] : fields.all())
     if (is_worker_key(key) && !is_resource_key(key) && fields.text(key) != value)
-      return failure{"the field " + std::string{key} + " has two values; remove one of them"};
+      return failure{troupe::formatted("the field {} has two values; remove one of them", key)};
   return std::nullopt;
 }
 
@@ -120,11 +122,12 @@ troupe::result<resources> read_resources(const text_fields& fields) {
     const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), amount);
     const bool is_number = error == std::errc{} && end == value.data() + value.size();
     if ((!is_number && !value.empty()) || amount < 0 || amount > (std::int64_t{1} << 50)) {
-      return failure{"\"" + std::string{value.substr(0, 40)} +
-                     "\" is not a valid amount of a resource; write a whole number from 0 to 2^50"};
+      return failure{troupe::formatted(
+          "\"{}\" is not a valid amount of a resource; write a whole number from 0 to 2^50",
+          value.substr(0, 40))};
     }
     if (capacity.emplace(key.substr(resource_prefix.size()), amount).first->second != amount)
-      return failure{"the field " + std::string{key} + " has two values; remove one of them"};
+      return failure{troupe::formatted("the field {} has two values; remove one of them", key)};
   }
   return capacity;
 }
@@ -232,8 +235,9 @@ troupe::result<report_text> read_report(std::string_view text) {
   while (number < report_states.size() && !same_key(report_states[number], state))
     ++number;
   if (number == report_states.size()) {
-    return failure{"the report's state is \"" + std::string{state.substr(0, 40)} +
-                   "\"; write running, succeeded, failed or cancelled"};
+    return failure{troupe::formatted(
+        "the report's state is \"{}\"; write running, succeeded, failed or cancelled",
+        state.substr(0, 40))};
   }
   what.state = static_cast<report_text::what>(number);
   if (!fields->number("attempt", what.attempt) || !fields->number("fence", what.fence)) {
@@ -302,8 +306,9 @@ troupe::result<worker_record> read_worker(std::string_view text) {
     return invalid_field(*fields, "draining", "yes or no");
   for (const auto label : split_list(fields->text("labels"))) {
     if (!is_name(label))
-      return failure{"\"" + std::string{label.substr(0, 80)} +
-                     "\" is not a valid label; use 1 to 64 of the characters a-z A-Z 0-9 _ -"};
+      return failure{troupe::formatted(
+          "\"{}\" is not a valid label; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+          label.substr(0, 80))};
     what.labels.emplace_back(label);
   }
   for (const auto pattern : split_list(fields->text("jobs"))) {
@@ -325,8 +330,8 @@ troupe::result<worker_record> read_worker(std::string_view text) {
 std::string hang_problem(const worker_record& worker, bool is_stalled) {
   if (worker.hung_slots == 0)
     return is_stalled ? "has not started a task in time, so a handler may hang" : "";
-  auto text = "has " + std::to_string(worker.hung_slots) +
-              (worker.hung_slots == 1 ? " hung handler" : " hung handlers");
+  auto text = troupe::formatted("has {}{}", worker.hung_slots,
+                                worker.hung_slots == 1 ? " hung handler" : " hung handlers");
   if (!worker.hung.empty()) text += ": " + comma_separated(worker.hung);
   return text;
 }

@@ -34,14 +34,15 @@ troupe::result<text_fields> text_fields::parse(std::string_view text) {
     if (result.fields_.size() >= 100)
       return troupe::failure{"the text has more than 100 lines of fields; write at most 100"};
     if (colon == line.npos || colon == 0) {
-      return troupe::failure{"\"" + std::string{line.substr(0, 80)} +
-                             "\" is not a field; write lines of the form key: value"};
+      return troupe::failure{troupe::formatted(
+          "\"{}\" is not a field; write lines of the form key: value", line.substr(0, 80))};
     }
     const auto key = troupe::trim_blanks(line.substr(0, colon));
     if (!is_plain_key(key)) {
-      return troupe::failure{"the key of field " + std::to_string(result.fields_.size() + 1) +
-                             " is not a plain ASCII word; write lines of the form key: value in "
-                             "UTF-8, without quotes or brackets"};
+      return troupe::failure{
+          troupe::formatted("the key of field {} is not a plain ASCII word; write lines of the "
+                            "form key: value in UTF-8, without quotes or brackets",
+                            result.fields_.size() + 1)};
     }
     result.fields_.emplace_back(key, troupe::trim_blanks(line.substr(colon + 1)));
   }

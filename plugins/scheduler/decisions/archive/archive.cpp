@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "decisions/archive/key_index.hpp"
@@ -206,7 +207,7 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
   const auto ended = std::max(elapsed_end(with, job, run) + with.clock_offset(), due);
   auto text = outcome_of(with, job, run);
   if (record.start_id != no_start_id && (key_until > with.elapsed() || has_unique_keys(with, job)))
-    text.insert(text.find('\n'), " start_id=" + std::to_string(record.start_id));
+    text.insert(text.find('\n'), troupe::formatted(" start_id={}", record.start_id));
   if (key_until > with.elapsed())
     text.insert(text.find('\n'), std::string{key_until_field} + std::to_string(key_until));
   const auto path = with.paths().run(job, run);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -41,7 +43,8 @@ void note_dropped(book& with, const std::string& job, dropped_range what) {
                       : "; to avoid this, change the settings in parentheses";
   if (remember(record, std::move(what))) {
     with.seen.notices.push_back(
-        {"scheduler_instant_dropped", job, run, "", subject + " started no run: " + why + advice});
+        {"scheduler_instant_dropped", job, run, "",
+         troupe::formatted("{} started no run: {}{}", subject, why, advice)});
   }
 }
 
@@ -66,9 +69,10 @@ void dismiss_held(book& with, const std::string& job, const std::string& run) {
   auto& held = trigger_of(with, job).held;
   const auto first = run.empty() ? held.begin() : std::ranges::find(held, due_of(run).value_or(0));
   if (first == held.end()) {
-    refuse(troupe::error_code::no_node, "job \"" + job + "\" has no held fire time" +
-                                            (run.empty() ? "" : " " + run) +
-                                            "; `troupe tasks explain " + job + "` shows its state");
+    refuse(troupe::error_code::no_node,
+           troupe::formatted(
+               "job \"{}\" has no held fire time{}; `troupe tasks explain {}` shows its state", job,
+               run.empty() ? "" : " " + run, job));
   }
   const auto end = run.empty() ? held.end() : first + 1;
   dropped_range dismissed{*first, *(end - 1), with.now(), drop_reason::missed, ""};
@@ -97,8 +101,8 @@ std::string held_range(const trigger_record& trigger) {
 }
 
 std::string release_command(const std::string& job, instant from, instant until) {
-  return "`troupe tasks backfill " + job + " " + run_of(from - from % 1000) + " " +
-         run_of(until - until % 1000) + "`";
+  return troupe::formatted("`troupe tasks backfill {} {} {}`", job, run_of(from - from % 1000),
+                           run_of(until - until % 1000));
 }
 
 std::string release_command(book& with, const std::string& job) {

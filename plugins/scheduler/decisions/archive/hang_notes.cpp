@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/attempt.hpp"
 #include "core/znodes/text.hpp"
 
@@ -20,7 +22,7 @@ void hang_notes::add(const task_name& name, task_state state,
   if (attempts.empty()) return;
   if (auto& last = attempts.back();
       state == task_state::assigned && state_of(last.worker).is_stalled)
-    extend_note(last, "the worker " + last.worker + " " + hang_problem({}, true));
+    extend_note(last, troupe::formatted("the worker {} {}", last.worker, hang_problem({}, true)));
   std::set<std::string>
       noted;  // A worker names only the task, so its newest attempt gets the note.
   for (auto attempt = attempts.rbegin(); attempt != attempts.rend(); ++attempt) {

@@ -4,6 +4,8 @@
 #include <array>
 #include <charconv>
 
+#include <troupe/base/text.hpp>
+
 #include "core/znodes/explanation_lines.hpp"
 #include "decisions/archive/hang_notes.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -33,23 +35,21 @@ std::string quoted_field(const std::string& key, const std::string& value, outco
     c = ' ';
   }
   const bool adds_blanks = form == outcome_form::stored && shown != value;
-  return " " + key + "=\"" + shown + "\"" + (adds_blanks ? " " + key + "_blanks=" + blanks : "");
+  return troupe::formatted(" {}=\"{}\"{}", key, shown,
+                           adds_blanks ? troupe::formatted(" {}_blanks={}", key, blanks) : "");
 }
 
 std::string task_lines(const task_outcome& task, outcome_form form) {
-  auto text = "task " + task.name + " " + std::string{to_string(task.state)} + " " +
-              std::string{to_string(task.why)} + " ready=" + std::to_string(task.first_ready) +
-              " attempts=" + std::to_string(task.attempt_count) +
-              (task.overdue ? " overdue=1\n" : "\n");
+  auto text = troupe::formatted("task {} {} {} ready={} attempts={}{}", task.name,
+                                to_string(task.state), to_string(task.why), task.first_ready,
+                                task.attempt_count, task.overdue ? " overdue=1\n" : "\n");
   for (const auto& attempt : task.attempts) {
-    text += "attempt " + task.name + " " + std::to_string(attempt.number) +
-            " fence=" + std::to_string(attempt.fence) + " worker=" + attempt.worker +
-            " assigned=" + std::to_string(attempt.assigned) +
-            " started=" + std::to_string(attempt.started) +
-            " ended=" + std::to_string(attempt.ended) + " " + std::string{to_string(attempt.why)} +
-            quoted_field("error", attempt.error, form) + quoted_field("log", attempt.log, form) +
-            quoted_field("note", attempt.note, form) +
-            quoted_field("chosen", attempt.explanation, outcome_form::shown) + "\n";
+    text += troupe::formatted(
+        "attempt {} {} fence={} worker={} assigned={} started={} ended={} {}{}{}{}{}\n", task.name,
+        attempt.number, attempt.fence, attempt.worker, attempt.assigned, attempt.started,
+        attempt.ended, to_string(attempt.why), quoted_field("error", attempt.error, form),
+        quoted_field("log", attempt.log, form), quoted_field("note", attempt.note, form),
+        quoted_field("chosen", attempt.explanation, outcome_form::shown));
   }
   return text;
 }
@@ -75,7 +75,8 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
                             quoted_field("key", record->key, form) +
                             quoted_field("tenant", record->tenant, form));
     if (record->priority != no_priority)
-      outcome.text.insert(outcome.text.size() - 1, " priority=" + std::to_string(record->priority));
+      outcome.text.insert(outcome.text.size() - 1,
+                          troupe::formatted(" priority={}", record->priority));
   }
   const auto names = tasks_of(with, job, run);
   auto name = names.begin();
@@ -136,12 +137,10 @@ Enum stored_enum(const std::string& word, std::size_t count) {
 
 run_outcome begin_outcome(const run_facts& run) {
   return {.summary = run,
-          .text = "run " + run.run + " " +
-                  std::string{run_state_words.at(static_cast<std::size_t>(run.state))} +
-                  " due=" + std::to_string(run.due) + " begun=" + std::to_string(run.begun) +
-                  " ended=" + std::to_string(run.ended) +
-                  " revision=" + std::to_string(run.revision) +
-                  " tasks=" + std::to_string(run.tasks) + (run.overdue ? " overdue=1\n" : "\n")};
+          .text = troupe::formatted(
+              "run {} {} due={} begun={} ended={} revision={} tasks={}{}", run.run,
+              run_state_words.at(static_cast<std::size_t>(run.state)), run.due, run.begun,
+              run.ended, run.revision, run.tasks, run.overdue ? " overdue=1\n" : "\n")};
 }
 
 std::optional<run_facts> facts_in(std::string_view outcome) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "core/assignment/placement.hpp"
 #include "core/cron/dates.hpp"
 #include "decisions/archive/fire_times.hpp"
@@ -23,7 +25,7 @@ constexpr const char* held_run_reason =
     "held, because of possible execution in the lost interval of a restore; ";
 
 std::string backlog_count(std::size_t count, const char* noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+  return troupe::formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 bool is_at_max_active(const job_line& line) {
@@ -48,10 +50,10 @@ std::string why_earlier_tasks_wait(book& with, const std::string& job) {
 }
 
 std::string why_in_line(book& with, const std::string& job) {
-  return "it is in the backlog, where " +
-         backlog_count(trigger_of(with, job).backlog.in_line, "run") +
-         (trigger_of(with, job).backlog.in_line == 1 ? " waits; " : " wait; ") +
-         backlog_obstacle(with, job);
+  return troupe::formatted("it is in the backlog, where {}{}{}",
+                           backlog_count(trigger_of(with, job).backlog.in_line, "run"),
+                           trigger_of(with, job).backlog.in_line == 1 ? " waits; " : " wait; ",
+                           backlog_obstacle(with, job));
 }
 
 /// Returns the key as one word of a shell, or a placeholder if quotes are not enough.
@@ -62,12 +64,12 @@ std::string key_in_command(const std::string& key) {
 }
 
 std::string why_run_is_held(const run_facts& run) {
-  const auto start =
-      "`troupe tasks run " + run.job + " --key " + key_in_command(run.key) + " --now` starts it, ";
-  return std::string{"it is "} + held_run_reason + (due_of(run.run) ? "" : start) +
-         release_command(run.job, run.due, run.due) +
-         " releases all runs of that second, and `troupe tasks dismiss " + run.job + " " + run.run +
-         "` cancels it";
+  const auto start = troupe::formatted("`troupe tasks run {} --key {} --now` starts it, ", run.job,
+                                       key_in_command(run.key));
+  return troupe::formatted(
+      "it is {}{}{} releases all runs of that second, and `troupe tasks dismiss {} {}` cancels it",
+      held_run_reason, due_of(run.run) ? "" : start, release_command(run.job, run.due, run.due),
+      run.job, run.run);
 }
 
 /// `in_line` caches the reason of the runs in line.
@@ -109,13 +111,15 @@ std::size_t idle_slots(book& with, const std::string& job) {
 }
 
 std::string explain_line(book& with, const std::string& job, const backlog_status& status) {
-  auto text = "backlog: " + backlog_count(status.in_line, "run") + " in line, the oldest since " +
-              local_time_text({}, status.oldest) + "; " + backlog_obstacle(with, job) + "\n";
+  auto text = troupe::formatted("backlog: {} in line, the oldest since {}; {}\n",
+                                backlog_count(status.in_line, "run"),
+                                local_time_text({}, status.oldest), backlog_obstacle(with, job));
   if (is_overdue_in_line(with, job, status.oldest))
     text += "backlog: the oldest run in line has missed its SLA\n";
   if (with.job(job)->paused || !is_at_max_active(line_of_job(with, job))) return text;
   if (const auto slots = idle_slots(with, job); slots > 0)
-    text += "backlog: max_active leaves " + backlog_count(slots, "slot") + " idle; raise it\n";
+    text += troupe::formatted("backlog: max_active leaves {} idle; raise it\n",
+                              backlog_count(slots, "slot"));
   return text;
 }
 
@@ -124,12 +128,14 @@ std::string explain_retry_later(book& with, const std::string& job, const backlo
       status.postponed - std::min(status.postponed, count_held_postponed(with, job));
   const auto runs = trigger_of(with, job).deferred + postponed;
   if (runs == 0) return {};
-  const auto text = "backlog: " + backlog_count(runs, "active run") +
-                    " waiting for RetryLater, outside max_active";
+  const auto text = troupe::formatted("backlog: {} waiting for RetryLater, outside max_active",
+                                      backlog_count(runs, "active run"));
   if (postponed == 0) return text + "\n";
   const auto due = local_time_text({}, status.postponed_due);
-  if (status.postponed_due > with.now()) return text + "; the next is due at " + due + "\n";
-  return text + "; the first has been due since " + due + "; " + backlog_obstacle(with, job) + "\n";
+  if (status.postponed_due > with.now())
+    return troupe::formatted("{}; the next is due at {}\n", text, due);
+  return troupe::formatted("{}; the first has been due since {}; {}\n", text, due,
+                           backlog_obstacle(with, job));
 }
 
 std::string explain_events(book& with, const std::string& job) {
@@ -137,7 +143,8 @@ std::string explain_events(book& with, const std::string& job) {
   const auto parent = with.tree().node(path);
   if (!parent || parent->stat.num_children == 0) return {};
   const auto events = static_cast<std::size_t>(parent->stat.num_children);
-  return "backlog: " + backlog_count(events, "event") + " without a run yet, in " + path + "\n";
+  return troupe::formatted("backlog: {} without a run yet, in {}\n", backlog_count(events, "event"),
+                           path);
 }
 
 }  // namespace
@@ -147,16 +154,17 @@ std::string backlog_obstacle(book& with, const std::string& job) {
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
   const auto line = line_of_job(with, job);
   if (is_at_max_active(line)) {
-    return "the job has reached its limit of " +
-           backlog_count(line.rules.most_active, "active run") + " (max_active)";
+    return troupe::formatted("the job has reached its limit of {} (max_active)",
+                             backlog_count(line.rules.most_active, "active run"));
   }
   if (line.rules.policy != overlap_policy::allow && waits_after_restore(with, job))
     return restore_wait_reason;
   if (line.rules.policy != overlap_policy::allow && !line.load.is_idle())
     return "another run is active, and the job's runs must not overlap";
   if (!has_room_to_leave(with, job)) {
-    return "the job's quota, the mount or the tree is full, so only " +
-           std::to_string(max_runs_without_room) + " runs are active at a time";
+    return troupe::formatted(
+        "the job's quota, the mount or the tree is full, so only {} runs are active at a time",
+        max_runs_without_room);
   }
   if (count_ready(with, job, 1) > 0)
     return why_earlier_tasks_wait(with, job) + " (see `troupe tasks waiting`)";
@@ -199,19 +207,22 @@ std::string explain_backlog(book& with, const std::string& job) {
   const auto status = status_of_backlog(with, job);
   std::string text;
   if (status.deleting > 0)
-    text += "backlog: removing " + backlog_count(status.deleting, "deleted run") + "\n";
+    text +=
+        troupe::formatted("backlog: removing {}\n", backlog_count(status.deleting, "deleted run"));
   if (status.in_line > 0) text += explain_line(with, job, status);
   if (const auto next = next_start_time(with, job)) {
-    text += "backlog: " + backlog_count(status.scheduled, "run") + " with a start time, the next " +
-            local_time_text({}, next->at + with.clock_offset()) + "\n";
+    text += troupe::formatted("backlog: {} with a start time, the next {}\n",
+                              backlog_count(status.scheduled, "run"),
+                              local_time_text({}, next->at + with.clock_offset()));
   }
   if (const auto held = count_held_runs(with, job); held > 0) {
-    text += "backlog: " + backlog_count(held, "run") + " " + held_run_reason +
-            release_command(with, job) + " releases all, `troupe tasks run " + job +
-            " --key KEY --now` starts one, and `troupe tasks dismiss " + job + "` cancels all\n";
+    text += troupe::formatted("backlog: {} {}{} releases all, `troupe tasks run {} --key KEY "
+                              "--now` starts one, and `troupe tasks dismiss {}` cancels all\n",
+                              backlog_count(held, "run"), held_run_reason,
+                              release_command(with, job), job, job);
   }
   if (const auto tenants = largest_tenants_text(status); !tenants.empty())
-    text += "backlog: " + tenants + "\n";
+    text += troupe::formatted("backlog: {}\n", tenants);
   return text + explain_retry_later(with, job, status) + explain_events(with, job);
 }
 

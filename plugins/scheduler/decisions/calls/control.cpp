@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/backlog_runs.hpp"
@@ -24,8 +26,9 @@ task_record& existing(book& with, const task_name& name) {
   if (task == nullptr) {
     refuse_if_in_backlog(with, name.job, name.run);
     refuse(error_code::no_node,
-           "there is no task " + entry_of(name) +
-               ", or its run has moved to the history; `troupe tasks explain` lists the tasks");
+           troupe::formatted("there is no task {}, or its run has moved to the history; `troupe "
+                             "tasks explain` lists the tasks",
+                             entry_of(name)));
   }
   return *task;
 }
@@ -61,8 +64,9 @@ std::string name_of_pool(const std::string& pool) {
   if (pool.empty()) return std::string{all_tasks};
   if (!is_name(pool))
     refuse(error_code::bad_arguments,
-           "\"" + pool.substr(0, 80) +
-               "\" is not a valid pool name; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
+           troupe::formatted(
+               "\"{}\" is not a valid pool name; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+               pool.substr(0, 80)));
   return pool;
 }
 
@@ -82,7 +86,7 @@ void pause_job(book& with, const std::string& job, bool paused) {
   auto* record = with.job(job);
   if (record == nullptr) {
     refuse(error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   if (record->paused && !paused) end_pause(with, job);
   record->paused = paused;
@@ -110,22 +114,28 @@ void delete_pool(book& with, const std::string& pool) {
   const auto name = name_of_pool(pool);
   const auto* present = with.pool(name);
   if (present == nullptr) {
-    refuse(error_code::no_node, pool.empty() ? "the pool of all tasks has no limit to remove"
-                                             : "there is no pool \"" + pool +
-                                                   "\" with a limit; see `troupe tasks pools`");
+    refuse(error_code::no_node,
+           pool.empty()
+               ? "the pool of all tasks has no limit to remove"
+               : troupe::formatted("there is no pool \"{}\" with a limit; see `troupe tasks pools`",
+                                   pool));
   }
   if (pool.empty()) {  // what workers have is counted anew when there is a limit again
     if (present->paused) return set_pool(with, pool, no_limit, true);
     return with.drop_pool(name);
   }
   if (present->used > 0) {
-    refuse(error_code::not_empty, "the pool \"" + pool + "\" has " + std::to_string(present->used) +
-                                      (present->used == 1 ? " assigned task" : " assigned tasks") +
-                                      "; delete the pool when it has none");
+    refuse(error_code::not_empty,
+           troupe::formatted("the pool \"{}\" has {}{}; delete the pool when it has none", pool,
+                             present->used,
+                             present->used == 1 ? " assigned task" : " assigned tasks"));
   }
   if (const auto job = who_waits_for(with, pool); !job.empty()) {
-    refuse(error_code::not_empty, "tasks of job \"" + job + "\" wait for the pool \"" + pool +
-                                      "\"; delete the pool after they have ended");
+    refuse(
+        error_code::not_empty,
+        troupe::formatted(
+            "tasks of job \"{}\" wait for the pool \"{}\"; delete the pool after they have ended",
+            job, pool));
   }
   with.drop_pool(name);
 }
@@ -154,9 +164,9 @@ void cancel_task(book& with, const task_name& name) {
 void cancel_all(book& with, const std::string& job, const std::string& run) {
   if (with.run(job, run) == nullptr) {
     if (cancel_in_backlog(with, job, run)) return;
-    refuse(error_code::no_node,
-           "there is no run " + run +
-               ", or it has moved to the history; `troupe tasks runs` lists the runs");
+    refuse(error_code::no_node, troupe::formatted("there is no run {}, or it has moved to the "
+                                                  "history; `troupe tasks runs` lists the runs",
+                                                  run));
   }
   cancel_run(with, job, run, reason::cancel_requested);
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/calls/backlog_report.hpp"
@@ -55,7 +57,8 @@ std::string why_none(book& with, const std::string& job, instant due) {
   const auto when = schedule_of(with, definition);
   if (!when) return "the job has no schedule";
   if (when->skipped.contains(due))
-    return "its date " + local_date_text(when->skipped.zone, due) + " is in the job's skip_dates";
+    return troupe::formatted("its date {} is in the job's skip_dates",
+                             local_date_text(when->skipped.zone, due));
   if (last_within(*when, due - 1, due) != due) {
     const auto next = next_after(*when, due);
     return "the schedule has no such fire time" +
@@ -79,16 +82,15 @@ std::string why_none(book& with, const std::string& job, instant due) {
 
 std::string line_of(const dropped_range& one) {
   const auto from = one.run.empty() ? run_of(one.first) : one.run, until = run_of(one.last);
-  return "no run " + from + (one.first == one.last ? "" : " to " + until) + ": " +
-         why_dropped(one) +
-         (one.first == one.last || one.active.empty() ? "" : "; some in between may have run") +
-         "\n";
+  return troupe::formatted(
+      "no run {}{}: {}{}\n", from, one.first == one.last ? "" : " to " + until, why_dropped(one),
+      one.first == one.last || one.active.empty() ? "" : "; some in between may have run");
 }
 
 }  // namespace
 
 std::string explain_no_run(book& with, const std::string& job, instant due) {
-  return "no run " + run_of(due) + ": " + why_none(with, job, due) + "\n";
+  return troupe::formatted("no run {}: {}\n", run_of(due), why_none(with, job, due));
 }
 
 std::string explain_dropped_run(book& with, const std::string& job, const std::string& run) {
@@ -103,15 +105,14 @@ std::string explain_job(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
   std::size_t accesses = 0;
   const auto newest = newest_runs(with, job, 1, accesses);
-  auto text = "job " + job + (with.job(job)->paused ? " paused" : "") +
-              " last=" + (newest.empty() ? "-" : run_of(newest.front().due)) +
-              " next=" + (trigger.next == 0 ? "-" : run_of(trigger.next)) +
-              " active=" + std::to_string(trigger.active_count()) +
-              " queued=" + std::to_string(trigger.queued.size()) +
-              (trigger.backfill_from == 0 ? "" : " backfill=" + run_of(trigger.backfill_from)) +
-              "\n";
+  auto text = troupe::formatted(
+      "job {}{} last={} next={} active={} queued={}{}\n", job,
+      with.job(job)->paused ? " paused" : "", newest.empty() ? "-" : run_of(newest.front().due),
+      trigger.next == 0 ? "-" : run_of(trigger.next), trigger.active_count(), trigger.queued.size(),
+      trigger.backfill_from == 0 ? "" : " backfill=" + run_of(trigger.backfill_from));
   text += explain_backlog(with, job);
-  if (!trigger.held.empty()) text += "no run " + held_range(trigger) + ": " + why_held + "\n";
+  if (!trigger.held.empty())
+    text += troupe::formatted("no run {}: {}\n", held_range(trigger), why_held);
   if (const auto* dropped = with.dropped(job))
     for (auto one = dropped->ranges.rbegin(); one != dropped->ranges.rend(); ++one)
       text += line_of(*one);
@@ -129,7 +130,8 @@ run_outcome load_outcome(book& with, const std::string& job, const std::string& 
   if (auto line = explain_dropped_run(with, job, run); !line.empty())
     return {.text = std::move(line)};
   refuse(troupe::error_code::no_node,
-         "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
+         troupe::formatted("there is no run {} of job {}; `troupe tasks runs` lists the runs", run,
+                           job));
 }
 
 std::string find_outcome(book& with, const std::string& job, const std::string& run) {

@@ -1,5 +1,6 @@
 #include "decisions/calls/guard.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
@@ -46,10 +47,10 @@ std::optional<std::string> about_stale_report(troupe::tree_view& tree, const lay
   const auto report = read_report(what.data);
   if (!assigned || !report) return std::nullopt;
   if (report->attempt == assigned->attempt && report->fence == assigned->fence) return std::nullopt;
-  return std::string{what.path} + " has attempt " + std::to_string(report->attempt) +
-         " and fence " + std::to_string(report->fence) + ", but the assignment has attempt " +
-         std::to_string(assigned->attempt) + " and fence " + std::to_string(assigned->fence) +
-         "; discard the earlier attempt's work, and read the assignment again";
+  return troupe::formatted(
+      "{} has attempt {} and fence {}, but the assignment has attempt {} and fence {}; discard the "
+      "earlier attempt's work, and read the assignment again",
+      what.path, report->attempt, report->fence, assigned->attempt, assigned->fence);
 }
 
 /// Refuses a direct write of the scheduler's own records, unless its writer could do the same with
@@ -66,10 +67,10 @@ void require_operator(troupe::tree_view& tree, const layout& paths,
     return;
   throw troupe::decision_refused{
       troupe::error_code::no_auth,
-      policy.describe(what.writer) + " may not write " + std::string{what.path} +
-          " directly, because workers take their commands from it; use `troupe tasks define`, or "
-          "log in as a super user or as a user with the grant admin on " +
-          paths.root()};
+      troupe::formatted(
+          "{} may not write {} directly, because workers take their commands from it; use `troupe "
+          "tasks define`, or log in as a super user or as a user with the grant admin on {}",
+          policy.describe(what.writer), what.path, paths.root())};
 }
 
 }  // namespace
@@ -77,9 +78,9 @@ void require_operator(troupe::tree_view& tree, const layout& paths,
 std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout& paths) {
   const auto all = tree.node(paths.folder("workers"));
   if (!all || static_cast<std::size_t>(all->stat.num_children) < most_workers) return std::nullopt;
-  return "there are " + std::to_string(most_workers) +
-         " workers, the limit of a mount: run fewer workers with more slots, or mount another "
-         "scheduler";
+  return troupe::formatted("there are {} workers, the limit of a mount: run fewer workers with "
+                           "more slots, or mount another scheduler",
+                           most_workers);
 }
 
 nodes_guard::nodes_guard(layout paths, bool strict, std::shared_ptr<worker_logins> logins,
@@ -91,29 +92,34 @@ nodes_guard::nodes_guard(layout paths, bool strict, std::shared_ptr<worker_login
 std::optional<std::string> nodes_guard::about_worker(troupe::tree_view& tree, const write& what,
                                                      std::string_view worker) const {
   if (!is_name(worker)) {
-    return "\"" + std::string{worker.substr(0, 80)} +
-           "\" is not a valid worker name; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
+    return troupe::formatted(
+        "\"{}\" is not a valid worker name; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+        worker.substr(0, 80));
   }
   if (what.what == kind::create) {
     if (what.node == troupe::node_kind::ephemeral) return no_more_workers(tree, paths_);
-    return std::string{what.path} + " must be ephemeral, because a worker ends with its session";
+    return troupe::formatted("{} must be ephemeral, because a worker ends with its session",
+                             what.path);
   }
   if (is_worker(tree, paths_.worker(worker), what.session)) return std::nullopt;
-  return std::string{what.path} + " can be changed or deleted only by the session that created it";
+  return troupe::formatted("{} can be changed or deleted only by the session that created it",
+                           what.path);
 }
 
 std::optional<std::string> nodes_guard::about_report(troupe::tree_view& tree, const write& what,
                                                      std::string_view worker) const {
   if (is_worker(tree, paths_.worker(worker), what.session)) return std::nullopt;
-  return std::string{what.path} + " can be written only by the session that owns " +
-         paths_.worker(worker) + "; use that session, or create that znode if it is missing";
+  return troupe::formatted("{} can be written only by the session that owns {}; use that session, "
+                           "or create that znode if it is missing",
+                           what.path, paths_.worker(worker));
 }
 
 std::optional<std::string> nodes_guard::about_event(troupe::tree_view& tree, const write& what,
                                                     std::string_view job) const {
   if (what.what != kind::create) return std::nullopt;
   if (what.node != troupe::node_kind::persistent) {
-    return std::string{what.path} + " must be persistent, because its run outlives the session";
+    return troupe::formatted("{} must be persistent, because its run outlives the session",
+                             what.path);
   }
   return too_many_events(tree, paths_, job);
 }
@@ -134,9 +140,9 @@ std::optional<std::string> nodes_guard::about_closed_job(troupe::tree_view& tree
   if (tree.allows_object({}, path, wanted, what.writer) || !tree.node(path) ||
       !tree.allows_object({}, part, troupe::permission_admin, nullptr))
     return std::nullopt;
-  return std::string{what.path} +
-         " belongs to a job with restricted access: authenticate as a user with " +
-         (what.what == kind::set_acl ? "admin" : "write") + " permission in the ACL of " + path;
+  return troupe::formatted("{} belongs to a job with restricted access: authenticate as a user "
+                           "with {} permission in the ACL of {}",
+                           what.path, what.what == kind::set_acl ? "admin" : "write", path);
 }
 
 /// Whether a record is none.
@@ -189,8 +195,8 @@ std::optional<std::string> nodes_guard::about_layout(troupe::tree_view& tree,
                                                      const write& what) const {
   if (what.path.size() <= paths_.root().size() + 1) {
     if (what.what == kind::create) return std::nullopt;  // the mount, before there is a leader
-    return std::string{what.path} +
-        " is the scheduler's mount, which clients cannot change; use `troupe tasks`";
+    return troupe::formatted(
+        "{} is the scheduler's mount, which clients cannot change; use `troupe tasks`", what.path);
   }
   auto rest = what.path.substr(paths_.root().size() + 1);
   const auto folder = take_name(rest);
@@ -211,10 +217,10 @@ std::optional<std::string> nodes_guard::about_layout(troupe::tree_view& tree,
   if (folder == "once" && !first.empty() && rest.empty() && what.what == kind::remove) {
     return std::nullopt;
   }
-  return std::string{what.path} +
-         " belongs to the scheduler: clients may create only workers/ID, "
-         "inbox/ID/ASSIGNMENT/report and events/JOB/KEY, where KEY is 1 to 64 of the characters "
-         "a-z A-Z 0-9 _ -; use `troupe tasks` for other changes";
+  return troupe::formatted("{} belongs to the scheduler: clients may create only workers/ID, "
+                           "inbox/ID/ASSIGNMENT/report and events/JOB/KEY, where KEY is 1 to 64 of "
+                           "the characters a-z A-Z 0-9 _ -; use `troupe tasks` for other changes",
+                           what.path);
 }
 
 std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_view path,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/outcome.hpp"
 #include "decisions/calls/explaining.hpp"
@@ -57,20 +59,22 @@ task_outcome find_logged_task(book& with, const task_name& name, const troupe::i
     return {.name = name.task, .state = task->state, .attempts = task->attempts};
   }
   refuse(troupe::error_code::no_node,
-         "there is no task " + name.task + " in the run " + name.run + " of job " + name.job +
-             "; `troupe tasks explain` lists the tasks (the history "
-             "omits some tasks of a large run, and all of an evicted one)");
+         troupe::formatted(
+             "there is no task {} in the run {} of job {}; `troupe tasks explain` lists the tasks "
+             "(the history omits some tasks of a large run, and all of an evicted one)",
+             name.task, name.run, name.job));
 }
 
 const attempt_record& find_logged_attempt(const task_outcome& task, std::uint32_t number) {
   for (const auto& attempt : task.attempts)
     if (attempt.number == number) return attempt;
-  const auto known = task.attempts.empty()
-                         ? "it has had none, and `troupe tasks explain` shows its state"
-                         : "choose one from " + std::to_string(task.attempts.front().number) +
-                               " to " + std::to_string(task.attempts.back().number);
+  const auto known =
+      task.attempts.empty()
+          ? "it has had none, and `troupe tasks explain` shows its state"
+          : troupe::formatted("choose one from {} to {}", task.attempts.front().number,
+                              task.attempts.back().number);
   refuse(troupe::error_code::no_node,
-         "the task " + task.name + " has no attempt " + std::to_string(number) + "; " + known);
+         troupe::formatted("the task {} has no attempt {}; {}", task.name, number, known));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "decisions/calls/native.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "core/znodes/text.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/nodes/restored_workers.hpp"
@@ -13,8 +15,9 @@ using troupe::error_code;
 void check_owner(book& with, const std::string& worker, troupe::session_id session) {
   const auto facts = with.tree().node(with.paths().worker(worker));
   if (!is_name(worker) || !facts || facts->stat.ephemeral_owner != session) {
-    refuse(error_code::no_auth, "the worker \"" + worker.substr(0, 80) +
-                                    "\" is not registered by this session; register it");
+    refuse(error_code::no_auth,
+           troupe::formatted("the worker \"{}\" is not registered by this session; register it",
+                             worker.substr(0, 80)));
   }
 }
 
@@ -22,11 +25,13 @@ void register_worker(book& with, const std::string& worker, const std::string& r
                      troupe::session_id session, const troupe::identities& caller) {
   if (!is_name(worker)) {
     refuse(error_code::bad_arguments,
-           "\"" + worker.substr(0, 80) +
-               "\" is not a valid worker name; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
+           troupe::formatted(
+               "\"{}\" is not a valid worker name; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+               worker.substr(0, 80)));
   }
   if (const auto read = read_worker(record); !read) {
-    refuse(error_code::bad_arguments, "worker \"" + worker + "\": " + read.error().message);
+    refuse(error_code::bad_arguments,
+           troupe::formatted("worker \"{}\": {}", worker, read.error().message));
   }
   const auto path = with.paths().worker(worker);
   auto facts = with.tree().node(path);
@@ -37,9 +42,9 @@ void register_worker(book& with, const std::string& worker, const std::string& r
   }
   if (facts && facts->stat.ephemeral_owner != session) {
     refuse(error_code::node_exists,
-           "the worker \"" + worker + "\" is registered by session " +
-               to_string(facts->stat.ephemeral_owner) +
-               "; wait until that session has ended, or choose another name");
+           troupe::formatted("the worker \"{}\" is registered by session {}; wait until that "
+                             "session has ended, or choose another name",
+                             worker, to_string(facts->stat.ephemeral_owner)));
   }
   if (facts) {
     must(with.tree().set_data(path, troupe::blob{record}, troupe::any_version), "write", path);

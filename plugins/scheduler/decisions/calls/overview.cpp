@@ -122,15 +122,15 @@ job_details describe_job(book& with, const std::string& job, std::uint32_t revis
   const auto* const record = live_job(with, job);
   if (record == nullptr) {
     refuse(troupe::error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   require_read(with, with.paths().definition(job, record->revision), caller);
   if (revision == 0) revision = record->revision;
   const auto path = with.paths().definition(job, revision);
   if (!with.tree().node(path)) {
-    refuse(troupe::error_code::no_node, "job " + job + " has no revision " +
-                                            std::to_string(revision) + "; the newest is " +
-                                            std::to_string(record->revision));
+    refuse(troupe::error_code::no_node,
+           troupe::formatted("job {} has no revision {}; the newest is {}", job, revision,
+                             record->revision));
   }
   require_read(with, path, caller);
   job_details details{status_of(with, job, *record), with.definition(job, revision).job};

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/record_codec.hpp"
@@ -350,7 +351,7 @@ std::optional<run_facts> read_run(book& with, const std::string& folder, const s
 run_page list_runs(book& with, const run_query& query) {
   if (!query.job.empty() && !with.tree().node(with.paths().job(query.job))) {
     refuse(error_code::no_node,
-           "there is no job " + query.job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", query.job));
   }
   if (query.backlog) return list_runs_in_backlog(with, query);
   if (!query.newest_first) return lister{with, query}.list();
@@ -408,8 +409,9 @@ once_reply run_once(book& with, const std::string& name, std::int64_t slot,
                     troupe::session_id session, const troupe::identities& caller) {
   if (!is_name(name)) {
     refuse(error_code::bad_arguments,
-           "\"" + name.substr(0, 80) +
-               "\" is not a valid name; use 1 to 64 of the characters a-z A-Z 0-9 _ -");
+           troupe::formatted(
+               "\"{}\" is not a valid name; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+               name.substr(0, 80)));
   }
   const auto path = with.paths().once(name);
   const auto facts = with.tree().node(path);
@@ -424,9 +426,10 @@ once_reply run_once(book& with, const std::string& name, std::int64_t slot,
     return {true, slot};
   }
   if (!has_share_of(with.tree(), with.paths(), "once", most_once, caller)) {
-    refuse(error_code::quota_exceeded,
-           "runOnce has reached its limit of " + std::to_string(most_once) +
-               " names; delete unused ones below " + with.paths().folder("once"));
+    refuse(
+        error_code::quota_exceeded,
+        troupe::formatted("runOnce has reached its limit of {} names; delete unused ones below {}",
+                          most_once, with.paths().folder("once")));
   }
   create_node(with.tree(), path, bytes);
   return {true, slot};

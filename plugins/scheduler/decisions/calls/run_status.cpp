@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
@@ -35,15 +36,17 @@ public:
     case task_state::retry_wait:
       return why_retrying();
     case task_state::scheduled:
-      return subject_ + " has a delay until " + end_of_wait();
+      return troupe::formatted("{} has a delay until {}", subject_, end_of_wait());
     case task_state::paused:
-      return subject_ + " is paused; `troupe tasks resume " + name_.job + " " + name_.run + " " +
-             name_.task + "` resumes it";
+      return troupe::formatted("{} is paused; `troupe tasks resume {} {} {}` resumes it", subject_,
+                               name_.job, name_.run, name_.task);
     case task_state::lost:
-      return subject_ + " has lost its worker, which may return until " + end_of_wait();
+      return troupe::formatted("{} has lost its worker, which may return until {}", subject_,
+                               end_of_wait());
     case task_state::cancelling:
-      return subject_ + (is_timing_out(task_) ? " has timed out" : " is cancelled") +
-             ", but has not stopped yet; its worker has until " + end_of_wait() + " (cancel_grace)";
+      return troupe::formatted(
+          "{}{}, but has not stopped yet; its worker has until {} (cancel_grace)", subject_,
+          is_timing_out(task_) ? " has timed out" : " is cancelled", end_of_wait());
     default:
       return {};
     }
@@ -56,11 +59,13 @@ private:
 
   [[nodiscard]] std::string why_retrying() const {
     if (!task_.deferred)
-      return subject_ + " has failed, and its backoff lasts until " + end_of_wait();
-    auto text = subject_ + " has asked to be retried at " + end_of_wait();
+      return troupe::formatted("{} has failed, and its backoff lasts until {}", subject_,
+                               end_of_wait());
+    auto text = troupe::formatted("{} has asked to be retried at {}", subject_, end_of_wait());
     const auto& run = *with_.run(name_.job, name_.run);
     if (is_held_by_restore(run.postponed))
-      return text + "; " + why_postponed_run_is_held({name_.job, name_.run}, run);
+      return troupe::formatted("{}; {}", text,
+                               why_postponed_run_is_held({name_.job, name_.run}, run));
     if (task_.until <= with_.elapsed() && run.is_postponed())
       text += ", and waits for its turn; " + backlog_obstacle(with_, name_.job);
     return text;
@@ -73,19 +78,20 @@ private:
     if (record == nullptr || (!record->paused && record->used < record->limit)) return {};
     if (record->paused && pool == all_tasks)
       return "all jobs are paused; `troupe tasks resume --all` resumes them";
-    return (pool == all_tasks ? "the pool of all tasks" : "the pool " + std::string{pool}) +
+    return (pool == all_tasks ? "the pool of all tasks" : troupe::formatted("the pool {}", pool)) +
            (record->paused ? " is paused"
-                           : " is full (limit " + std::to_string(record->limit) + ")");
+                           : troupe::formatted(" is full (limit {})", record->limit));
   }
 
   std::string why_ready() {
     if (with_.job(name_.job)->paused)
-      return "the job is paused; `troupe tasks resume " + name_.job + "` resumes it";
+      return troupe::formatted("the job is paused; `troupe tasks resume {}` resumes it", name_.job);
     const std::string_view own_pool = with_.definition(name_, task_).needs.pool;
     for (const auto pool : {all_tasks, own_pool})
       if (auto closed = why_pool_is_closed(pool); !closed.empty()) return closed;
     const auto obstacle = stored_obstacle();
-    return subject_ + " waits for a worker" + (obstacle.empty() ? "" : ": " + obstacle);
+    return troupe::formatted("{} waits for a worker{}", subject_,
+                             obstacle.empty() ? "" : ": " + obstacle);
   }
 
   /// Returns what the last batch has found out about the task's class.

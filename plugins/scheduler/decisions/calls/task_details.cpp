@@ -1,5 +1,7 @@
 #include "decisions/calls/task_details.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/job_inputs.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
@@ -17,8 +19,9 @@ void refuse_if_archived(book& with, const task_name& name) {
             "max_mount_bytes or tree.max_bytes";
   }
   refuse(troupe::error_code::no_node,
-         "there is no task " + name.task + " in the run " + name.run + " of job " + name.job +
-             ": a run in the history keeps no task details, and this run moved there " + cause);
+         troupe::formatted("there is no task {} in the run {} of job {}: a run in the history "
+                           "keeps no task details, and this run moved there {}",
+                           name.task, name.run, name.job, cause));
 }
 
 }  // namespace
@@ -30,9 +33,10 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   if (run == nullptr) refuse_if_in_backlog(with, name.job, name.run);
   if (run == nullptr) refuse_if_archived(with, name);
   if (task == nullptr)
-    refuse(troupe::error_code::no_node, "there is no task " + name.task + " in the run " +
-                                            name.run + " of job " + name.job +
-                                            "; check the names with `troupe tasks explain`");
+    refuse(troupe::error_code::no_node,
+           troupe::formatted("there is no task {} in the run {} of job {}; check the names with "
+                             "`troupe tasks explain`",
+                             name.task, name.run, name.job));
   const auto parameters_path = with.paths().run(name.job, name.run) + "/~params";
   for (const auto& path :
        {with.paths().task(name), parameters_path, with.paths().definition(name.job, run->revision)})

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -246,8 +247,8 @@ std::string waiting_reason(book& with, const std::string& job, const std::string
   if (record == nullptr || !record->waiting) return {};
   const auto line = line_of_job(with, job);
   if (line.load.executing > 0)
-    return "run " + executing_run(with, job, line) +
-           " is active, and the job's runs must not overlap";
+    return troupe::formatted("run {} is active, and the job's runs must not overlap",
+                             executing_run(with, job, line));
   if (waits_after_restore(with, job)) return restore_wait_reason;
   if (line.load.is_stopping) return "a worker is stopping a deleted run, for at most cancel_grace";
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace scheduler {
@@ -10,7 +11,7 @@ namespace scheduler {
 namespace {
 
 std::string blaming(const std::string& path, const std::exception& error) {
-  return path + ": processing this znode failed: " + error.what();
+  return troupe::formatted("{}: processing this znode failed: {}", path, error.what());
 }
 
 std::vector<std::string_view> parts_of(std::string_view path) {

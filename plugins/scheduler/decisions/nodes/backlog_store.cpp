@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/backlog_codec.hpp"
@@ -120,8 +121,9 @@ std::optional<backlog_run> find_in_backlog(book& with, const std::string& job,
 void refuse_if_in_backlog(book& with, const std::string& job, const std::string& run) {
   if (!find_in_backlog(with, job, run)) return;
   refuse(troupe::error_code::no_node,
-         "run " + run + " of job " + job + " is in the backlog, and has no tasks yet; wait for " +
-             "it, cancel it, or start it with `troupe tasks run " + job + " --key KEY --now`");
+         troupe::formatted("run {} of job {} is in the backlog, and has no tasks yet; wait for it, "
+                           "cancel it, or start it with `troupe tasks run {} --key KEY --now`",
+                           run, job, job));
 }
 
 std::size_t size_in_backlog(const backlog_run& run) {
@@ -382,8 +384,8 @@ std::string largest_tenants_text(const backlog_status& status) {
     // These bytes have a meaning in the lines of `explain`.
     const auto is_special = [](unsigned char c) { return c < ' ' || c == '"' || c == '='; };
     std::ranges::replace_if(tenant, is_special, '?');
-    text += (text.empty() ? "largest tenants: " : ", ") + (tenant.empty() ? "no tenant" : tenant) +
-            " (" + std::to_string(runs) + ")";
+    text += troupe::formatted("{}{} ({})", text.empty() ? "largest tenants: " : ", ",
+                              tenant.empty() ? "no tenant" : tenant, runs);
   }
   return text;
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace scheduler {
 
 void make_folders(book& with) {
@@ -22,7 +24,7 @@ trigger_record& trigger_of(book& with, const std::string& job) {
   auto* trigger = with.trigger(job);
   if (trigger == nullptr) {
     refuse(troupe::error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   return *trigger;
 }
@@ -31,7 +33,7 @@ const job_definition& newest_definition(book& with, const std::string& job) {
   const auto* record = with.job(job);
   if (record == nullptr) {
     refuse(troupe::error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   return with.definition(job, record->revision).job;
 }
@@ -41,13 +43,15 @@ std::optional<schedule> schedule_of(book& with, const job_definition& job) {
   const auto* zone = with.common().zones(job.zone);
   if (zone == nullptr) {
     refuse(troupe::error_code::bad_arguments,
-           "job \"" + job.name + "\": \"" + job.zone +
-               "\" is not in the leader's time zone database; install that zone (package tzdata) "
-               "on every server, or change the job's timezone");
+           troupe::formatted(
+               "job \"{}\": \"{}\" is not in the leader's time zone database; install that zone "
+               "(package tzdata) on every server, or change the job's timezone",
+               job.name, job.zone));
   }
   auto when = parse_schedule(job.schedule, *zone, job.repeat_dst);
   if (!when) {
-    refuse(troupe::error_code::bad_arguments, "job \"" + job.name + "\": " + when.error().message);
+    refuse(troupe::error_code::bad_arguments,
+           troupe::formatted("job \"{}\": {}", job.name, when.error().message));
   }
   when->skipped = {*zone, job.skip_dates};
   return std::move(*when);
@@ -73,21 +77,22 @@ void require_run_order(book& with, const std::string& job) {
   if (order.is_complete()) return;
   with.common().retention->crowded_jobs.insert(job);
   refuse(troupe::error_code::not_empty,
-         "the runs of job \"" + job +
-             "\" are being indexed after an upgrade; try again in some seconds, and check that the "
-             "tree, the mount and the job's quota have room");
+         troupe::formatted(
+             "the runs of job \"{}\" are being indexed after an upgrade; try again in some "
+             "seconds, and check that the tree, the mount and the job's quota have room",
+             job));
 }
 
 void refuse_as_full(const std::string& job, const std::string& excess) {
-  refuse(troupe::error_code::quota_exceeded, "job \"" + job + "\" has " + excess);
+  refuse(troupe::error_code::quota_exceeded, troupe::formatted("job \"{}\" has {}", job, excess));
 }
 
 void require_quota(book& with, const std::string& job) {
   const auto path = with.paths().job(job);
   if (!with.tree().is_quota_full(path)) return;
   refuse(troupe::error_code::quota_exceeded,
-         "a quota of " + path + " is full; delete runs, or raise " +
-             with.tree().quota_at(path).fullest + " (see `troupe quota`)");
+         troupe::formatted("a quota of {} is full; delete runs, or raise {} (see `troupe quota`)",
+                           path, with.tree().quota_at(path).fullest));
 }
 
 void keep_fence(book& with, const std::string& job, const task_record& task) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <troupe/base/decision.hpp>
+#include <troupe/base/text.hpp>
 
 #include "codec/record_codec.hpp"
 #include "codec/unknown_fields.hpp"
@@ -21,9 +22,9 @@ namespace scheduler {
 inline void must(troupe::error_code error, std::string_view what, std::string_view path) {
   if (error == troupe::error_code::ok) return;
   throw troupe::decision_refused(
-      error, "the scheduler cannot " + std::string{what} + " " + std::string{path} + ": " +
-                 std::string{to_string(error)} +
-                 "; check the quotas and size limits, and that no client has changed this path");
+      error, troupe::formatted("the scheduler cannot {} {}: {}; check the quotas and size limits, "
+                               "and that no client has changed this path",
+                               what, path, to_string(error)));
 }
 
 /// Creates a persistent znode. With an empty `list`, it inherits its parent's ACL.

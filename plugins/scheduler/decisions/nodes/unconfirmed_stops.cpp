@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/text_hash.hpp>
 
 #include "decisions/nodes/job_state.hpp"
@@ -14,8 +15,7 @@ namespace {
 constexpr std::size_t max_single_stops = 256;
 
 std::string attempt_hash(const task_name& name, std::string_view worker, std::uint64_t fence) {
-  return troupe::text_hash(entry_of(name) + " " + std::string{worker} + " " +
-                           std::to_string(fence));
+  return troupe::text_hash(troupe::formatted("{} {} {}", entry_of(name), worker, fence));
 }
 
 bool erase_stops(book& with, auto is_selected) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
@@ -176,7 +177,8 @@ std::int32_t rank_of(const job_definition& definition, const run_offer& offer) {
 void require_room_in_backlog(book& with, const std::string& job, std::size_t run_bytes) {
   const auto& backlog = trigger_of(with, job).backlog;
   const auto refuse_run = [&](const char* reason) {
-    refuse_as_full(job, std::to_string(backlog.total()) + " runs in its backlog, which " + reason);
+    refuse_as_full(job,
+                   troupe::formatted("{} runs in its backlog, which {}", backlog.total(), reason));
   };
   if (backlog.total() >= with.common().counts.backlog)
     refuse_run("is the limit; try again when some have started, or spread them over several jobs");

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/delegation.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "decisions/nodes/job_state.hpp"
@@ -146,8 +147,9 @@ void refuse_failure_cycle(book& with, const job_definition& defined) {
       for (auto step = from; step.name != defined.name; step = reached_from.at(step))
         cycle.insert(0, step.name + " -> ");
       refuse(troupe::error_code::bad_arguments,
-             "job \"" + defined.name + "\" could start itself in a loop (" + defined.name + " -> " +
-                 cycle + "); remove an `on_failure` or a `follows` from one of these jobs");
+             troupe::formatted("job \"{}\" could start itself in a loop ({} -> {}); remove an "
+                               "`on_failure` or a `follows` from one of these jobs",
+                               defined.name, defined.name, cycle));
     }
   }
 }
@@ -157,7 +159,8 @@ void check_handler_job(book& with, const std::string& handler, const troupe::ide
   demand_right(with.tree(), with.paths(), definer, right::to_control, {"jobs", handler});
   if (std::ranges::count(pending, handler) > 0) return;
   if (const auto* const record = with.job(handler); record == nullptr || record->deleted)
-    refuse(troupe::error_code::no_node, "there is no job \"" + handler + "\"; define it first");
+    refuse(troupe::error_code::no_node,
+           troupe::formatted("there is no job \"{}\"; define it first", handler));
 }
 
 /// Creates a znode that no client can read or change.
@@ -212,9 +215,9 @@ void check_failure_action(book& with, const job_definition& job, const troupe::i
     if (action->kind == "job") check_handler_job(with, action->target, definer, pending);
     send_action(with, job.name, *action, {}, true);
   } catch (const troupe::decision_refused& refusal) {
-    throw troupe::decision_refused{refusal.error(),
-                                   "job \"" + job.name + "\": on_failure: " + refusal.what(),
-                                   refusal.about()};
+    throw troupe::decision_refused{
+        refusal.error(), troupe::formatted("job \"{}\": on_failure: {}", job.name, refusal.what()),
+        refusal.about()};
   }
 }
 
@@ -237,9 +240,10 @@ void forget_failure_action(book& with, const std::string& job) {
 }
 
 void announce_failure(book& with, const std::string& job, const std::string& run) {
-  with.seen.notices.push_back({"scheduler_run_failed", job, run, "",
-                               "job " + job + " has failed; `troupe tasks explain " + job + " " +
-                                   run + "` shows the cause"});
+  with.seen.notices.push_back(
+      {"scheduler_run_failed", job, run, "",
+       troupe::formatted("job {} has failed; `troupe tasks explain {} {}` shows the cause", job,
+                         job, run)});
   if (const auto problem = try_announcing(with, job, run))
     note_unannounced(with, job, run, *problem + " (the scheduler retries)");
 }

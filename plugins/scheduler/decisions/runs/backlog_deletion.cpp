@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -19,9 +21,9 @@ constexpr std::size_t deletion_page_runs = 8;
 
 [[noreturn]] void refuse_further_cutoff(book& with, const std::string& job) {
   refuse(troupe::error_code::node_exists,
-         "job \"" + job + "\" is still removing " +
-             std::to_string(runs_cut_off(trigger_of(with, job))) +
-             " deleted runs from its backlog; try again shortly, or delete the whole backlog");
+         troupe::formatted("job \"{}\" is still removing {} deleted runs from its backlog; try "
+                           "again shortly, or delete the whole backlog",
+                           job, runs_cut_off(trigger_of(with, job))));
 }
 
 /// Returns the number of runs that no earlier cut-off has covered.
@@ -82,16 +84,17 @@ std::uint32_t delete_backlog_runs(book& with, const std::string& job,
   const auto* record = with.job(job);
   if (record == nullptr || record->deleted) {
     refuse(troupe::error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   const auto runs = tenant ? cut_off_tenant(with, job, *tenant) : cut_off_all(with, job);
   if (runs == 0) return 0;
   trigger_of(with, job).deletion.cursor.clear();
   continue_backlog_deletion(with, job);
   with.events.freed_jobs.push_back(job);  // This arms the job's timer.
-  with.seen.notices.push_back({"scheduler_backlog_deleted", job, "", "",
-                               "runs deleted from the backlog: " + std::to_string(runs) +
-                                   (tenant ? ", of the tenant \"" + *tenant + "\"" : "")});
+  with.seen.notices.push_back(
+      {"scheduler_backlog_deleted", job, "", "",
+       troupe::formatted("runs deleted from the backlog: {}{}", runs,
+                         tenant ? troupe::formatted(", of the tenant \"{}\"", *tenant) : "")});
   return runs;
 }
 

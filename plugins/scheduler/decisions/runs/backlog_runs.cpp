@@ -5,6 +5,7 @@
 #include <variant>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -67,7 +68,8 @@ void create_from_backlog(book& with, const std::string& job, const backlog_run& 
 void create_out_of_turn(book& with, const std::string& job, const backlog_run& run, instant due) {
   if (with.job(job)->deleted) {
     refuse(troupe::error_code::no_node,
-           "job \"" + job + "\" is being deleted, together with the runs in its backlog");
+           troupe::formatted("job \"{}\" is being deleted, together with the runs in its backlog",
+                             job));
   }
   remove_from_backlog(with, job, run);
   evict_for_run(with, job, bytes_for_run(with, job) + run.inputs.parameters.size());

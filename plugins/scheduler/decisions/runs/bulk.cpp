@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/runs/repair_plan.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -231,7 +232,7 @@ void refuse_during_bulk(book& with, const std::string& job, const std::string& r
   const auto* advice = bulk->phase == bulk_phase::remove ? " and cannot be changed; start a new run"
                                                          : " in batches; try again shortly";
   refuse(troupe::error_code::not_empty,
-         "run " + run + " of job \"" + job + "\" is being " + verb + advice);
+         troupe::formatted("run {} of job \"{}\" is being {}{}", run, job, verb, advice));
 }
 
 void admit_repair(book& with, const std::string& job, const std::string& run, bool now) {

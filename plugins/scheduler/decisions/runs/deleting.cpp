@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
@@ -156,7 +158,8 @@ void delete_run(book& with, const std::string& job, const std::string& run) {
   const auto archived = find_archived(with, job, run);
   if (!archived) {
     refuse(error_code::no_node,
-           "there is no run " + run + " of job " + job + "; `troupe tasks runs` lists the runs");
+           troupe::formatted("there is no run {} of job {}; `troupe tasks runs` lists the runs",
+                             run, job));
   }
   remove_archived(with, job, *archived);
   if (auto* trigger = with.trigger(job); trigger != nullptr && trigger->newest_finished == run)

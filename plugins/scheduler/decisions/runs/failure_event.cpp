@@ -108,14 +108,14 @@ failure_json announced_task(book& with, const task_name& name, const troupe::ide
 
 std::string chat_line(book& with, const std::string& job, const std::string& run,
                       const failure_json& tasks) {
-  auto line = "Job " + job + " failed in run " + run;
+  auto line = troupe::formatted("Job {} failed in run {}", job, run);
   if (tasks.empty()) return line;
   const auto name = tasks.front().at("task").get<std::string>();
   const auto& task = *with.task({job, run, name});
   // The event has no error if its owner may not read the task.
   const bool has_error = !tasks.front().at("error").get<std::string>().empty();
-  line +=
-      ": task " + name + ": " + cause_of_death(task, has_error ? task.attempts.back().error : "");
+  line += troupe::formatted(": task {}: {}", name,
+                            cause_of_death(task, has_error ? task.attempts.back().error : ""));
   return tasks.size() > 1 ? line + " (and other tasks)" : line;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/cron/dates.hpp"
 #include "core/runs/repair_plan.hpp"
@@ -32,9 +33,11 @@ task_record read_for_repair(book& with, const task_name& name) {
   const auto path = with.paths().task(name);
   const auto node = with.tree().node(path);
   if (!node) {
-    refuse(troupe::error_code::no_node,
-           "run " + name.run +
-               " is moving to the history, and some of its tasks are deleted; start a new run");
+    refuse(
+        troupe::error_code::no_node,
+        troupe::formatted(
+            "run {} is moving to the history, and some of its tasks are deleted; start a new run",
+            name.run));
   }
   task_record task;
   if (!decode(node->data.view(), task)) refuse_unreadable(path);
@@ -62,14 +65,16 @@ run_record& repairable_run(book& with, const std::string& job, const std::string
   if (record == nullptr) {
     refuse_if_in_backlog(with, job, run);
     refuse(troupe::error_code::no_node,
-           "there is no run " + run +
-               ", or it has moved to the history; `troupe tasks runs` lists the runs");
+           troupe::formatted("there is no run {}, or it has moved to the history; `troupe tasks "
+                             "runs` lists the runs",
+                             run));
   }
   refuse_during_bulk(with, job, run);
   if (is_being_deleted(with, job, run)) {
     refuse(troupe::error_code::no_node,
-           "job \"" + job +
-               "\" is being deleted; when it is gone, define it again and start a new run");
+           troupe::formatted(
+               "job \"{}\" is being deleted; when it is gone, define it again and start a new run",
+               job));
   }
   return *record;
 }
@@ -95,9 +100,9 @@ public:
     const auto& latest = with_.definition(job_, newest);
     if (const auto change = graph_difference(tasks(), latest.job.tasks); !change.empty()) {
       refuse(troupe::error_code::bad_arguments,
-             "revision " + std::to_string(newest) + " of job \"" + job_ + "\" does not fit run " +
-                 run_name_ + ", which has revision " + std::to_string(run_.revision) + ": " +
-                 change + "; rerun without --latest, or start a new run");
+             troupe::formatted("revision {} of job \"{}\" does not fit run {}, which has revision "
+                               "{}: {}; rerun without --latest, or start a new run",
+                               newest, job_, run_name_, run_.revision, change));
     }
     // The ready index, the pools and the workers count started tasks by their definitions.
     for (const auto& survey : surveys_)
@@ -194,12 +199,12 @@ private:
   }
 
   [[noreturn]] void refuse_early_start() const {
-    const auto words = job_ + " " + run_name_;
+    const auto words = troupe::formatted("{} {}", job_, run_name_);
     refuse(troupe::error_code::bad_arguments,
-           "run " + run_name_ + " was cancelled before its start time " +
-               local_time_text({}, run_.due) + ", which has not come; `troupe tasks rerun " +
-               words + " --now` starts it early, or use `troupe tasks delete " + words +
-               "` and start it again with a start time");
+           troupe::formatted("run {} was cancelled before its start time {}, which has not come; "
+                             "`troupe tasks rerun {} --now` starts it early, or use `troupe tasks "
+                             "delete {}` and start it again with a start time",
+                             run_name_, local_time_text({}, run_.due), words, words));
   }
 
   /// Returns the position of the task, or of an item's group, in the definition.
@@ -207,7 +212,8 @@ private:
     const auto* task = with_.task(name);
     if (task == nullptr) {
       refuse(troupe::error_code::no_node,
-             "there is no task " + entry_of(name) + "; `troupe tasks explain` lists the tasks");
+             troupe::formatted("there is no task {}; `troupe tasks explain` lists the tasks",
+                               entry_of(name)));
     }
     if (task->definition >= records_.size()) refuse_unreadable(with_.paths().task(name));
     return task->definition;
@@ -227,14 +233,15 @@ private:
   void plan_item(const task_name& name, std::uint32_t group) {
     const auto& record = records_[group];
     if (record.stale) {
-      refuse(troupe::error_code::bad_arguments, "a repair has repeated the inputs of \"" +
-                                                    tasks()[group].name +
-                                                    "\"; rerun it as a whole");
+      refuse(troupe::error_code::bad_arguments,
+             troupe::formatted("a repair has repeated the inputs of \"{}\"; rerun it as a whole",
+                               tasks()[group].name));
     }
     if (!record.expanded || !is_over(with_.task(name)->state)) {
       refuse(troupe::error_code::bad_arguments,
-             "the task " + entry_of(name) + " has not run to its end; wait for it, or rerun \"" +
-                 tasks()[group].name + "\" as a whole");
+             troupe::formatted(
+                 "the task {} has not run to its end; wait for it, or rerun \"{}\" as a whole",
+                 entry_of(name), tasks()[group].name));
     }
     first_.push_back(name);
     if (is_over(record.state)) first_.push_back({job_, run_name_, tasks()[group].name});
@@ -242,9 +249,9 @@ private:
 
   void refuse_if_started(const std::string& started, const std::string& conflict) const {
     if (started.empty()) return;
-    refuse(troupe::error_code::bad_arguments, "the task " + entry_of({job_, run_name_, started}) +
-                                                  " has not ended, and " + conflict +
-                                                  "; let it finish, or cancel it");
+    refuse(troupe::error_code::bad_arguments,
+           troupe::formatted("the task {} has not ended, and {}; let it finish, or cancel it",
+                             entry_of({job_, run_name_, started}), conflict));
   }
 
   void refuse_if_skipped_again(std::uint32_t root) const {
@@ -255,11 +262,12 @@ private:
       const auto state = records_[i].state;
       if (!is_over(state) || state == task_state::succeeded) continue;
       if (obstacle.empty() || state != task_state::skipped)
-        obstacle = "\"" + tasks()[i].name + "\" is " + std::string{to_string(state)};
+        obstacle = troupe::formatted("\"{}\" is {}", tasks()[i].name, to_string(state));
     }
-    refuse(troupe::error_code::bad_arguments, "the task \"" + tasks()[root].name +
-                                                  "\" would be skipped, because " + obstacle +
-                                                  "; rerun that task instead");
+    refuse(
+        troupe::error_code::bad_arguments,
+        troupe::formatted("the task \"{}\" would be skipped, because {}; rerun that task instead",
+                          tasks()[root].name, obstacle));
   }
 
   /// Releases before 0.5.0 discarded the items of a task that was marked as succeeded.
@@ -267,9 +275,9 @@ private:
     const auto source = known_->graph.nodes[root].source;
     if (!source || records_[*source].why != reason::completed) return;
     if (records_[root].why != reason::marked_success || records_[root].items > 0) return;
-    refuse(troupe::error_code::bad_arguments, "the task \"" + tasks()[root].name +
-                                                  "\" has no items; rerun their source \"" +
-                                                  tasks()[*source].name + "\" instead");
+    refuse(troupe::error_code::bad_arguments,
+           troupe::formatted("the task \"{}\" has no items; rerun their source \"{}\" instead",
+                             tasks()[root].name, tasks()[*source].name));
   }
 
   book& with_;

@@ -1,5 +1,7 @@
 #include "decisions/runs/rerun_failed.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "codec/rerun_codec.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -76,7 +78,7 @@ std::size_t rerun_failed(book& with, const std::string& job, bool latest, const 
   const auto* record = with.job(job);
   if (record == nullptr || record->deleted) {
     refuse(troupe::error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   require_run_order(with, job);
   const auto failed = with.order_of(job).size(run_list::failed);

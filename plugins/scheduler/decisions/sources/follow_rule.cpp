@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/dependency.hpp"
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
@@ -140,7 +142,8 @@ follow_verdict judge_follower(book& with, const job_definition& follower, const 
     min_end = upstream.first_freed_end;
   if (search.find(follower.name, min_end)) return {};
   if (lacks_run)
-    return {false, search.is_complete, "no such run of job \"" + upstream.absent + "\" was found"};
+    return {false, search.is_complete,
+            troupe::formatted("no such run of job \"{}\" was found", upstream.absent)};
   if ((end.is_repaired && (!search.is_complete || search.may_be_forgotten(follower))) ||
       ((end.is_repaired || due_of(end.run)) && search.may_be_evicted(follower.name)))
     return {false, search.is_complete, "its history cannot show whether it has run already"};

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/followed_runs.hpp"
@@ -18,9 +20,11 @@ namespace {
 
 void note_not_started(book& with, const std::string& follower, const std::string& run,
                       const std::string& cause) {
-  with.seen.notices.push_back({"scheduler_follower_not_started", follower, run, "",
-                               "the run does not start this follower, because " + cause +
-                                   "; start it with `troupe tasks run` or `backfill` if needed"});
+  with.seen.notices.push_back(
+      {"scheduler_follower_not_started", follower, run, "",
+       troupe::formatted("the run does not start this follower, because {}; start it with `troupe "
+                         "tasks run` or `backfill` if needed",
+                         cause)});
 }
 
 follow_verdict verdict_for(book& with, const std::string& job, const std::string& follower,
@@ -83,8 +87,9 @@ bool leads_to(book& with, const std::string& job, const std::string& wanted, std
   if (std::ranges::count(pending, job) > 0) return false;
   if (depth == 0) {
     refuse(error_code::bad_arguments,
-           "a job can come after at most " + std::to_string(most_follow_depth) +
-               " jobs in a chain of `follows`; shorten the chain");
+           troupe::formatted(
+               "a job can come after at most {} jobs in a chain of `follows`; shorten the chain",
+               most_follow_depth));
   }
   const auto* record = with.job(job);
   if (record == nullptr || record->revision == 0) return false;
@@ -145,23 +150,24 @@ void check_follows(book& with, const job_definition& job, const std::vector<std:
     const bool is_missing =
         record == nullptr ? std::ranges::count(pending, before) == 0 : record->deleted;
     if (before == job.name || is_missing) {
-      refuse(error_code::bad_arguments, "job \"" + job.name + "\" follows \"" + before +
-                                            "\", which is this job itself, does not exist or is "
-                                            "being deleted; define that job first, or correct "
-                                            "`follows`");
+      refuse(
+          error_code::bad_arguments,
+          troupe::formatted("job \"{}\" follows \"{}\", which is this job itself, does not exist "
+                            "or is being deleted; define that job first, or correct `follows`",
+                            job.name, before));
     }
     if (leads_to(with, before, job.name, most_follow_depth, pending)) {
       refuse(error_code::bad_arguments,
-             "jobs \"" + job.name + "\" and \"" + before +
-                 "\" would follow each other in a cycle; remove \"" + before +
-                 "\" from the `follows` of \"" + job.name + "\"");
+             troupe::formatted("jobs \"{}\" and \"{}\" would follow each other in a cycle; remove "
+                               "\"{}\" from the `follows` of \"{}\"",
+                               job.name, before, before, job.name));
     }
     if (record != nullptr && record->followers.size() >= most_followers &&
         std::ranges::count(record->followers, job.name) == 0) {
-      refuse(error_code::quota_exceeded, "job \"" + before + "\" is followed by " +
-                                             std::to_string(most_followers) +
-                                             " jobs, which is the limit"
-                                             "; follow one of its followers instead");
+      refuse(error_code::quota_exceeded,
+             troupe::formatted("job \"{}\" is followed by {} jobs, which is the limit; follow one "
+                               "of its followers instead",
+                               before, most_followers));
     }
   }
 }

@@ -28,24 +28,26 @@ namespace {
 
 void check_room_for_job(book& with, const troupe::identities& caller) {
   if (!has_share_of(with.tree(), with.paths(), "jobs", most_jobs, caller)) {
-    refuse(error_code::quota_exceeded, "there are " + std::to_string(most_jobs) +
-                                           " jobs, the limit of a mount: delete some, or mount "
-                                           "another scheduler");
+    refuse(error_code::quota_exceeded,
+           troupe::formatted(
+               "there are {} jobs, the limit of a mount: delete some, or mount another scheduler",
+               most_jobs));
   }
 }
 
 void check_key(const std::string& key) {
   if (is_key(key)) return;
-  refuse(error_code::bad_arguments, "\"" + std::string{troupe::utf8_prefix(key, 80)} +
-                                        "\" is not a valid key; use UTF-8 text of 1 to " +
-                                        std::to_string(max_key_bytes) + " bytes");
+  refuse(error_code::bad_arguments,
+         troupe::formatted("\"{}\" is not a valid key; use UTF-8 text of 1 to {} bytes",
+                           troupe::utf8_prefix(key, 80), max_key_bytes));
 }
 
 void check_backlog_options(book& with, const run_request& request) {
   if (request.inputs.tenant.size() > max_tenant_bytes || !troupe::is_utf8(request.inputs.tenant) ||
       request.inputs.tenant.find('\0') != std::string::npos) {
-    refuse(error_code::bad_arguments, "the tenant is invalid; use UTF-8 text of at most " +
-                                          std::to_string(max_tenant_bytes) + " bytes");
+    refuse(error_code::bad_arguments,
+           troupe::formatted("the tenant is invalid; use UTF-8 text of at most {} bytes",
+                             max_tenant_bytes));
   }
   if (request.delay == 0 && request.start_at == 0) return;
   if (request.now || (request.delay != 0 && request.start_at != 0))
@@ -75,18 +77,20 @@ bool may_join_line(const overlap_rules& rules, const run_request& request) {
     const auto limit = std::to_string(rules.most_active + rules.backlog);
     const auto* const cure =
         rules.backlog < max_backlog ? ", or raise `backlog`, up to 1000000" : "";
-    refuse_as_full(request.job, "reached its limit of " + limit + " unfinished runs (max_active " +
-                                    std::to_string(rules.most_active) + " and backlog " +
-                                    std::to_string(rules.backlog) +
-                                    "); try again when some have ended, add workers" + cure);
+    refuse_as_full(request.job,
+                   troupe::formatted("reached its limit of {} unfinished runs (max_active {} and "
+                                     "backlog {}); try again when some have ended, add workers{}",
+                                     limit, rules.most_active, rules.backlog, cure));
   }
   std::string cure;
   if (rules.most_active < max_active_limit)
-    cure = ", or raise the limit, up to " + std::to_string(max_active_limit);
+    cure = troupe::formatted(", or raise the limit, up to {}", max_active_limit);
   if (rules.backlog == 0) cure += ", or give the job a `backlog`";
-  refuse_as_full(request.job, "reached its limit of " + std::to_string(rules.most_active) +
-                                  (rules.most_active == 1 ? " active run" : " active runs") +
-                                  " (max_active); try again when fewer runs are active" + cure);
+  refuse_as_full(
+      request.job,
+      troupe::formatted(
+          "reached its limit of {}{} (max_active); try again when fewer runs are active{}",
+          rules.most_active, rules.most_active == 1 ? " active run" : " active runs", cure));
 }
 
 enum class key_place : std::uint8_t { free, runs, backlog, history };
@@ -136,9 +140,10 @@ void make_job(book& with, const std::string& job) {
 void check_room_for_definition(book& with, const std::string& job) {
   const auto facts = with.tree().node(with.paths().job(job));
   if (facts && static_cast<std::size_t>(facts->stat.num_children) < most_definitions) return;
-  refuse(error_code::quota_exceeded, "job \"" + job + "\" has " + std::to_string(most_definitions) +
-                                         " revisions, which is the limit; try again after the "
-                                         "scheduler has removed those that no run uses");
+  refuse(error_code::quota_exceeded,
+         troupe::formatted("job \"{}\" has {} revisions, which is the limit; try again after the "
+                           "scheduler has removed those that no run uses",
+                           job, most_definitions));
 }
 
 /// Whether both are due at the same instants.
@@ -169,7 +174,8 @@ void check_definition(book& with, const job_definition& job,
     check_room_for_job(with, caller);
   } else if (record->deleted) {
     refuse(error_code::not_empty,
-           "job \"" + job.name + "\" is being deleted; define it again when it is gone");
+           troupe::formatted("job \"{}\" is being deleted; define it again when it is gone",
+                             job.name));
   } else if (record->revision > 0) {
     if (with.definition(job.name, record->revision).job == job) return;
     check_room_for_definition(with, job.name);
@@ -211,9 +217,9 @@ run_reply request_run(book& with, const run_request& request, manual_offers& off
   const auto parameter_bytes = request.inputs.parameters.size();
   if (parameter_bytes > most_parameters) {
     refuse(error_code::bad_arguments,
-           "the parameters have " + std::to_string(parameter_bytes) + " bytes; at most " +
-               std::to_string(most_parameters) +
-                   " are allowed, so pass a reference to the data instead");
+           troupe::formatted("the parameters have {} bytes; at most {} are allowed, so pass a "
+                             "reference to the data instead",
+                             parameter_bytes, most_parameters));
   }
   const bool now = is_immediate(definition.overlap, request);
   remove_if_cut_off(with, request.job, run);
@@ -228,8 +234,9 @@ run_reply request_run(book& with, const run_request& request, manual_offers& off
     return reply;
   }
   if (with.job(request.job)->deleted) {
-    refuse(error_code::no_node, "job \"" + request.job +
-        "\" is being deleted; define it again when it is gone");
+    refuse(error_code::no_node,
+           troupe::formatted("job \"{}\" is being deleted; define it again when it is gone",
+                             request.job));
   }
   evict_for_run(with, request.job, bytes_for_run(with, request.job) + parameter_bytes);
   require_quota(with, request.job);
@@ -258,11 +265,13 @@ std::uint32_t delete_job(book& with, const std::string& job) {
   auto* record = with.job(job);
   if (record == nullptr) {
     refuse(troupe::error_code::no_node,
-           "there is no job " + job + "; `troupe tasks jobs` lists the jobs");
+           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
   }
   if (const auto follower = first_follower(with, job); !follower.empty()) {
-    refuse(troupe::error_code::not_empty, "job \"" + job + "\" is followed by \"" + follower +
-                                      "\"; first remove it from that job's `follows`");
+    refuse(troupe::error_code::not_empty,
+           troupe::formatted(
+               "job \"{}\" is followed by \"{}\"; first remove it from that job's `follows`", job,
+               follower));
   }
   if (record->deleted) return 0;
   if (const auto* known = readable_definition(with, job, record->revision))
@@ -274,18 +283,18 @@ std::uint32_t delete_job(book& with, const std::string& job) {
   const auto& trigger = trigger_of(with, job);
   const auto runs = trigger.backlog.total() - runs_cut_off(trigger);
   if (runs > 0) {
-    with.seen.notices.push_back({"scheduler_backlog_deleted", job, "", "",
-                                 "runs deleted from the backlog: " + std::to_string(runs) +
-                                     ", together with the job"});
+    with.seen.notices.push_back(
+        {"scheduler_backlog_deleted", job, "", "",
+         troupe::formatted("runs deleted from the backlog: {}, together with the job", runs)});
   }
   return runs;
 }
 
 void check_priority(std::int32_t priority) {
   if (priority < least_priority || priority > most_priority) {
-    refuse(error_code::bad_arguments,
-           "the priority " + std::to_string(priority) +
-               " is invalid; write 0 (lowest) to 9 (highest)");
+    refuse(
+        error_code::bad_arguments,
+        troupe::formatted("the priority {} is invalid; write 0 (lowest) to 9 (highest)", priority));
   }
 }
 

@@ -52,8 +52,9 @@ std::string problem_of_event(const pending_event& event) {
   if (!is_key(event.key))
     return "the event's name is invalid; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
   if (event.parameters.size() <= most_parameters) return {};
-  return "the event has " + std::to_string(event.parameters.size()) + " bytes; at most " +
-         std::to_string(most_parameters) + " are allowed as parameters, so send less data";
+  return troupe::formatted(
+      "the event has {} bytes; at most {} are allowed as parameters, so send less data",
+      event.parameters.size(), most_parameters);
 }
 
 admission_request event_request(const pending_event& event) {
@@ -65,23 +66,24 @@ void check_message(book& with, const std::string& job, const troupe::recipe_mess
   using troupe::error_code;
   const auto* const record = is_name(job) ? with.job(job) : nullptr;
   if (record == nullptr) {
-    refuse(error_code::no_node, "there is no job \"" + std::string{troupe::utf8_prefix(job, 80)} +
-                                    "\"; define it first");
+    refuse(error_code::no_node, troupe::formatted("there is no job \"{}\"; define it first",
+                                                  troupe::utf8_prefix(job, 80)));
   }
   if (record->deleted)
     refuse(error_code::no_node,
-           "job \"" + job + "\" is being deleted; define it again when it is gone");
+           troupe::formatted("job \"{}\" is being deleted; define it again when it is gone", job));
   if (message.data.size() > most_parameters) {
     throw troupe::sdk::limit_refusal{
-        "the message for job \"" + job + "\" has " + std::to_string(message.data.size()) +
-            " bytes; at most " + std::to_string(most_parameters) +
-            " are allowed as parameters, so pass a reference to the data instead",
+        troupe::formatted("the message for job \"{}\" has {} bytes; at most {} are allowed as "
+                          "parameters, so pass a reference to the data instead",
+                          job, message.data.size(), most_parameters),
         with.paths().job(job), most_parameters, message.data.size()};
   }
   if (is_key(message.id) || (message.check_only && message.id.empty())) return;
-  refuse(error_code::bad_arguments, "the id of the message for job \"" + job +
-                                        "\" is not a valid key; use UTF-8 text of 1 to " +
-                                        std::to_string(max_key_bytes) + " bytes");
+  refuse(error_code::bad_arguments,
+         troupe::formatted("the id of the message for job \"{}\" is not a valid key; use UTF-8 "
+                           "text of 1 to {} bytes",
+                           job, max_key_bytes));
 }
 
 /// The key could expire while the message waits, so it counts at the time of sending.
@@ -123,8 +125,9 @@ std::optional<std::string> too_many_events(troupe::tree_view& tree, const layout
                                            std::string_view job) {
   const auto parent = tree.node(paths.events(job));
   if (!parent || std::cmp_less(parent->stat.num_children, most_events)) return std::nullopt;
-  return "job " + std::string{job} + " has " + std::to_string(most_events) +
-         " waiting events, which is the limit; try again after some have started their runs";
+  return troupe::formatted("job {} has {} waiting events, which is the limit; try again after some "
+                           "have started their runs",
+                           job, most_events);
 }
 
 bool is_stored_message(std::string_view name) {

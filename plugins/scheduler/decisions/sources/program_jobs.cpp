@@ -1,5 +1,7 @@
 #include "decisions/sources/program_jobs.hpp"
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
 #include "decisions/sources/jobs.hpp"
@@ -22,13 +24,13 @@ bool differs_beyond_job_set(const job_definition& stored, job_definition wanted)
 [[noreturn]] void refuse_foreign_job(const job_definition& stored, std::uint32_t revision) {
   const auto& job = stored.name;
   refuse(troupe::error_code::bad_version,
-         "job \"" + job + "\" has another definition, and its revision " +
-             std::to_string(revision) + " comes from " +
-             (stored.job_set.empty() ? "a job file or an operator" : "`troupe tasks apply`") +
-             "; `troupe tasks show " + job +
-             "` prints it. To keep it, remove the program's call of define. To replace it, run "
-             "`troupe tasks hand-over " +
-             job + "`");
+         troupe::formatted("job \"{}\" has another definition, and its revision {} comes from {}; "
+                           "`troupe tasks show {}` prints it. To keep it, remove the program's "
+                           "call of define. To replace it, run `troupe tasks hand-over {}`",
+                           job, revision,
+                           stored.job_set.empty() ? "a job file or an operator"
+                                                  : "`troupe tasks apply`",
+                           job, job));
 }
 
 }  // namespace

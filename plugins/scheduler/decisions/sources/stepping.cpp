@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -12,10 +14,11 @@ namespace {
 /// Ends a backfill's range at `until`. The schedule starts the later fire times when they come.
 void shorten_backfill(book& with, const std::string& job, instant until) {
   auto& trigger = trigger_of(with, job);
-  with.seen.notices.push_back({"scheduler_backfill_shortened", job, "", "",
-                               "the clock stepped back, so the backfill ends at " + run_of(until) +
-                                   " instead of " + run_of(trigger.backfill_until) +
-                                   "; the schedule starts the later fire times"});
+  with.seen.notices.push_back(
+      {"scheduler_backfill_shortened", job, "", "",
+       troupe::formatted("the clock stepped back, so the backfill ends at {} instead of {}; the "
+                         "schedule starts the later fire times",
+                         run_of(until), run_of(trigger.backfill_until))});
   trigger.backfill_until = until;
 }
 

@@ -4,6 +4,8 @@
 #include <limits>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "core/cron/firing.hpp"
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
@@ -43,9 +45,10 @@ bool was_run(book& with, const std::string& job, instant due) {
 void note_unrecorded(book& with, const std::string& job, instant first, instant last) {
   with.seen.notices.push_back(
       {"scheduler_instant_dropped", job, run_of(last), "",
-       "the fire times from " + run_of(first) + " to " + run_of(last) +
-           " started no runs, because they may have run already, and their history was evicted or "
-           "lost in a restore; `troupe tasks backfill --force` starts them"});
+       troupe::formatted("the fire times from {} to {} started no runs, because they may have run "
+                         "already, and their history was evicted or lost in a restore; `troupe "
+                         "tasks backfill --force` starts them",
+                         run_of(first), run_of(last))});
 }
 
 /// `step` is the clock step that has just been noticed, or 0.
@@ -236,8 +239,9 @@ void decide_held_runs(book& with, const std::string& job, const held_decision& d
   auto& decided = trigger_of(with, job).backlog.decided;
   if (decided.keeps_line && decision.keeps_line) return;  // It differs only in its progress.
   if (decided.until != 0 && decided != decision) {
-    refuse(error_code::node_exists, "held runs of job \"" + job +
-                                        "\" are being released or dismissed; try again shortly");
+    refuse(error_code::node_exists,
+           troupe::formatted(
+               "held runs of job \"{}\" are being released or dismissed; try again shortly", job));
   }
   decided = decision;
   apply_held_decision(with, job);
@@ -357,16 +361,18 @@ void backfill(book& with, const std::string& job, instant from, instant until,
       if (definition.schedule.empty()) return;
     } else if (definition.schedule.empty()) {
       refuse(error_code::bad_arguments,
-             "job \"" + job + "\" has no held run in this range; " +
-                 release_command(with, job) + " releases all of its held runs");
+             troupe::formatted(
+                 "job \"{}\" has no held run in this range; {} releases all of its held runs", job,
+                 release_command(with, job)));
     }
   }
   if (definition.schedule.empty() || from <= 0 || until < from || from > with.now() ||
       at_a_time == 0) {
     refuse(error_code::bad_arguments,
            definition.schedule.empty()
-               ? "job \"" + job +
-                   "\" has no schedule, so it has no fire times to backfill; use `troupe tasks run`"
+               ? troupe::formatted("job \"{}\" has no schedule, so it has no fire times to "
+                                   "backfill; use `troupe tasks run`",
+                                   job)
            : at_a_time == 0
                ? "a backfill needs at least one run at a time; set --at-a-time to 1 or more"
                : "a backfill's range must start after 1970-01-01T00:00Z, in the past, and not "
@@ -374,8 +380,9 @@ void backfill(book& with, const std::string& job, instant from, instant until,
   }
   if (trigger.backfill_from != 0) {
     refuse(error_code::node_exists,
-           "a backfill of job \"" + job +
-               "\" is in progress; wait for its end, or use `troupe tasks stop-backfill`");
+           troupe::formatted("a backfill of job \"{}\" is in progress; wait for its end, or use "
+                             "`troupe tasks stop-backfill`",
+                             job));
   }
   // A new backfill starts from the watermark, as `report_backfill` has announced.
   if (const auto old = evictions_of(with, job); old.listed_until != 0)
@@ -393,7 +400,8 @@ void stop_backfill(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
   if (trigger.backfill_from == 0) {
     refuse(error_code::no_node,
-           "job \"" + job + "\" has no backfill runs left to start, so there is nothing to stop");
+           troupe::formatted(
+               "job \"{}\" has no backfill runs left to start, so there is nothing to stop", job));
   }
   end_backfill(trigger);
 }

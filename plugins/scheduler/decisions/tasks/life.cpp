@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/assignment/spreading.hpp"
 #include "core/cron/dates.hpp"
@@ -189,9 +190,9 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   const auto from = task.state;
   if (!is_legal(from, to, why)) {
     refuse(troupe::error_code::bad_arguments,
-           "the task " + entry_of(name) + " is " + std::string{to_string(from)} +
-               " and cannot become " + std::string{to_string(to)} + " (" +
-               std::string{to_string(why)} + "). " + advice_for(from, why));
+           troupe::formatted("the task {} is {} and cannot become {} ({}). {}", entry_of(name),
+                             to_string(from), to_string(to), to_string(why),
+                             advice_for(from, why)));
   }
   if (is_over(to)) check_promise(with, name, task);
   if (from == task_state::ready) {
@@ -297,8 +298,9 @@ void defer_task(book& with, const task_name& name, task_record& task, duration w
   const auto total = with.definition(name, task).limits.schedule_to_close;
   if (total > 0 && task.until >= task.first_ready + total) {
     auto& error = task.attempts.back().error;
-    error.insert(0, std::string{"no retry follows, because the wait would exceed total_timeout"} +
-                        (error.empty() ? "" : "; the handler reported: "));
+    error.insert(
+        0, troupe::formatted("no retry follows, because the wait would exceed total_timeout{}",
+                             error.empty() ? "" : "; the handler reported: "));
     error.resize(std::min(error.size(), most_words));
     return move(with, name, task, task_state::dead, reason::schedule_to_close_timeout);
   }

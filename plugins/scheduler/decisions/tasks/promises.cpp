@@ -2,6 +2,8 @@
 
 #include <optional>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/attempt.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
@@ -51,9 +53,10 @@ void check_promise(book& with, const std::string& job, const std::string& run, r
   if (!at || with.elapsed() < *at) return;
   record.overdue = true;
   ++with.seen.runs_overdue;
-  const auto why = "the run has missed its SLA at " + run_of(*at + with.clock_offset()) + "; " +
-                   std::to_string(record.over) + " of " + std::to_string(record.tasks) +
-                   " tasks have ended; see `troupe tasks explain " + job + " " + run + "`";
+  const auto why =
+      troupe::formatted("the run has missed its SLA at {}; {} of {} tasks have ended; see `troupe "
+                        "tasks explain {} {}`",
+                        run_of(*at + with.clock_offset()), record.over, record.tasks, job, run);
   note_overdue(with, {job, run, ""}, why);
 }
 
@@ -62,10 +65,10 @@ void check_promise(book& with, const task_name& name, task_record& task) {
   if (!at || with.elapsed() < *at) return;
   task.overdue = true;
   ++with.seen.overdue;
-  auto why = "the task has missed its SLA at " + run_of(*at + with.clock_offset()) + "; it is " +
-             std::string{to_string(task.state)};
+  auto why = troupe::formatted("the task has missed its SLA at {}; it is {}",
+                               run_of(*at + with.clock_offset()), to_string(task.state));
   if (is_held(task.state)) why += " on " + task.attempts.back().worker;
-  why += "; see `troupe tasks explain " + name.job + " " + name.run + "`";
+  why += troupe::formatted("; see `troupe tasks explain {} {}`", name.job, name.run);
   note_overdue(with, name, why);
 }
 

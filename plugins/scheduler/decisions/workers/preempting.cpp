@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/tasks/life.hpp"
@@ -139,7 +141,8 @@ private:
       move(with_, loser.name, *loser.record, task_state::ready, reason::withdrawn);
     });
     on_behalf_of(with_.paths().run(winner.name.job, winner.name.run), [&] {
-      hand_out(with_, winner.name, *task, worker, worker + ": in place of " + entry_of(loser.name));
+      hand_out(with_, winner.name, *task, worker,
+               troupe::formatted("{}: in place of {}", worker, entry_of(loser.name)));
     });
   }
 

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "core/assignment/fallback.hpp"
 #include "core/runs/attempt.hpp"
 #include "core/runs/stalls.hpp"
@@ -98,8 +100,8 @@ public:
     on_behalf_of(with_.paths().run(task.name.job, task.name.run), [&] {
       if (to == nullptr) return requeue_unstarted(with_, task.name, *task.record);
       hand_over(with_, task.name, *task.record, to->id,
-                to->id + ": load " + std::to_string(to->load) + "; moved from " + from +
-                    ", which did not start it");
+                troupe::formatted("{}: load {}; moved from {}, which did not start it", to->id,
+                                  to->load, from));
       put(task.what, *to);
     });
     ++with_.seen.moved;

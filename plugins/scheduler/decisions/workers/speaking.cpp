@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/stalls.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
@@ -147,42 +149,42 @@ std::string quota_problem(book& with, const task_name& name, std::string_view re
   if (!needs_quota(result, items)) return {};
   enforce_budget(with, name.job, result.size());
   if (!with.tree().is_quota_full(path)) return {};
-  return "a quota of " + path + " is full, so a task may return at most " +
-         std::to_string(max_result_at_full_quota) + " bytes and no items; this result has " +
-         std::to_string(result.size()) + " bytes and " + std::to_string(items.size()) +
-         " items. Delete runs or raise the quota (see `troupe quota`), and rerun the task";
+  return troupe::formatted("a quota of {} is full, so a task may return at most {} bytes and no "
+                           "items; this result has {} bytes and {} items. Delete runs or raise the "
+                           "quota (see `troupe quota`), and rerun the task",
+                           path, max_result_at_full_quota, result.size(), items.size());
 }
 
 /// Empty if the outcome can be kept.
 std::string problem_of(book& with, const task_name& name, const task_record& task,
                        std::string_view result, const std::vector<std::string>& items) {
   if (result.size() > most_result) {
-    return "the result has " + std::to_string(result.size()) + " bytes; at most " +
-           std::to_string(most_result) + " are allowed";
+    return troupe::formatted("the result has {} bytes; at most {} are allowed", result.size(),
+                             most_result);
   }
   const auto most = most_items_of(with, name, task);
   if (items.size() > most) {
     const auto tasks = with.run(name.job, name.run)->tasks;
     const auto of_run = tasks + items.size() <= most_tasks_of_run
                             ? ""
-                            : ", and the run has " + std::to_string(tasks) + " of at most " +
-                                  std::to_string(most_tasks_of_run) + " tasks";
-    return "the result has too many items (" + std::to_string(items.size()) + ")" + of_run +
-           "; the item limit is " + std::to_string(most) +
-           (most == 0 ? ", so return none, or check the job's `for_each`" : "");
+                            : troupe::formatted(", and the run has {} of at most {} tasks", tasks,
+                                                most_tasks_of_run);
+    return troupe::formatted("the result has too many items ({}){}; the item limit is {}{}",
+                             items.size(), of_run, most,
+                             most == 0 ? ", so return none, or check the job's `for_each`" : "");
   }
   std::size_t bytes = 0;
   for (const auto& item : items) {
     if (item.size() > most_item) {
-      return "an item has " + std::to_string(item.size()) + " bytes; at most " +
-             std::to_string(most_item) + " are allowed";
+      return troupe::formatted("an item has {} bytes; at most {} are allowed", item.size(),
+                               most_item);
     }
     bytes += item.size();
   }
   if (bytes == 0 || bytes <= most_item_bytes_of(with, name))
     return quota_problem(with, name, result, items);
-  return "the items have " + std::to_string(bytes) + " bytes together; at most " +
-         std::to_string(most_item_bytes_of(with, name)) + " are allowed";
+  return troupe::formatted("the items have {} bytes together; at most {} are allowed", bytes,
+                           most_item_bytes_of(with, name));
 }
 
 /// Handles the end of an attempt that has timed out or was deleted. Its outcome comes too late.
@@ -308,19 +310,21 @@ troupe::result<hearing> take_report(book& with, const std::string& worker,
                                     const std::string& entry) {
   const auto name = task_of(entry);
   if (!name) {
-    return troupe::failure{"\"" + entry + "\" is not a task name of the form JOB.RUN.TASK; " +
-                           "make the worker \"" + worker + "\" use its assignment's name"};
+    return troupe::failure{troupe::formatted("\"{}\" is not a task name of the form JOB.RUN.TASK; "
+                                             "make the worker \"{}\" use its assignment's name",
+                                             entry, worker)};
   }
   if (!is_name(worker)) {
-    return troupe::failure{"\"" + worker + "\" is not a valid worker name; use 1 to 64 letters, " +
-                           "digits, underscores or hyphens"};
+    return troupe::failure{troupe::formatted(
+        "\"{}\" is not a valid worker name; use 1 to 64 letters, digits, underscores or hyphens",
+        worker)};
   }
   const auto path = with.paths().assignment(worker, *name) + "/report";
   const auto facts = with.tree().node(path);
   if (!facts) return hearing::known;
   must(with.tree().remove(path, troupe::any_version), "remove", path);
   const auto report = read_report(facts->data.view());
-  if (!report) return troupe::failure{path + ": " + report.error().message};
+  if (!report) return troupe::failure{troupe::formatted("{}: {}", path, report.error().message)};
   // What it has ended counts, but who is gone works on nothing: nobody would take that from it.
   const bool works = report->state == report_text::what::running;
   if (works && !is_there(with, worker)) return hearing::stale;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "core/runs/attempt.hpp"
@@ -236,8 +237,9 @@ std::optional<std::string> greet(book& with, const std::string& worker) {
   const auto facts = with.tree().node(with.paths().worker(worker));
   if (!facts || !is_there(with, worker)) return std::nullopt;
   if (!is_name(worker))
-    return "\"" + worker.substr(0, 80) +
-           "\" is not a valid worker name; use 1 to 64 of the characters a-z A-Z 0-9 _ -";
+    return troupe::formatted(
+        "\"{}\" is not a valid worker name; use 1 to 64 of the characters a-z A-Z 0-9 _ -",
+        worker.substr(0, 80));
   auto* present = with.holding(worker);
   auto& holding = present != nullptr ? *present : with.add_holding(worker);
   holding.gone = false;
@@ -250,7 +252,8 @@ std::optional<std::string> greet(book& with, const std::string& worker) {
   }
   const auto said = read_worker(facts->data.view());
   if (!said) {
-    return "the worker " + with.paths().worker(worker) + " gets no tasks: " + said.error().message;
+    return troupe::formatted("the worker {} gets no tasks: {}", with.paths().worker(worker),
+                             said.error().message);
   }
   // That feature obliges a worker to report each start.
   if (std::ranges::count(said->features, next_task_feature) > 0) holding.begins = true;

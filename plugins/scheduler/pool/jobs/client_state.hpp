@@ -12,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/jobs.hpp>
 
 #include "pool/jobs/renewed_session.hpp"
@@ -33,10 +34,10 @@ inline std::uint64_t random_number() {
   return std::uniform_int_distribution<std::uint64_t>{}(source);
 }
 
-inline void warn(const std::string& text) { std::clog << "troupe: warning: " + text + "\n"; }
+inline void warn(const std::string& text) { std::clog << formatted("troupe: warning: {}\n", text); }
 
 inline std::string title_of(const run_handle& run) {
-  return "run " + run.name() + " of job " + run.job();
+  return formatted("run {} of job {}", run.name(), run.job());
 }
 
 inline call_deadline deadline_after(milliseconds timeout) {

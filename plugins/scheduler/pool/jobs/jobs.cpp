@@ -1,5 +1,7 @@
 #include <troupe/client/jobs.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "pool/jobs/start_calls.hpp"
 
 namespace troupe::tasks {
@@ -10,10 +12,11 @@ using detail::error_of, detail::title_of;
 
 call_error explained(const detail::start_outcome<start_run>& outcome, const run_handle& run) {
   auto error = outcome.reply.error();
-  if (!outcome.is_sent) error.message = title_of(run) + " was not started: " + error.message;
+  if (!outcome.is_sent)
+    error.message = formatted("{} was not started: {}", title_of(run), error.message);
   if (outcome.is_in_doubt) {
-    error.message = title_of(run) + " may have started; start it again with the key " + run.key() +
-                    " (" + error.message + ")";
+    error.message = formatted("{} may have started; start it again with the key {} ({})",
+                              title_of(run), run.key(), error.message);
   }
   return error;
 }
@@ -39,9 +42,9 @@ detail::single_start detail::start_one(job_client_state& state, const run_handle
   const auto& reply = outcome.reply;
   if (!reply) return {explained(outcome, run), outcome.is_in_doubt};
   if (reply->used_default && !options.allow_empty && state.should_warn_of_default(run.job())) {
-    warn("the parameters are empty, so " + title_of(run) +
-         " has the job's default parameters; set allow_empty to true to pass an empty "
-         "value, or to false to choose the default");
+    warn(formatted("the parameters are empty, so {} has the job's default parameters; set "
+                   "allow_empty to true to pass an empty value, or to false to choose the default",
+                   title_of(run)));
   }
   const bool is_new = options.key.empty() || reply->started;
   if (!is_new && reply->waiting.empty()) warn_if_cancelled(state.session, run, deadline);
@@ -62,9 +65,9 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
   only.max_backoff = options.max_backoff;
   only.pool = options.pool;
   if (options.backoff > options.max_backoff) {
-    detail::warn("job " + name_ + " has a backoff of " + std::to_string(options.backoff.count()) +
-                 " ms, but its retries wait at most " +
-                 std::to_string(options.max_backoff.count()) + " ms; raise max_backoff");
+    detail::warn(formatted(
+        "job {} has a backoff of {} ms, but its retries wait at most {} ms; raise max_backoff",
+        name_, options.backoff.count(), options.max_backoff.count()));
   }
   tasks::job definition{.name = name_, .tasks = {only}};
   definition.max_active = options.max_active;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/client/send_call.hpp>
 
@@ -53,8 +54,9 @@ std::optional<call_error> renewed_session::connect(call_deadline deadline) {
     const bool is_lost = session->state() == client::session_state::lost;
     if (is_closed_ || (is_lost && wait_clock::now() < until)) continue;
     return error_of(fault::connection_lost,
-                    "the request was not sent, because no member has accepted a session (" +
-                        reason + "); check the servers with `troupe doctor`");
+                    formatted("the request was not sent, because no member has accepted a session "
+                              "({}); check the servers with `troupe doctor`",
+                              reason));
   }
 }
 

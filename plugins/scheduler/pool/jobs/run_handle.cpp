@@ -4,6 +4,7 @@
 #include <thread>
 
 #include <troupe/base/access_policy.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/jobs.hpp>
 
 #include "core/runs/cut_result.hpp"
@@ -29,13 +30,13 @@ call_error run_refusal(run_error code, std::string message) {
 }
 
 call_error missing_run(const run_handle& run, const call_error& cause) {
-  return error_of(fault::no_node,
-                  title_of(run) +
-                      " was deleted, has expired, was lost in a restore or was never started (" +
-                      cause.message + ")" +
-                      (run.key().starts_with("k-")
-                           ? "; if " + run.key() + " is the run's name, pass its key without `k-`"
-                           : ""));
+  return error_of(
+      fault::no_node,
+      formatted("{} was deleted, has expired, was lost in a restore or was never started ({}){}",
+                title_of(run), cause.message,
+                run.key().starts_with("k-")
+                    ? formatted("; if {} is the run's name, pass its key without `k-`", run.key())
+                    : ""));
 }
 
 /// Explains a dead task that has no error message.
@@ -44,12 +45,12 @@ std::string failure_reason(const task_facts& dead) {
   const auto& last = dead.attempts.back().reason;
   // Only the loss of its worker ends an attempt with this reason.
   if (last == "attempts_exhausted") {
-    return "the worker " + dead.attempts.back().worker +
-           " was lost during the last attempt, and max_losses allows no more; check whether the "
-           "task crashes or blocks the worker's process";
+    return formatted("the worker {} was lost during the last attempt, and max_losses allows no "
+                     "more; check whether the task crashes or blocks the worker's process",
+                     dead.attempts.back().worker);
   }
-  return dead.reason + "; the last attempt " +
-         (last.ends_with("_timeout") ? "timed out" : "ended") + " (" + last + ")";
+  return formatted("{}; the last attempt {} ({})", dead.reason,
+                   last.ends_with("_timeout") ? "timed out" : "ended", last);
 }
 
 struct named_task {
@@ -108,8 +109,9 @@ public:
 
   [[nodiscard]] std::string result_of(const named_task& found) const {
     if (const auto reason = ::scheduler::cut_reason(found.result); !reason.empty()) {
-      warn("the result of task " + found.name + " of " + title_ + " is cut: " +
-           std::string{reason} + "; store large output elsewhere, and return its location");
+      warn(formatted("the result of task {} of {} is cut: {}; store large output elsewhere, and "
+                     "return its location",
+                     found.name, title_, reason));
     }
     return found.result;
   }
@@ -166,20 +168,23 @@ private:
       auto reply = client_.session.call(request, limit);
       if (reply || !client_.session.is_outage(reply.error())) return reply;
       if (caller_.stop.stop_requested()) return interrupted();
-      if (is_late()) return timed_out("no member has answered (" + reply.error().message + ")");
+      if (is_late())
+        return timed_out(formatted("no member has answered ({})", reply.error().message));
     }
   }
 
   [[nodiscard]] call_error timed_out(const std::string& reason) const {
-    return run_refusal(run_error::timed_out, "the wait for " + title_ +
-                                                 " has timed out, which does not stop the run; " +
-                                                 reason + "; wait again, or cancel the run");
+    return run_refusal(run_error::timed_out,
+                       formatted("the wait for {} has timed out, which does not stop the run; {}; "
+                                 "wait again, or cancel the run",
+                                 title_, reason));
   }
 
   [[nodiscard]] call_error interrupted() const {
     return run_refusal(run_error::task_cancelled,
-                       "the task that waits for " + title_ +
-                           " was stopped, which does not stop the run; return from the handler");
+                       formatted("the task that waits for {} was stopped, which does not stop the "
+                                 "run; return from the handler",
+                                 title_));
   }
 
   call_result<named_task> select_task(const std::string& wanted) {
@@ -223,8 +228,8 @@ private:
   call_error explain_missing_result(const describe_run_result& ended, const std::string& name,
                                     const std::string& task_state) {
     if (ended.summary->state != state::succeeded) return explain_failure(ended, name);
-    return run_refusal(run_error::no_result, "task " + name + " of " + title_ + " is " +
-                                                 task_state + ", so it has no result");
+    return run_refusal(run_error::no_result, formatted("task {} of {} is {}, so it has no result",
+                                                       name, title_, task_state));
   }
 
   /// Among the run's dead tasks, prefers `wanted`.
@@ -236,15 +241,16 @@ private:
       if (each.state == "dead" && each.reason != "upstream_rule" && (!dead || each.task == wanted))
         dead = &each;
     if (dead == nullptr) {  // The list of a large run is incomplete.
-      return run_refusal(run_error::run_failed, title_ + " has failed; see `troupe tasks logs " +
-                                                    run_.job() + " " + run_.name() + "`");
+      return run_refusal(run_error::run_failed,
+                         formatted("{} has failed; see `troupe tasks logs {} {}`", title_,
+                                   run_.job(), run_.name()));
     }
     // The history has only the start of the message.
     auto message = dead->attempts.empty() ? std::string{} : dead->attempts.back().error;
     if (const auto details = read_task(dead->task)) message = details->error;
     return run_refusal(run_error::run_failed,
-                       "task " + dead->task + " of " + title_ +
-                           " has failed: " + (message.empty() ? failure_reason(*dead) : message));
+                       formatted("task {} of {} has failed: {}", dead->task, title_,
+                                 message.empty() ? failure_reason(*dead) : message));
   }
 
   call_result<std::string> final_task(const describe_run_result& ended) {
@@ -259,10 +265,9 @@ private:
         names.erase(upstream);
     if (names.empty()) return error_of(fault::no_node, title_ + " is being deleted");
     if (names.size() == 1) return *names.begin();
-    return run_refusal(run_error::no_result, title_ + " has " + std::to_string(names.size()) +
-                                                 " final tasks; name one, such as " +
-                                                 *names.begin() + " or " +
-                                                 *std::next(names.begin()));
+    return run_refusal(run_error::no_result,
+                       formatted("{} has {} final tasks; name one, such as {} or {}", title_,
+                                 names.size(), *names.begin(), *std::next(names.begin())));
   }
 
   /// Returns the names and dependencies of the run's tasks, without the items of fan-outs.
@@ -336,10 +341,10 @@ call_result<std::string> run_handle::result(const result_options& options) const
   const auto found = reader.finished_task(options.task);
   if (!found) return found.error();
   if (!found->is_fanned_out) return reader.result_of(*found);
-  return run_refusal(run_error::no_result,
-                     "task " + found->name + " of " + title_of(*this) +
-                         " is fanned out; call `results`, or name an item such as " + found->name +
-                         "~0");
+  return run_refusal(
+      run_error::no_result,
+      formatted("task {} of {} is fanned out; call `results`, or name an item such as {}~0",
+                found->name, title_of(*this), found->name));
 }
 
 call_result<std::vector<std::string>> run_handle::results(const result_options& options) const {

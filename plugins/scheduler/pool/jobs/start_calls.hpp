@@ -8,6 +8,8 @@
 #include <thread>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "core/runs/start_id.hpp"
 #include "pool/jobs/client_state.hpp"
 
@@ -16,8 +18,7 @@ namespace troupe::tasks::detail {
 /// Says what is wrong with the options, if anything is.
 inline std::optional<std::string> invalid_option(const start_options& options) {
   if (const auto priority = options.priority.value_or(0); priority < 0 || priority > 9) {
-    return "the priority " + std::to_string(priority) +
-           " is invalid; pass 0 (lowest) to 9 (highest)";
+    return formatted("the priority {} is invalid; pass 0 (lowest) to 9 (highest)", priority);
   }
   if (options.delay.count() > 0 && options.start_at)
     return "a run has one start time; pass `delay` or `start_at`";

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/batch_limit.hpp>
 #include <troupe/client/jobs.hpp>
 
@@ -18,7 +19,7 @@ namespace {
 std::optional<std::string> invalid_input(const start_options& input) {
   constexpr std::size_t max_key_bytes = 256, max_tenant_bytes = 64, max_parameter_bytes = 65'536;
   const auto excess = [](const std::string& subject, std::size_t size, std::size_t limit) {
-    return subject + " " + std::to_string(size) + " bytes; use at most " + std::to_string(limit);
+    return formatted("{} {} bytes; use at most {}", subject, size, limit);
   };
   if (input.key.size() > max_key_bytes)
     return excess("the key has", input.key.size(), max_key_bytes);
@@ -136,7 +137,8 @@ job_handle::start_many(const std::vector<start_options>& inputs) const {
   for (const auto& input : inputs) {
     const auto index = std::to_string(runs.size());
     if (const auto reason = invalid_input(input)) {
-      const auto text = "no run of job " + name_ + " has started; input " + index + " is invalid: ";
+      const auto text =
+          formatted("no run of job {} has started; input {} is invalid: ", name_, index);
       return start_many_error{detail::error_of(client::fault::bad_arguments, text + *reason)};
     }
     runs.push_back(run(input.key.empty() ? random_prefix + index : input.key));
@@ -153,11 +155,10 @@ job_handle::start_many(const std::vector<start_options>& inputs) const {
   start_many_error error{*std::move(cause),
                          {position(0), position(started)},
                          {position(started), position(bulk.doubt_end())}};
-  auto progress = std::to_string(started) + " of " + std::to_string(runs.size()) + " runs of job " +
-                  name_ + " have started";
+  auto progress = formatted("{} of {} runs of job {} have started", started, runs.size(), name_);
   if (!error.in_doubt.empty())
-    progress += ", and the next " + std::to_string(error.in_doubt.size()) + " may have";
-  error.message = progress + ": " + error.message;
+    progress += formatted(", and the next {} may have", error.in_doubt.size());
+  error.message = formatted("{}: {}", progress, error.message);
   return error;
 }
 

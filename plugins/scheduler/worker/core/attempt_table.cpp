@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "worker/core/command_output.hpp"
 
@@ -191,9 +192,9 @@ void attempt_table::ended(attempt_id id, report_text outcome) {
   case stop_reason::timed_out:
     outcome = report_in_state(report_text::what::failed);
     outcome.error_class = "timeout";
-    outcome.body = "the attempt exceeded the task's timeout of " +
-                   std::to_string(one.assignment.limits.start_to_close) +
-                   " ms; make the task faster, or raise its `timeout`";
+    outcome.body = troupe::formatted("the attempt exceeded the task's timeout of {} ms; make the "
+                                     "task faster, or raise its `timeout`",
+                                     one.assignment.limits.start_to_close);
     return finish(one, std::move(outcome));
   case stop_reason::grace_over:
     attempts_.erase(id);

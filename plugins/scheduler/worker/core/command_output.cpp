@@ -43,7 +43,9 @@ report_text failure_report(std::string error_class, std::string message) {
   return report;
 }
 
-std::string log_remark(const std::string& remark) { return "\n[troupe: " + remark + "]\n"; }
+std::string log_remark(const std::string& remark) {
+  return troupe::formatted("\n[troupe: {}]\n", remark);
+}
 
 std::string account_for_masking(report_text& report, masking result, masking allowed,
                                 bool has_masked_items) {
@@ -51,9 +53,10 @@ std::string account_for_masking(report_text& report, masking result, masking all
   if (has_masked_items || result > allowed) {
     report = permanent_failure(
         "secret_in_output",
-        std::string{has_masked_items ? "an item" : "the result"} +
-            " contains the value of a secret, and other tasks would read *** in its place; leave "
-            "the value out, or move it from `secrets` to `env` if it is not secret");
+        troupe::formatted(
+            "{} contains the value of a secret, and other tasks would read *** in its place; leave "
+            "the value out, or move it from `secrets` to `env` if it is not secret",
+            has_masked_items ? "an item" : "the result"));
     return log_remark(report.body);
   }
   if (result == masking::none) return {};
@@ -63,10 +66,10 @@ std::string account_for_masking(report_text& report, masking result, masking all
 
 std::string masked_upstream_warning(const std::set<std::string>& tasks) {
   const auto others = tasks.size() - 1;
-  return "warning: the result of task " + *tasks.begin() +
-         (others == 0 ? "" : " (and of " + std::to_string(others) + " more)") +
-         " has *** in place of a secret's value; if this task needs that text, move the value from "
-         "`secrets` to `env`";
+  return troupe::formatted("warning: the result of task {}{} has *** in place of a secret's value; "
+                           "if this task needs that text, move the value from `secrets` to `env`",
+                           *tasks.begin(),
+                           others == 0 ? "" : troupe::formatted(" (and of {} more)", others));
 }
 
 void command_output::add_stdout(std::string_view bytes) {
@@ -83,19 +86,21 @@ report_text command_output::report(int code, std::string_view items,
                                    const std::optional<std::string>& result_file) const {
   if (code != 0) {
     const auto error = trim_error(error_);
-    return failure_report("exit-" + std::to_string(code), "exit code " + std::to_string(code) +
-                                                              (error.empty() ? "" : ": ") +
-                                                              std::string{error});
+    return failure_report(
+        "exit-" + std::to_string(code),
+        troupe::formatted("exit code {}{}{}", code, error.empty() ? "" : ": ", error));
   }
   auto result = result_file.value_or(result_);
   if (use_ == result_use::discarded) {
     result.clear();
   } else if ((result_file ? result.size() : stdout_bytes_) > most_result) {
     const auto limit = std::to_string(most_result);
-    const auto reason = result_file ? "$TROUPE_RESULT_FILE exceeds the limit of " + limit + " bytes"
-                                    : "the command wrote " + std::to_string(stdout_bytes_) +
-                                          " bytes to stdout, and a result is limited to " + limit +
-                                          " bytes";
+    const auto reason =
+        result_file
+            ? troupe::formatted("$TROUPE_RESULT_FILE exceeds the limit of {} bytes", limit)
+            : troupe::formatted(
+                  "the command wrote {} bytes to stdout, and a result is limited to {} bytes",
+                  stdout_bytes_, limit);
     if (use_ == result_use::whole)
       return permanent_failure("result-too-large",
                                reason +
@@ -104,9 +109,10 @@ report_text command_output::report(int code, std::string_view items,
     result = cut_result(result, reason);
   }
   if (items.size() > max_items_bytes)
-    return permanent_failure("result-too-large", "the items file is larger than " +
-                                                     std::to_string(max_items_bytes) +
-                                                     " bytes; write fewer or shorter items");
+    return permanent_failure(
+        "result-too-large",
+        troupe::formatted("the items file is larger than {} bytes; write fewer or shorter items",
+                          max_items_bytes));
   report_text report;
   report.state = report_text::what::succeeded;
   report.body = std::move(result);

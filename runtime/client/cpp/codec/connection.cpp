@@ -9,6 +9,8 @@
 #include <coordination.capnp.h>
 #include <kj/debug.h>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/client/cpp/codec/answers.hpp"
 #include "runtime/client/cpp/codec/backup.hpp"
 #include "runtime/client/cpp/codec/gathering_stream.hpp"
@@ -179,7 +181,7 @@ public:
     return request.send().then([mount](auto&& response) -> capnp::Capability::Client {
       if (!response.hasRefused()) return response.getRecipe();
       auto why = decode(response.getRefused());
-      why.text = mount + ": " + why.text;
+      why.text = formatted("{}: {}", mount, why.text);
       kj::throwFatalException(as_exception(why));
     });
   }

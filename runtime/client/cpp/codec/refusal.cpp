@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/request.hpp>
 
 namespace troupe::client {
@@ -29,8 +30,7 @@ kj::Exception::Type type_of(fault what) {
 
 /// "limit 5, size 9, path /a b": for people, too.
 std::string fields_of(const problem& why) {
-  return "limit " + std::to_string(why.limit) + ", size " + std::to_string(why.size) + ", path " +
-         why.path;
+  return formatted("limit {}, size {}, path {}", why.limit, why.size, why.path);
 }
 
 /// What follows `name` in `text`, which goes on behind that.
@@ -45,7 +45,7 @@ std::uint64_t take_number(std::string_view& text, std::string_view name) {
 }  // namespace
 
 kj::Exception codec::as_exception(const problem& why) {
-  const auto text = std::string{to_string(to_error_code(why.what))} + ": " + why.text;
+  const auto text = formatted("{}: {}", to_string(to_error_code(why.what)), why.text);
   kj::Exception made{type_of(why.what), __FILE__, __LINE__, kj::heapString(text.c_str())};
   made.wrapContext(mark.data(), static_cast<int>(why.what), kj::heapString(fields_of(why).c_str()));
   return made;

@@ -9,6 +9,7 @@
 #include <capnp/serialize.h>
 #include <unistd.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/schemas/recipe.capnp.h>
 
 #include "runtime/client/cpp/codec/flat_words.hpp"
@@ -25,7 +26,7 @@ capnp::Data::Reader as_data(const std::string& value) {
 }
 
 call_error bad_request(const method_info& method, const std::string& reason) {
-  return to_call_error(error_code::bad_arguments, std::string{method.name} + ": " + reason);
+  return to_call_error(error_code::bad_arguments, formatted("{}: {}", method.name, reason));
 }
 
 }  // namespace
@@ -110,12 +111,12 @@ void list<data>::read(capnp::AnyPointer::Reader from, std::vector<std::string>& 
 }
 
 void require_member(bool is_set, std::string_view member) {
-  if (!is_set) throw std::invalid_argument("set the required field `" + std::string{member} + '`');
+  if (!is_set) throw std::invalid_argument(formatted("set the required field `{}`", member));
 }
 
 void require_at_most_one(std::initializer_list<bool> are_set, std::string_view members) {
   if (std::ranges::count(are_set, true) > 1)
-    throw std::invalid_argument("set only one of the fields " + std::string{members});
+    throw std::invalid_argument(formatted("set only one of the fields {}", members));
 }
 
 std::string unique_name() {
@@ -170,8 +171,9 @@ call_error refusal(std::string_view code, std::string_view message) {
 
 call_error invalid_results(const method_info& method, std::string_view reason) {
   return {fault::unknown, "invalid_results",
-          std::string{method.name} + ": the results do not fit this program's schema (" +
-              std::string{reason} + "); rebuild it with the schema of the server's plugin"};
+          formatted("{}: the results do not fit this program's schema ({}); rebuild it with the "
+                    "schema of the server's plugin",
+                    method.name, reason)};
 }
 
 }  // namespace troupe::client::codec::structs

@@ -15,6 +15,7 @@
 #include <troupe/base/feature_level.hpp>
 #include <troupe/base/operation.hpp>
 #include <troupe/base/retry.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe {
 
@@ -219,9 +220,10 @@ public:
   /// Lets the recipe at `message.mount` act on the message as a part of this decision.
   /// @throws decision_refused if no such recipe is mounted, or if it refuses.
   virtual void send(const recipe_message& message) {
-    throw decision_refused{error_code::unimplemented,
-                           "no recipe at " + std::string{message.mount} +
-                               " accepts messages; check the path and the deployment file"};
+    throw decision_refused{
+        error_code::unimplemented,
+        formatted("no recipe at {} accepts messages; check the path and the deployment file",
+                  message.mount)};
   }
 
   /// The decision accepts new work. It is refused at `tree.max_bytes`, at the limits of its mount

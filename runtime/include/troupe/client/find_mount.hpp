@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/base/result.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/operations.hpp>
 #include <troupe/client/request.hpp>
 
@@ -22,7 +23,7 @@ struct default_component {
 
   [[nodiscard]] static default_component of(const method_info& method);
   /// Returns "NAME (TYPE)".
-  [[nodiscard]] std::string label() const { return name + " (" + type + ")"; }
+  [[nodiscard]] std::string label() const { return formatted("{} ({})", name, type); }
 };
 
 /// Returns the mount of the component with the default name, else that of the only component of the

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <troupe/base/backoff.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/time.hpp>
 
 namespace troupe::client {
@@ -51,9 +52,10 @@ public:
   }
   /// The message for a deadline that has passed.
   [[nodiscard]] std::string expiry_message() const {
-    return "no session for " +
-           duration_text(std::chrono::ceil<milliseconds>(max_outage_.value_or(nanoseconds{0}))) +
-           ", which is the limit of --max-outage; check the servers with `troupe status`";
+    return formatted(
+        "no session for {}, which is the limit of --max-outage; check the servers with `troupe "
+        "status`",
+        duration_text(std::chrono::ceil<milliseconds>(max_outage_.value_or(nanoseconds{0}))));
   }
 
 private:

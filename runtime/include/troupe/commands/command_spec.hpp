@@ -11,6 +11,7 @@
 #include <vector>
 
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::cli {
 
@@ -21,7 +22,7 @@ class usage_error : public std::runtime_error {
 public:
   explicit usage_error(const std::string& message) : std::runtime_error(message) {}
   usage_error(const std::string& where, const std::string& message)
-      : std::runtime_error(where + ": " + message) {}
+      : std::runtime_error(formatted("{}: {}", where, message)) {}
 };
 
 /// An option, a flag or a positional argument. Each setter returns the argument, for chaining.

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/sdk/component_type.hpp>
 
@@ -40,7 +41,7 @@ inline std::vector<std::string> listed_names(recipe_client& client, const std::s
 inline std::string name_hint(const std::string& name, const std::vector<std::string>& known) {
   if (std::ranges::count(known, name) != 0) return {};
   const auto meant = sdk::nearest(name, known);
-  return meant.empty() ? "" : "; did you mean \"" + harmless(meant) + "\"?";
+  return meant.empty() ? "" : formatted("; did you mean \"{}\"?", harmless(meant));
 }
 
 /// Runs `work`, and adds the hint to a refusal with `no_node`.

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/request.hpp>
 #include <troupe/client/send_call.hpp>
 
@@ -25,7 +26,7 @@ kj::Promise<call_result<result_for<Request>>> send_request(client::session& thro
 inline std::string failure_text(const call_error& error) {
   if (error.is(client::fault::unknown)) return error.message;
   if (error.is(client::fault::no_answer)) return "operation timed out";
-  return std::string{to_string(client::to_error_code(error.kind))} + ": " + error.message;
+  return formatted("{}: {}", to_string(client::to_error_code(error.kind)), error.message);
 }
 
 }  // namespace troupe::cli

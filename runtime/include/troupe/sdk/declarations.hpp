@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/options.hpp>
 
 namespace troupe::sdk {
@@ -38,7 +39,7 @@ inline constexpr const char* authentication = "authentication";
 /// The component copies the history of a ZooKeeper ensemble, and never leads.
 inline constexpr const char* follows_zookeeper = "follows_zookeeper";
 /// The component counts this member as a voter.
-inline std::string voter(std::int64_t id) { return "voter " + std::to_string(id); }
+inline std::string voter(std::int64_t id) { return formatted("voter {}", id); }
 }  // namespace trait
 
 /// A TCP port on which the component listens.

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/txn.hpp>
 
@@ -14,11 +15,13 @@ inline void require_no_children(txn& in, const znode& node) {
   const auto names = in.children(node, 1);
   if (names.empty()) return;
   const auto child = in.allows(node, permission_read, in.caller())
-                         ? "the znode " + node.path() + "/" + names.front()
+                         ? formatted("the znode {}/{}", node.path(), names.front())
                          : std::string{"a znode"};
-  txn::refuse(error_code::not_empty,
-              node.path() + " has " + child +
-                  " below it; if no client needs that znode, delete it with `troupe deleteall`");
+  txn::refuse(
+      error_code::not_empty,
+      formatted(
+          "{} has {} below it; if no client needs that znode, delete it with `troupe deleteall`",
+          node.path(), child));
 }
 
 /// Like `txn::remove`, with the refusal of `require_no_children`.

@@ -20,6 +20,7 @@
 #include <kj/io.h>
 
 #include <troupe/base/blob.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/recipe.hpp>
 
 namespace troupe::sdk {
@@ -112,8 +113,8 @@ auto read_params(const blob& message, F&& f) {
     }
     return f(reader.getRoot<Params>());
   } catch (const kj::Exception& wrong) {
-    throw bad_call("the parameters cannot be read: " + std::string{wrong.getDescription().cStr()} +
-                   "; check how the client encodes them");
+    throw bad_call(formatted("the parameters cannot be read: {}; check how the client encodes them",
+                             wrong.getDescription().cStr()));
   }
 }
 

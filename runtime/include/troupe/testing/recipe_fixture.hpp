@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 #include <troupe/testing/sim_ensemble.hpp>
 
@@ -34,7 +35,7 @@ struct reply {
   std::optional<sdk::record<Results>> results;
 
   const typename Results::Reader* operator->() const {
-    if (!results) throw std::runtime_error{std::string{to_string(error)} + ": " + why};
+    if (!results) throw std::runtime_error{formatted("{}: {}", to_string(error), why)};
     return &**results;
   }
 };

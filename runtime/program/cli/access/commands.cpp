@@ -13,6 +13,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/delegation.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/config/diagnostic.hpp>
 
@@ -104,8 +105,8 @@ std::vector<std::string> mount_paths(workplace& at) {
 std::string missed_mounts(const std::string& path, const std::vector<std::string>& mounts) {
   const auto is_reached = [&path](const std::string& mount) { return grant_reaches(path, mount); };
   if (!path.starts_with("/troupe/") || std::ranges::any_of(mounts, is_reached)) return {};
-  return harmless("no recipe is mounted at " + path + " or above it; this server's mounts: " +
-                  (mounts.empty() ? "none" : config::all_of(mounts)));
+  return harmless(formatted("no recipe is mounted at {} or above it; this server's mounts: {}",
+                            path, mounts.empty() ? "none" : config::all_of(mounts)));
 }
 
 int grant_to_role(const access_arguments& given, workplace& at) {

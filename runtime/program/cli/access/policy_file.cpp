@@ -94,8 +94,7 @@ private:
     if (value.is_scalar() && !value.broken) return {located_text{value.text, value.where}};
     if (!config::expect_shape(value, value_shape::sequence, key, errors_)) return texts;
     for (const auto& item : value.items)
-      if (config::expect_shape(item, value_shape::scalar, std::string{"an item of "} + key,
-                               errors_))
+      if (config::expect_shape(item, value_shape::scalar, formatted("an item of {}", key), errors_))
         texts.push_back({item.text, item.where});
     return texts;
   }
@@ -106,12 +105,13 @@ private:
       return static_cast<unsigned char>(byte) < ' ' || forbidden.find(byte) != forbidden.npos;
     };
     if (given.text.empty() || std::ranges::any_of(given.text, is_forbidden)) {
-      errors_.error(given.where, config::quoted(given.text) + " is not a valid " + noun,
+      errors_.error(given.where,
+                    formatted("{} is not a valid {}", config::quoted(given.text), noun),
                     "write several values as a list: [ first, second ]");
       return false;
     }
     if (!may_be_several_values(given)) return true;
-    errors_.error(given.where, std::string{"this "} + noun + " contains a space or a comma",
+    errors_.error(given.where, formatted("this {} contains a space or a comma", noun),
                   "write several values as a list: [ first, second ]; put one value in quotes");
     return false;
   }
@@ -129,7 +129,7 @@ private:
   /// An entry without a value is an empty mapping.
   bool has_keys(const char* kind, const located_entry& entry,
                 const std::vector<std::string>& known) {
-    const auto owner = std::string{kind} + ' ' + config::quoted(entry.key.text);
+    const auto owner = formatted("{} {}", kind, config::quoted(entry.key.text));
     if (entry.value.text.find(":\xC2\xA0") != std::string::npos) {
       errors_.error(entry.value.where, "a no-break space (U+00A0) follows the colon",
                     "retype it as an ordinary space");
@@ -146,24 +146,25 @@ private:
   bool begin(const char* kind, const located_entry& entry, const std::vector<std::string>& known) {
     if (!is_name(entry.key) || !has_keys(kind, entry, known)) return false;
     if (std::ranges::count(teams_, entry.key.text) != 0) {
-      errors_.error(entry.key.where,
-                    "team " + config::quoted(entry.key.text) + " already has a " + kind +
-                        " with its name",
-                    "choose another name; a team can have `roles:` and `identities:` too");
+      errors_.error(
+          entry.key.where,
+          formatted("team {} already has a {} with its name", config::quoted(entry.key.text), kind),
+          "choose another name; a team can have `roles:` and `identities:` too");
     }
-    add(std::string{kind} + ' ' + entry.key.text, entry.key.where);
+    add(formatted("{} {}", kind, entry.key.text), entry.key.where);
     return true;
   }
 
   void read_user(const located_entry& user) {
     const auto head = "user " + user.key.text;
     for (const auto& role : list_in(user, "roles"))
-      if (is_name(role)) add(head + " role " + role.text, role.where);
+      if (is_name(role)) add(formatted("{} role {}", head, role.text), role.where);
     for (const auto& subject : list_in(user, "identities")) {
       // A mistaken digest may contain a password.
       if (const auto colon = subject.text.rfind(':'); subject.text.starts_with("digest:"))
         errors_.hide_secret(subject.where, subject.text.substr(colon + 1));
-      if (is_field(subject, "identity", "")) add(head + " identity " + subject.text, subject.where);
+      if (is_field(subject, "identity", ""))
+        add(formatted("{} identity {}", head, subject.text), subject.where);
     }
   }
 
@@ -171,7 +172,7 @@ private:
     for (const auto* const permission : {"read", "write", "admin"})
       for (const auto& target : list_in(role, permission))
         if (is_target(target))
-          add("role " + role.key.text + ' ' + permission + ' ' + target.text, target.where);
+          add(formatted("role {} {} {}", role.key.text, permission, target.text), target.where);
   }
 
   /// Returns -1 if the limit is absent or invalid.
@@ -206,7 +207,7 @@ private:
       fields += ",group=" + group->value.text;
       add("group " + group->value.text, group->value.where);
     }
-    add("quota " + fields + ' ' + quota.key.text, quota.key.where);
+    add(formatted("quota {} {}", fields, quota.key.text), quota.key.where);
   }
 
   void read_team(const located_entry& team) {
@@ -216,19 +217,18 @@ private:
     teams_.push_back(name);
     add("role " + name, where);
     add("user " + name, where);
-    add("user " + name + " role " + name, where);
+    add(formatted("user {} role {}", name, name), where);
     add("team " + name, where);
     read_user(team);
     const auto bytes = limit_in(team, "quota");
-    const auto quota = "quota hard_bytes=" + std::to_string(bytes) +
-                       ",hard_nodes=" + std::to_string(bytes / team_bytes_per_node) +
-                       ",group=" + name + ' ';
+    const auto quota = formatted("quota hard_bytes={},hard_nodes={},group={} ", bytes,
+                                 bytes / team_bytes_per_node, name);
     auto owned = list_in(team, "owns");
     if (team.value.find("owns") == nullptr)
       owned = {{name, where}, {name + "-*", where}, {'/' + name, where}};
     for (const auto& target : owned) {
       if (!is_target(target) || !claim(name, target)) return;
-      add("role " + name + " admin " + target.text, target.where);
+      add(formatted("role {} admin {}", name, target.text), target.where);
       if (bytes >= 0) add(quota + target.text, target.where);
     }
   }
@@ -237,8 +237,8 @@ private:
   bool claim(const std::string& team, const located_text& target) {
     const auto refuse = [&](const std::string& reason) {
       errors_.error(target.where,
-                    "team " + config::quoted(team) + " cannot own " + config::quoted(target.text) +
-                        ": " + reason,
+                    formatted("team {} cannot own {}: {}", config::quoted(team),
+                              config::quoted(target.text), reason),
                     "list other names and subtrees with `owns:`; to share one, add a role");
       return false;
     };
@@ -246,7 +246,7 @@ private:
       return refuse("that includes the server's own znodes");
     for (const auto& [owner, held] : owned_)
       if (covers_target(held, target.text) || covers_target(target.text, held))
-        return refuse("team " + config::quoted(owner) + " owns " + config::quoted(held));
+        return refuse(formatted("team {} owns {}", config::quoted(owner), config::quoted(held)));
     owned_.emplace_back(team, target.text);
     return true;
   }
@@ -309,7 +309,7 @@ void policy_file::add_problem(std::size_t index, std::string message, std::strin
       if (statement_parts parts{statement}; parts.kind == "role" && parts.field.empty())
         roles.push_back(std::move(parts.name));
     if (const auto meant = sdk::nearest(failed.value, roles); !meant.empty())
-      hint = "did you mean " + config::quoted(meant) + "?";
+      hint = formatted("did you mean {}?", config::quoted(meant));
   }
   errors.error(places[index], std::move(message), std::move(hint));
 }
@@ -351,7 +351,9 @@ std::string policy_file_text(const std::vector<std::string>& statements) {
 std::string statement_text(std::string_view statement) {
   auto [kind, name, field, value] = statement_parts{statement};
   if (kind != "user" && !value.empty() && !value.starts_with('/')) value += " in every recipe";
-  if (kind != "quota") return kind + ' ' + name + (field.empty() ? "" : ": " + field + ' ' + value);
+  if (kind != "quota")
+    return formatted("{} {}{}", kind, name,
+                     field.empty() ? "" : formatted(": {} {}", field, value));
   auto text = "quota " + value;
   const char* separator = ": ";
   for (const auto& [key, limit] : quota_fields(name))

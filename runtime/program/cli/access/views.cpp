@@ -3,6 +3,7 @@
 #include <sstream>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "runtime/program/cli/shell/printer.hpp"
@@ -97,8 +98,9 @@ std::string explanation_text(const json& answer) {
   auto text = std::string{answer.at("allowed").get<bool>() ? "allowed: " : "denied: "} +
               backup::value_text(answer.at("reason")) + '\n';
   if (answer.at("mode") != "on") {
-    text += "Access control is " + backup::value_text(answer.at("mode")) +
-            ", so only the ACL applies until you run `troupe auth enable`.\n";
+    text += formatted(
+        "Access control is {}, so only the ACL applies until you run `troupe auth enable`.\n",
+        backup::value_text(answer.at("mode")));
   }
   return text;
 }

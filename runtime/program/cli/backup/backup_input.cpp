@@ -8,6 +8,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/backup/support.hpp"
 
 namespace troupe::cli::backup {
@@ -20,8 +22,8 @@ backup_input::backup_input(const std::string& file) : path_(file) {
   try {
     store_standard_input();
   } catch (const std::system_error& error) {
-    throw_failure({std::string{error.what()} +
-                   "; set TMPDIR to a writable directory with room for the backup"});
+    throw_failure({formatted("{}; set TMPDIR to a writable directory with room for the backup",
+                             error.what())});
   }
 }
 
@@ -35,7 +37,7 @@ void backup_input::store_standard_input() {
     if (size > 0)
       stored.append({buffer.data(), static_cast<std::size_t>(size)});
     else if (errno != EINTR)
-      throw_failure({std::string{"cannot read standard input: "} + std::strerror(errno)});
+      throw_failure({formatted("cannot read standard input: {}", std::strerror(errno))});
   }
   if (std::filesystem::is_empty(path_))
     throw_failure(

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "runtime/base/internal/numbers.hpp"
@@ -155,7 +156,8 @@ int compare_directories(const inspect_options& options, standalone_workplace& at
   auto rows = json::array();
   for (const auto& directory : directories) {
     if (const auto bad = add_survivor(rows, directory, options.key_file))
-      at.err << "troupe: " << harmless(directory + " is left out: " + bad->message) << '\n';
+      at.err << "troupe: " << harmless(formatted("{} is left out: {}", directory, bad->message))
+             << '\n';
   }
   if (rows.empty()) return exit_failure;
   const json* newest = &rows.front();

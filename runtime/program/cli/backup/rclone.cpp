@@ -276,7 +276,7 @@ std::optional<failure> rclone_directory::remove(const std::string& name) const {
 std::optional<failure> rclone_directory::run(std::vector<std::string> command,
                                              const std::vector<std::string>& paths,
                                              const sink& take, int harmless_code) const {
-  const auto subject = "`rclone " + command.front() + "`";
+  const auto subject = formatted("`rclone {}`", command.front());
   auto variables = rclone_variables(command.front());
   command.insert(command.begin(), "rclone");
   command.insert(command.end(), {"--ask-password=false", "--progress=false", "--"});
@@ -285,16 +285,17 @@ std::optional<failure> rclone_directory::run(std::vector<std::string> command,
   if (const int error = process.start(std::move(command), std::move(variables)); error != 0) {
     return failure{error == ENOENT
                        ? "rclone is not in PATH; install it, as with `apt install rclone`"
-                       : std::string{"cannot start rclone: "} + std::strerror(error)};
+                       : formatted("cannot start rclone: {}", std::strerror(error))};
   }
   const auto code = process.wait(deadline_, take);
   if (code == 0 || code == harmless_code) return std::nullopt;
-  auto message = subject + (code ? " failed with exit code " + std::to_string(*code)
+  auto message = subject + (code ? formatted(" failed with exit code {}", *code)
                                  : " did not end within --copy-timeout");
   if (const auto cause = rclone_error_cause(process.messages()); !cause.empty())
     message.append(": ").append(cause);
-  return failure{message + ". rclone's messages can hold credentials, so they are not shown; to " +
-                 "see them, run rclone on the target yourself"};
+  return failure{formatted("{}. rclone's messages can hold credentials, so they are not shown; to "
+                           "see them, run rclone on the target yourself",
+                           message)};
 }
 
 }  // namespace troupe::cli::backup

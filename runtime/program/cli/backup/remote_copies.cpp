@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -182,9 +183,9 @@ std::string upload_owner(int descriptor) {
   // Some file systems have no locks, so this repeats the call that `lock_directory` may ignore.
   const bool is_exclusive = !boot_id.empty() && ::fstat(descriptor, &directory) == 0 &&
                             ::flock(descriptor, LOCK_EX | LOCK_NB) == 0;
-  const auto identity = is_exclusive ? boot_id + ' ' + std::to_string(directory.st_dev) + ' ' +
-                                           std::to_string(directory.st_ino)
-                                     : std::to_string(std::random_device{}());
+  const auto identity = is_exclusive
+                            ? formatted("{} {} {}", boot_id, directory.st_dev, directory.st_ino)
+                            : std::to_string(std::random_device{}());
   return internal::hex_number(std::hash<std::string>{}(identity), copy_id_digits);
 }
 
@@ -207,8 +208,9 @@ result<std::string> store_copy(const rclone_directory& remote, const std::filesy
   if (bad) {
     std::ignore = remote.for_cleanup().remove(partial);  // Otherwise the next copy deletes it.
     if (plan.other_uploads > 0) {
-      bad->message += ". Unfinished uploads (*.partial) of other commands stay in the target: " +
-                      std::to_string(plan.other_uploads) + "; delete those that no longer run";
+      bad->message += formatted(". Unfinished uploads (*.partial) of other commands stay in the "
+                                "target: {}; delete those that no longer run",
+                                plan.other_uploads);
     }
     return *bad;
   }

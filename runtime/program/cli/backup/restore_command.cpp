@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "runtime/base/internal/restore_epoch.hpp"
@@ -30,24 +31,24 @@ std::string further_restore_text(const restore_info& record) {
   constexpr std::int64_t first_elections = 10;
   const std::chrono::minutes lead{first_elections + record.epoch -
                                   internal::clock_epoch(record.time)};
-  return "Until " + utc_text((record.time + lead).ms) +
-         ", a further restore of older data into an empty directory needs --min-epoch " +
-         std::to_string(internal::epoch_after_gap(record.epoch)) + ".\n";
+  return formatted(
+      "Until {}, a further restore of older data into an empty directory needs --min-epoch {}.\n",
+      utc_text((record.time + lead).ms), internal::epoch_after_gap(record.epoch));
 }
 
 std::string consequences_text(const offline::restore_report& report, bool keeps_sessions) {
   const auto& record = report.record;
   const auto since = record.source_time.ms > 0 ? utc_text(record.source_time.ms) : "the start";
-  std::string text =
-      "\nAny write between " + since + " and " + utc_text(record.time.ms) +
-      " is lost. As a result:\n"
-      "  - Runs that were unfinished can execute again, and messages can be delivered again.\n"
-      "    Their workers reconnect by themselves, so first stop those that must not repeat work.\n"
-      "  - A lock's holder from that time works on until it reconnects or its session times out.\n"
-      "  - Counters, sequence numbers, message ids and offsets can repeat.\n"
-      "  - The states of entities go back, and their alarms that ended since fire again.\n"
-      "  - Users and tokens that were removed or revoked since are valid again; revoke them.\n"
-      "  - Tokens that were created since are unknown; replace them, and restart their clients.\n";
+  std::string text = formatted(
+      "\nAny write between {} and {} is lost. As a result:\n  - Runs that were unfinished can "
+      "execute again, and messages can be delivered again.\n    Their workers reconnect by "
+      "themselves, so first stop those that must not repeat work.\n  - A lock's holder from that "
+      "time works on until it reconnects or its session times out.\n  - Counters, sequence "
+      "numbers, message ids and offsets can repeat.\n  - The states of entities go back, and their "
+      "alarms that ended since fire again.\n  - Users and tokens that were removed or revoked "
+      "since are valid again; revoke them.\n  - Tokens that were created since are unknown; "
+      "replace them, and restart their clients.\n",
+      since, utc_text(record.time.ms));
   text += record.run_missed
               ? "  - Missed fire times and backlogs start, even if they have run (--run-missed).\n"
               : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n"
@@ -58,11 +59,12 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
   if (keeps_sessions)
     text += "They hold the locks again that they have released since; see `troupe locks`.\n";
   if (!report.kept.empty())
-    text += "The replaced data is in " + harmless(report.kept) +
-            ". Delete it when you no longer need it; until then, `troupe doctor` reports it.\n";
-  return text + further_restore_text(record) +
-         "Next, start this server, and any other members with empty data directories. Then save a "
-         "new backup.\n";
+    text += formatted("The replaced data is in {}. Delete it when you no longer need it; until "
+                      "then, `troupe doctor` reports it.\n",
+                      harmless(report.kept));
+  return formatted("{}{}Next, start this server, and any other members with empty data "
+                   "directories. Then save a new backup.\n",
+                   text, further_restore_text(record));
 }
 
 void print_restore(const offline::restore_report& report, const offline::restore_options& options,

@@ -11,6 +11,7 @@
 #include <tuple>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/znodes.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -122,11 +123,13 @@ std::optional<failure> copy_backup(const rotate_request& request, const fs::path
                                 std::chrono::milliseconds{request.copy_timeout_ms}};
   const auto name = store_copy(remote, file, info, request.owner, request.keep);
   if (!name)
-    return failure{"cannot copy the backup to " + request.copy_to + ": " + name.error().message};
+    return failure{
+        formatted("cannot copy the backup to {}: {}", request.copy_to, name.error().message)};
   summary["copy"] = remote.path_of(*name);
   const auto deleted = prune_copies(remote, info, request.owner, request.keep, err);
   if (!deleted)
-    return failure{"cannot apply --keep to " + request.copy_to + ": " + deleted.error().message};
+    return failure{
+        formatted("cannot apply --keep to {}: {}", request.copy_to, deleted.error().message)};
   summary["deleted_copies"] = *deleted;
   return std::nullopt;
 }
@@ -171,8 +174,9 @@ int rotate_backups(rotate_request request, workplace& at) {
   json summary{{"file", file.string()}, {"server", connected_server(at)}};
   const auto info = offline::verify_backup(output.readable_path(), request.key_file);
   if (!info) {
-    throw_failure({"cannot verify the new backup: " + info.error().message + ". " +
-                   request.directory + " was not changed; check --key-file and the disks"});
+    throw_failure({formatted(
+        "cannot verify the new backup: {}. {} was not changed; check --key-file and the disks",
+        info.error().message, request.directory)});
   }
   output.commit();
   add_backup_source(summary, *info);
@@ -229,8 +233,8 @@ void declare_rotate(command_spec& parent, const runners& run) {
       try {
         return rotate_backups(*request, at);
       } catch (const std::system_error& error) {
-        throw_failure({std::string{error.what()} +
-                       "; check the directory, its permissions and its free space"});
+        throw_failure({formatted("{}; check the directory, its permissions and its free space",
+                                 error.what())});
       }
     });
   });

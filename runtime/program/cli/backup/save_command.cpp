@@ -8,6 +8,7 @@
 #include <ostream>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "runtime/program/cli/backup/commands.hpp"
@@ -62,7 +63,7 @@ int rebuild_backup(workplace& at, const save_request& request, const std::string
   if (auto bad = offline::write_backup(earlier->tree(), source, earlier->keys(), path, written)) {
     progress.clear();
     const std::string name = request.file == "-" ? "to a temporary file in TMPDIR" : request.file;
-    throw_failure({"cannot write the backup " + name + ": " + bad->message});
+    throw_failure({formatted("cannot write the backup {}: {}", name, bad->message)});
   }
   return exit_ok;
 }
@@ -101,9 +102,9 @@ json commit_backup(const save_request& request, const fs::path& target,
                    offline::pending_file& output, std::ostream& err) {
   const auto info = offline::verify_backup_checksums(output.readable_path());
   if (!info) {
-    throw_failure({"cannot verify the new backup: " + info.error().message + ". " + request.file +
-                   " was not changed. If the new backup is corrupt, check this disk and the "
-                   "server's, and retry"});
+    throw_failure({formatted("cannot verify the new backup: {}. {} was not changed. If the new "
+                             "backup is corrupt, check this disk and the server's, and retry",
+                             info.error().message, request.file)});
   }
   auto summary = save_summary(request.file, *info, fs::file_size(output.readable_path()));
   if (const auto kept = keep_old_backup(target, *info, err); !kept.empty()) summary["kept"] = kept;
@@ -132,7 +133,7 @@ int save_directory(const save_request& request, standalone_workplace& at) {
   offline::pending_file output{target, harmless(target.string())};
   if (const auto bad = offline::write_backup(source.tree, source.info.source, keys,
                                              output.readable_path(), [](std::uint64_t) {}))
-    throw_failure({"cannot write the backup " + request.file + ": " + bad->message});
+    throw_failure({formatted("cannot write the backup {}: {}", request.file, bad->message)});
   print_summary(at.show, commit_backup(request, target, output, at.err));
   return exit_ok;
 }
@@ -148,7 +149,7 @@ int save_to_stdout(const save_request& request, workplace& at) {
       offline::write_fully(STDOUT_FILENO, bytes, "the backup to standard output");
     } catch (const std::system_error& error) {
       throw_failure(
-          {std::string{error.what()} + "; check the pipe or the file's disk, and save again"});
+          {formatted("{}; check the pipe or the file's disk, and save again", error.what())});
     }
   };
   if (request.point.empty()) {
@@ -168,9 +169,9 @@ int save_to_stdout(const save_request& request, workplace& at) {
   }
   const auto decoded = storage::decode_snapshot_header(header);
   if (!decoded.header)
-    throw_failure({std::string{"cannot verify the backup that the server sent: "} +
-                   decoded.problem +
-                   ". Discard the output. If it is corrupt, check the server's disk and retry"});
+    throw_failure({formatted("cannot verify the backup that the server sent: {}. Discard the "
+                             "output. If it is corrupt, check the server's disk and retry",
+                             decoded.problem)});
   auto summary = save_summary("-", offline::info_of_header(*decoded.header), size);
   summary["server"] = connected_server(at);
   at.err << summary_text(summary);
@@ -208,8 +209,8 @@ void declare_save(command_spec& parent, const runners& run) {
       try {
         return request->file == "-" ? save_to_stdout(*request, at) : save_to_file(*request, at);
       } catch (const std::system_error& error) {
-        throw_failure({std::string{error.what()} +
-                       "; check the directory, its permissions and its free space"});
+        throw_failure({formatted("{}; check the directory, its permissions and its free space",
+                                 error.what())});
       }
     });
   });

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -63,8 +64,9 @@ void throw_failure(const failure& error) { throw std::runtime_error(harmless(err
 int report_problem(workplace& at, const std::string& path, const client::problem& error) {
   using client::fault;
   if (error.what == fault::connection_lost || error.what == fault::session_lost)
-    throw not_connected("the connection to the server was lost: " + harmless(error.text) +
-                        ". To find the cause, run `troupe doctor`");
+    throw not_connected(formatted(
+        "the connection to the server was lost: {}. To find the cause, run `troupe doctor`",
+        harmless(error.text)));
   return refused(at, path, client::to_error_code(error.what), error.text);
 }
 

@@ -4,6 +4,8 @@
 #include <ostream>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/server/offline/stored_tree.hpp"
@@ -82,7 +84,7 @@ int export_stored_tree(const export_options& options, standalone_workplace& at) 
   const auto& nodes = state.nodes();
   const auto* top = state.find(options.path);
   if (top == nullptr)
-    throw_failure({options.source + " has no znode " + options.path + "; check the path"});
+    throw_failure({formatted("{} has no znode {}; check the path", options.source, options.path)});
   export_writer writer{options.path, at.show};
   std::vector<const tree::node*> parents, siblings{top};
   while (!writer.failed()) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/program/cli/backup/commands.hpp"
@@ -34,8 +35,8 @@ std::vector<tree_line> read_import_file(const std::string& name) {
                         "this is a directory; name a file that 'troupe tree-export' wrote");
     file.open(name, std::ios::binary);
     if (!file)
-      throw usage_error(harmless(name), std::string{std::strerror(errno)} +
-                                            "; check the path and the file's permissions");
+      throw usage_error(harmless(name), formatted("{}; check the path and the file's permissions",
+                                                  std::strerror(errno)));
   }
   auto lines = parse_tree_lines(name == "-" ? std::cin : file);
   if (lines) return std::move(*lines);

@@ -13,6 +13,7 @@
 #include <absl/strings/escaping.h>
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/program/cli/shell/acl_words.hpp"
@@ -35,13 +36,14 @@ void check_members(const json& object, std::initializer_list<std::string_view> k
     std::string names;
     for (const auto name : known)
       names.append(names.empty() ? "" : ", ").append(name);
-    reject_line("unknown member \"" + member.key().substr(0, 80) + "\"; use " + names);
+    reject_line(formatted("unknown member \"{}\"; use {}", member.key().substr(0, 80), names));
   }
 }
 
 const std::string& string_member(const json& object, const std::string& name) {
   const auto found = object.find(name);
-  if (found == object.end() || !found->is_string()) reject_line('"' + name + "\" must be a string");
+  if (found == object.end() || !found->is_string())
+    reject_line(formatted("\"{}\" must be a string", name));
   return found->get_ref<const std::string&>();
 }
 
@@ -50,10 +52,11 @@ std::string bytes_member(const json& object, const std::string& name) {
   const auto encoded = name + "_base64";
   if (!object.contains(encoded)) return string_member(object, name);
   if (object.contains(name))
-    reject_line("both \"" + name + "\" and \"" + encoded + "\" are present; remove one of them");
+    reject_line(formatted("both \"{}\" and \"{}\" are present; remove one of them", name, encoded));
   std::string bytes;
   if (!absl::Base64Unescape(string_member(object, encoded), &bytes))
-    reject_line('"' + encoded + "\" is not valid base64; correct it, or export the subtree again");
+    reject_line(
+        formatted("\"{}\" is not valid base64; correct it, or export the subtree again", encoded));
   return bytes;
 }
 
@@ -101,8 +104,8 @@ create_op parse_tree_line(const std::string& line) {
     if (event == json::parse_event_t::key) {
       const auto& name = parsed.get_ref<const std::string&>();
       if (!keys.back().insert(name).second)
-        reject_line("the member \"" + name.substr(0, 80) +
-                    "\" occurs twice; remove one of the two");
+        reject_line(
+            formatted("the member \"{}\" occurs twice; remove one of the two", name.substr(0, 80)));
     }
     return true;
   };
@@ -128,8 +131,8 @@ bool read_bounded_line(std::istream& input, std::string& line) {
     if (next == '\n') return true;
     if (next == 0) reject_line("it has a zero byte; the input must be JSON lines in UTF-8");
     if (line.size() == max_tree_line_bytes)
-      reject_line("it is longer than " + std::to_string(max_tree_line_bytes) +
-                  " bytes; put each znode on its own line");
+      reject_line(formatted("it is longer than {} bytes; put each znode on its own line",
+                            max_tree_line_bytes));
     line += static_cast<char>(next);
   }
   return !line.empty();
@@ -142,7 +145,7 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
   std::unordered_map<std::string, std::size_t> index_of;
   std::size_t number = 1;
   const auto error = [&](const std::string& reason) {
-    return failure{"line " + std::to_string(number) + ": " + reason};
+    return failure{formatted("line {}: {}", number, reason)};
   };
   try {
     for (std::string line; read_bounded_line(input, line); ++number) {
@@ -154,8 +157,9 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
       if (!lines.empty()) {
         const auto parent = index_of.find(std::string{parent_path(znode.path)});
         if (parent == index_of.end() || znode.path == "/")
-          return error("no earlier line has the parent of " + znode.path +
-                       "; put each parent before its children");
+          return error(
+              formatted("no earlier line has the parent of {}; put each parent before its children",
+                        znode.path));
         lines[parent->second].has_children = true;
       }
       lines.push_back({std::move(znode)});
@@ -163,8 +167,8 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
   } catch (const std::invalid_argument& problem) {
     return error(problem.what());
   } catch (const json::parse_error& problem) {
-    return error("invalid JSON or UTF-8 at column " + std::to_string(problem.byte) +
-                 "; each line must hold one whole object");
+    return error(formatted(
+        "invalid JSON or UTF-8 at column {}; each line must hold one whole object", problem.byte));
   } catch (const json::out_of_range&) {
     return error("a number is too large; correct or remove it");
   }

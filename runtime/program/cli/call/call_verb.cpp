@@ -5,6 +5,7 @@
 #include <optional>
 #include <ostream>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/ending_signals.hpp>
 #include <troupe/commands/values.hpp>
 #include <troupe/commands/waiting.hpp>
@@ -29,7 +30,7 @@ struct call_request {
 
 int call_failed(workplace& at, const call_request& request, const std::string& why, int code) {
   const auto subject = request.recipe + (request.method.empty() ? "" : " " + request.method);
-  at.err << "troupe: " << harmless(subject + ": " + why) << '\n';
+  at.err << "troupe: " << harmless(formatted("{}: {}", subject, why)) << '\n';
   return code;
 }
 
@@ -41,8 +42,9 @@ result<client::mount> find_mount(session& with, const std::string& recipe) {
     names.push_back(mount.component);
   }
   const auto meant = sdk::nearest(recipe, names);
-  return failure{"the server has no such recipe; " +
-                 (meant.empty() ? "`troupe call` lists them" : "did you mean \"" + meant + "\"?")};
+  return failure{
+      "the server has no such recipe; " +
+      (meant.empty() ? "`troupe call` lists them" : formatted("did you mean \"{}\"?", meant))};
 }
 
 int list_recipes(workplace& at) {
@@ -66,20 +68,20 @@ int call_method(workplace& at, const call_request& request, const remote_recipe&
   if (params->wait_ms != 0) leave.emplace([&at] { at.with.native().close(); });
   std::optional<wait_notice> notice;
   if (params->wait_ms != 0)
-    notice.emplace(at.err, "the result of `" + request.method + "` from " + request.recipe);
+    notice.emplace(at.err, formatted("the result of `{}` from {}", request.method, request.recipe));
   const auto answer = recipe.invoke(method, *params);
   notice.reset();
   leave.reset();
   if (!answer) {
     const std::string code{to_string(client::to_error_code(answer.error().what))};
     const bool is_in_doubt = answer.error().what == client::fault::connection_lost;
-    return call_failed(at, request, answer.error().text + " (" + code + ")",
+    return call_failed(at, request, formatted("{} ({})", answer.error().text, code),
                        is_in_doubt ? exit_unreachable : exit_refused);
   }
   const auto results = schema.decode(method, *answer);
   if (!results) {
     const auto& why = results.error();
-    return call_failed(at, request, why.message + " (" + why.code + ")",
+    return call_failed(at, request, formatted("{} ({})", why.message, why.code),
                        why.from_recipe ? exit_refused : exit_failure);
   }
   at.show.record(*results, indented_json(*results));

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/json_keys.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 namespace troupe::cli {
@@ -52,7 +53,7 @@ std::optional<failure> add_pair(call_json& params, const sdk::json_method& metho
                                 const std::string& word) {
   const auto equals = word.find('=');
   if (equals == word.npos || equals == 0)
-    return failure{"\"" + word + "\" is not KEY=VALUE; write pairs, or one JSON object"};
+    return failure{formatted("\"{}\" is not KEY=VALUE; write pairs, or one JSON object", word)};
   const auto key = word.substr(0, equals);
   const auto text = word.substr(equals + 1);
   if (base64_if_binary(word))
@@ -63,7 +64,7 @@ std::optional<failure> add_pair(call_json& params, const sdk::json_method& metho
   if (!is_string && nests_too_deep(text))
     return failure{key + " is nested too deeply; pass JSON with fewer levels"};
   if (const auto repeated = is_string ? std::nullopt : find_repeated_key(text))
-    return failure{key + ": " + repeated->message};
+    return failure{formatted("{}: {}", key, repeated->message)};
   if (params.contains(key) && !(is_element && params[key].is_array()))
     return failure{key + " is given twice; remove one of the two"};
   if (is_element)
@@ -92,7 +93,7 @@ std::string wrapped(const std::string& text, const std::string& indent) {
 std::string field_lines(const std::vector<sdk::json_field>& fields, const std::string& indent) {
   std::string lines;
   for (const auto& field : fields)
-    lines += indent + harmless(field.name + " (" + field.type + ")") + '\n' +
+    lines += indent + harmless(formatted("{} ({})", field.name, field.type)) + '\n' +
              wrapped(field.doc, indent + "    ") + field_lines(field.fields, indent + "  ");
   return lines;
 }
@@ -122,10 +123,10 @@ std::string recipe_help(const std::string& component, const sdk::recipe_schema& 
   for (const auto& method : schema.methods()) {
     auto line = method.name;
     for (const auto& field : method.params)
-      line += " " + field.name + "=";
+      line += formatted(" {}=", field.name);
     text += (text.empty() ? "" : "\n") + harmless(line) + '\n' + wrapped(method.doc, "    ");
   }
-  return text + "\n`call " + harmless(component) + " METHOD --help` shows all fields.\n";
+  return formatted("{}\n`call {} METHOD --help` shows all fields.\n", text, harmless(component));
 }
 
 std::string recipe_help_json(const std::string& component, const sdk::recipe_schema& schema) {
@@ -136,7 +137,8 @@ std::string recipe_help_json(const std::string& component, const sdk::recipe_sch
 }
 
 std::string method_help(const std::string& component, const sdk::json_method& method) {
-  auto text = "Usage: call " + harmless(component + " " + method.name) + " [KEY=VALUE... | JSON]\n";
+  auto text = formatted("Usage: call {} [KEY=VALUE... | JSON]\n",
+                        harmless(formatted("{} {}", component, method.name)));
   if (!method.doc.empty()) text += '\n' + wrapped(method.doc, "");
   if (method.needs_session)
     text += "\nThis method needs a session that stays open: use it in `troupe shell`.\n";

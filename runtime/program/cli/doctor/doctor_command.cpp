@@ -29,14 +29,13 @@ std::string diagnosis_text(const diagnosis& result) {
       result.level == severity::ok && !result.findings.empty() && ::isatty(STDOUT_FILENO) != 0;
   std::string text{needs_attention ? "attention" : name_of(result.level)};
   std::ranges::transform(text, text.begin(), ascii::to_upper);
-  text += ": " + harmless(readable_summary(result)) + "\n";
+  text += formatted(": {}\n", harmless(readable_summary(result)));
   // Without findings, the summary has the level.
   if (!result.findings.empty() && !result.level_text.empty())
     text += harmless(result.level_text) + "\n";
   for (const auto& problem : result.findings) {
-    text += "\n" + std::string{name_of(problem.level)} + " [" +
-            std::string{name_of(problem.source)} + "] " + harmless(readable_headline(problem)) +
-            "\n  do: " + harmless(problem.advice) + "\n";
+    text += formatted("\n{} [{}] {}\n  do: {}\n", name_of(problem.level), name_of(problem.source),
+                      harmless(readable_headline(problem)), harmless(problem.advice));
   }
   return text;
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/backup/support.hpp"
 
 namespace troupe::cli::doctor {
@@ -119,7 +121,7 @@ void read_member_reports(std::string_view document, ensemble_state& state) {
   } catch (const json::exception& error) {
     state.members.clear();
     state.members_gap = {gap::cause::failed,
-                         std::string{"the server's answer is invalid: "} + error.what()};
+                         formatted("the server's answer is invalid: {}", error.what())};
   }
 }
 

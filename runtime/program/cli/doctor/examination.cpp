@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/commands/connecting.hpp>
 #include <troupe/commands/session.hpp>
@@ -50,7 +51,7 @@ std::optional<gap> await_session(client::blocking_session& session, client::sett
   }
   const bool is_refused = session.state() == client::session_state::lost;
   return gap{is_refused ? gap::cause::not_permitted : gap::cause::failed,
-             "no session at " + connection.servers.front() + ": " + reason};
+             formatted("no session at {}: {}", connection.servers.front(), reason)};
 }
 
 /// Gets the reports through the handshake of a new connection.

@@ -6,6 +6,8 @@
 #include <sstream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/doctor/core/wording.hpp"
 #include "runtime/program/cli/shell/printer.hpp"
@@ -110,8 +112,8 @@ int show_recipe_timers(timers_request request, bool force, workplace& at) {
   auto text =
       handlers.empty() ? harmless(request.mount) + " has no timers\n" : timer_table(handlers);
   if (!request.drop.empty())
-    text =
-        "Dropped " + count_text(dropped, "timer") + " of " + harmless(request.drop) + "\n" + text;
+    text = formatted("Dropped {} of {}\n{}", count_text(dropped, "timer"), harmless(request.drop),
+                     text);
   at.show.record(
       backup::json_line({{"mount", request.mount}, {"handlers", handlers}, {"dropped", dropped}}),
       text);
@@ -119,11 +121,10 @@ int show_recipe_timers(timers_request request, bool force, workplace& at) {
 }
 
 std::string purge_plan_text(const std::string& mount, const json& plan) {
-  auto text = "No member serves " + mount + ". A purge would delete " +
-              count_text(plan.at("znodes").get<std::int64_t>(), "znode") + ", including:\n  " +
-              mount + "\n";
+  auto text = formatted("No member serves {}. A purge would delete {}, including:\n  {}\n", mount,
+                        count_text(plan.at("znodes").get<std::int64_t>(), "znode"), mount);
   for (const auto& child : plan.at("children"))
-    text += "  " + mount + "/" + harmless(child.get<std::string>()) + "\n";
+    text += formatted("  {}/{}\n", mount, harmless(child.get<std::string>()));
   return text + (plan.at("is_mount").get<bool>()
                      ? "Add --apply to delete them.\n"
                      : "It has no child .sdk, so it may hold an application's data. If a recipe "
@@ -147,7 +148,7 @@ int purge_recipe_mount(const purge_request& request, workplace& at) {
     if (request.apply && deleted < znodes) continue;
     at.show.record(
         backup::json_line({{"mount", request.mount}, {"znodes", znodes}, {"deleted", deleted}}),
-        request.apply ? "Deleted " + mount + ": " + count_text(deleted, "znode") + "\n"
+        request.apply ? formatted("Deleted {}: {}\n", mount, count_text(deleted, "znode"))
                       : purge_plan_text(mount, step));
     return exit_ok;
   }

@@ -4,6 +4,8 @@
 #include <ostream>
 #include <sstream>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/doctor/core/recipe_table.hpp"
 #include "runtime/program/cli/doctor/core/wording.hpp"
@@ -129,11 +131,11 @@ int resume_recipe(const resume_options& options, workplace& at) {
   for (const auto& entry : document.at("resumed")) {
     const quarantine found{entry.at("mount"), entry.at("plugin"), entry.at("version"),
                            entry.at("kind"), entry.at("handler")};
-    ended.push_back(handler_text(found) + " (" + plugin_text(found) + ")");
+    ended.push_back(formatted("{} ({})", handler_text(found), plugin_text(found)));
   }
   std::string text;
   for (const auto& line : count_repeats(ended))
-    text += "Resumed " + harmless(line) + "\n";
+    text += formatted("Resumed {}\n", harmless(line));
   at.show.record(backup::json_line(document),
                  text.empty() ? harmless(name) + " has no quarantine\n" : text);
   return exit_ok;

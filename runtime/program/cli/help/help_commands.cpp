@@ -5,6 +5,7 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/exit_codes.hpp>
 #include <troupe/commands/printer.hpp>
 
@@ -41,7 +42,7 @@ std::string example_problem(parser& commands, const command_path& path,
   words.erase(std::ranges::find_if(words, is_redirection), words.end());
   const auto result = commands.validate(std::move(words));
   if (result.what == parse_result::kind::unknown_command)
-    return "there is no command " + result.detail + "; correct the example";
+    return formatted("there is no command {}; correct the example", result.detail);
   if (result.what == parse_result::kind::invalid) return result.detail + "; correct the example";
   const auto selected = find_command(*path.front(), commands.selected());
   return std::ranges::count(selected, path.back()) > 0
@@ -77,15 +78,16 @@ std::vector<std::string> example_problems(parser& commands) {
   std::vector<std::string> problems;
   for (const auto& path : with_subcommands({&root})) {
     const auto& command = *path.back();
-    const auto subject = "`" + command_name(path) + "` has ";
+    const auto subject = formatted("`{}` has ", command_name(path));
     if (command.examples.empty() && !command.requires_subcommand)
       problems.push_back(subject + "no example; add one with command_spec::example");
     for (const auto& example : command.examples)
       if (const auto problem = example_problem(commands, path, example); !problem.empty())
-        problems.push_back(subject + "the invalid example `" + example + "`: " + problem);
+        problems.push_back(formatted("{}the invalid example `{}`: {}", subject, example, problem));
     for (const auto& suggestion : command.suggestions)
       if (!resolve_form(path, suggestion.form))
-        problems.push_back(subject + "no form `" + suggestion.form + "`; correct the suggestion");
+        problems.push_back(
+            formatted("{}no form `{}`; correct the suggestion", subject, suggestion.form));
   }
   return problems;
 }

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/help/outline.hpp"
 
 namespace troupe::cli {
@@ -76,11 +78,12 @@ std::string group_rows(const command_info& root) {
 
 std::string root_help(const command_info& root) {
   const auto program = root.name.empty() ? "" : root.name + ' ';
-  return wrap_help(root.summary, 0) + "\nUsage: " + command_synopsis({&root}) + '\n' +
-         subcommand_list({&root}) +
-         help_section("Options for commands that use a server", argument_rows(root.options)) +
-         "\n`" + program + "help COMMAND` explains a command, and `" + program +
-         "help --all` summarizes them all.\n";
+  return formatted(
+      "{}\nUsage: {}\n{}{}\n`{}help COMMAND` explains a command, and `{}help --all` summarizes "
+      "them all.\n",
+      wrap_help(root.summary, 0), command_synopsis({&root}), subcommand_list({&root}),
+      help_section("Options for commands that use a server", argument_rows(root.options)), program,
+      program);
 }
 
 }  // namespace
@@ -96,15 +99,15 @@ std::string subcommand_list(const command_path& path) {
 std::string command_help(const command_path& path) {
   const auto& command = *path.back();
   if (path.size() == 1) return root_help(command);
-  auto text = wrap_help(command.summary, 0) + "\nUsage: " + command_synopsis(path) + '\n';
-  if (!command.aliases.empty()) text += "Alias: " + comma_separated(command.aliases) + '\n';
+  auto text = formatted("{}\nUsage: {}\n", wrap_help(command.summary, 0), command_synopsis(path));
+  if (!command.aliases.empty()) text += formatted("Alias: {}\n", comma_separated(command.aliases));
   text += subcommand_list(path) + help_section("Arguments", argument_rows(command.positionals)) +
           help_section("Options", argument_rows(command_options(path)));
   if (!command.footer.empty()) text += '\n' + wrap_help(command.footer, 0);
   const auto examples = command_examples(path);
   std::string rows;
   for (const auto& example : examples)
-    rows += "  " + example + '\n';
+    rows += formatted("  {}\n", example);
   return text + help_section(examples.size() == 1 ? "Example" : "Examples", rows);
 }
 

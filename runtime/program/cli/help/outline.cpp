@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::cli {
 namespace {
@@ -106,8 +107,8 @@ std::string command_synopsis(const command_path& path) {
   const auto& command = *path.back();
   auto text = command_name(path);
   if (path.size() == 1)
-    return text + (text.empty() ? "" : " ") + (command.options.empty() ? "" : "[OPTION]... ") +
-           "COMMAND [ARGUMENT]...";
+    return formatted("{}{}{}COMMAND [ARGUMENT]...", text, text.empty() ? "" : " ",
+                     command.options.empty() ? "" : "[OPTION]... ");
   if (!command_options(path).empty()) text += " [OPTION]...";
   for (const auto& argument : command.positionals)
     text += " " + positional_synopsis(argument);

@@ -74,7 +74,8 @@ std::string roff_footer(const std::string& footer) {
 std::string roff_command(const command_path& path) {
   const auto& command = *path.back();
   auto summary = command.summary;
-  if (!command.aliases.empty()) summary += " (alias: " + comma_separated(command.aliases) + ")";
+  if (!command.aliases.empty())
+    summary += formatted(" (alias: {})", comma_separated(command.aliases));
   auto text = roff_item(command_synopsis(path), summary) + ".RS\n" +
               roff_arguments(command.positionals) + roff_arguments(command.options);
   if (!command.footer.empty()) text += ".PP\n" + roff_footer(command.footer);
@@ -93,24 +94,25 @@ std::string markdown_reference(const command_info& root) {
   std::string index;
   std::string sections;
   for (const auto& group : command_groups(root)) {
-    sections += "\n## " + group.heading + '\n';
+    sections += formatted("\n## {}\n", group.heading);
     std::vector<std::string> links;
     for (const auto* command : group.commands) {
       links.push_back(markdown_link({&root, command}));
       for (const auto& path : with_subcommands({&root, command}))
-        sections += "\n### " + command_name(path) + '\n' + fenced_help(path);
+        sections += formatted("\n### {}\n{}", command_name(path), fenced_help(path));
     }
-    index += "| " + group.heading + " | " + comma_separated(links) + " |\n";
+    index += formatted("| {} | {} |\n", group.heading, comma_separated(links));
   }
-  return "# Command reference\n\n"
-         "`troupe help --format markdown` generates this page. [The shell](../use/shell.md) "
-         "explains the output and the exit codes.\n\n| task | commands |\n|---|---|\n" +
-         index + fenced_help({&root}) + sections;
+  return formatted("# Command reference\n\n`troupe help --format markdown` generates this page. "
+                   "[The shell](../use/shell.md) explains the output and the exit codes.\n\n| task "
+                   "| commands |\n|---|---|\n{}{}{}",
+                   index, fenced_help({&root}), sections);
 }
 
 std::string manual_page(const command_info& root) {
-  auto generated = ".SH OPTIONS\nThese options apply to the commands that use a server.\n" +
-                   roff_arguments(root.options) + ".SH COMMANDS\n";
+  auto generated = formatted(
+      ".SH OPTIONS\nThese options apply to the commands that use a server.\n{}.SH COMMANDS\n",
+      roff_arguments(root.options));
   for (const auto& group : command_groups(root)) {
     generated += ".SS\n" + roff_lines(group.heading);
     for (const auto* command : group.commands)

@@ -20,7 +20,7 @@ bool may_have_secret(const typed_line& line) {
   std::string previous;
   for (const auto& word : line.words) {
     if (word.starts_with("--auth") || word == "addauth" ||
-        !config::find_secret_values({}, previous + ' ' + word).empty())
+        !config::find_secret_values({}, formatted("{} {}", previous, word)).empty())
       return true;
     previous = word;
   }
@@ -71,8 +71,8 @@ usage_report explain_unknown_option(const typed_line& line) {
 }
 
 usage_report explain_bare_program(const typed_line& line) {
-  auto message =
-      "write the " + line.path.back()->positionals.back().name + " and its arguments after `--`";
+  auto message = formatted("write the {} and its arguments after `--`",
+                           line.path.back()->positionals.back().name);
   auto corrected = line.path.front()->name;
   for (std::size_t i = 0; i < line.words.size(); ++i) {
     if (i == *line.bare_program) corrected += " --";
@@ -95,8 +95,8 @@ usage_report explain_surplus(const typed_line& line) {
   if (may_have_secret(line))
     shown = " ... (values are not shown, because the command line may have a secret)";
   const auto message =
-      std::string{surplus.size() == 1 ? "this argument was" : "these arguments were"} +
-      " not expected:" + shown;
+      formatted("{} not expected:{}",
+                surplus.size() == 1 ? "this argument was" : "these arguments were", shown);
   auto forms = forms_for_line(line);
   if (forms.empty()) forms = forms_for_argument(line.path, surplus.front());
   if (forms.empty()) return {message, usage_guidance(line.path)};
@@ -110,24 +110,24 @@ std::string usage_report::text() const {
 }
 
 std::string usage_guidance(const command_path& path) {
-  auto text = "Usage: " + command_synopsis(path) + '\n';
+  auto text = formatted("Usage: {}\n", command_synopsis(path));
   if (!path.back()->subcommands.empty())
     text += subcommand_list(path) + '\n';
   else if (const auto examples = command_examples(path); !examples.empty())
-    text += "Example: " + examples.front() + '\n';
+    text += formatted("Example: {}\n", examples.front());
   // Indented lines are a sample of the input, which the example only names.
   if (const auto& footer = path.back()->footer; footer.find("\n  ") != std::string::npos)
     text += footer + '\n';
   const auto name = command_name(path);
-  return text + "See `" + (name.empty() ? "help" : name + " --help") + "` for more.\n";
+  return formatted("{}See `{}` for more.\n", text, name.empty() ? "help" : name + " --help");
 }
 
 usage_report explain_unknown_command(const typed_line& line) {
   const auto& word = line.positionals.front();
   const bool is_root = line.path.size() == 1;
-  const auto message =
-      (is_root ? "there is no command " : '`' + command_name(line.path) + "` has no subcommand ") +
-      config::quoted(word);
+  const auto message = (is_root ? "there is no command "
+                                : formatted("`{}` has no subcommand ", command_name(line.path))) +
+                       config::quoted(word);
   auto forms = forms_for_line(line);
   if (forms.empty()) forms = forms_for_verb(line.path, word);
   if (!forms.empty()) return with_suggestions(message, forms, line.path);
@@ -145,7 +145,7 @@ std::string hint_for_noun_as_path(const typed_line& line) {
     return {};
   const auto forms = forms_for_line(line);
   if (forms.empty()) return {};
-  return with_suggestions('`' + command_name(line.path) + "` takes a path", forms, line.path)
+  return with_suggestions(formatted("`{}` takes a path", command_name(line.path)), forms, line.path)
       .text();
 }
 
@@ -162,12 +162,12 @@ usage_report explain_usage(const typed_line& line, const std::string& reason) {
   if (line.unknown_option && (reason.empty() || !command.keeps_remaining))
     return explain_unknown_option(line);
   if (line.incomplete != nullptr)
-    return {line.words.back() + " needs a value; write " + line.words.back() + ' ' +
-                line.incomplete->placeholder,
+    return {formatted("{} needs a value; write {} {}", line.words.back(), line.words.back(),
+                      line.incomplete->placeholder),
             usage_guidance(line.path)};
   if (command.requires_subcommand)
     return {line.path.size() == 1 ? "a command is required"
-                                  : '`' + command_name(line.path) + "` needs a subcommand",
+                                  : formatted("`{}` needs a subcommand", command_name(line.path)),
             usage_guidance(line.path)};
   if (reason.empty()) return explain_surplus(line);
   auto message = reason;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -67,7 +68,7 @@ std::optional<close_cause> session_end_of(const txn& decided) {
 
 std::string session_end_text(const txn& decided) {
   const auto cause = session_end_of(decided);
-  return cause ? " session_end=" + std::string{to_string(*cause)} : "";
+  return cause ? formatted(" session_end={}", to_string(*cause)) : "";
 }
 
 class change_lister {
@@ -133,9 +134,9 @@ private:
       runs_.end_run(decided.session);
     has_deletes_ = has_deletes_ || deletes > 0;
     if (options_.all || deletes <= max_listed_deletes) {
-      return transaction_prefix(decided, true) + change_text(change_json(any)) +
-             user_text(decided) + session_end_text(decided) + " before=" + to_string(before_) +
-             '\n';
+      return formatted("{}{}{}{} before={}\n", transaction_prefix(decided, true),
+                       change_text(change_json(any)), user_text(decided), session_end_text(decided),
+                       to_string(before_));
     }
     if (deletes > max_listed_deletes + 1) return {};
     return transaction_prefix(decided, true) + "... more deletes; --all lists them\n";

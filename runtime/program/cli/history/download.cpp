@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 #include "runtime/program/cli/backup/support.hpp"
@@ -57,16 +58,20 @@ int report_failure(workplace& at, progress_reporter& progress, const failure& er
 std::string outcome_text(const history_request& request, const history_manifest& manifest) {
   const auto wanted = point_text(request.point);
   auto found = to_string(manifest.point);
-  if (manifest.point_time != wall_time{}) found += " (" + point_text(manifest.point_time) + ")";
+  if (manifest.point_time != wall_time{})
+    found += formatted(" ({})", point_text(manifest.point_time));
   if (manifest.outcome == history_outcome::too_old) {
-    return wanted + " is before this server's retained history, whose oldest point is " + found +
-           ". Choose a later point; another member or a backup may reach further back";
+    return formatted("{} is before this server's retained history, whose oldest point is {}. "
+                     "Choose a later point; another member or a backup may reach further back",
+                     wanted, found);
   }
   if (manifest.outcome == history_outcome::in_future)
-    return "transaction " + wanted + " does not exist yet; the newest is " + found +
-           ". Choose that or an earlier point";
-  return "transaction " + wanted + " never existed in this history; the last one before it is " +
-         found + ". Choose a zxid that `troupe changes` lists";
+    return formatted(
+        "transaction {} does not exist yet; the newest is {}. Choose that or an earlier point",
+        wanted, found);
+  return formatted("transaction {} never existed in this history; the last one before it is {}. "
+                   "Choose a zxid that `troupe changes` lists",
+                   wanted, found);
 }
 
 result<offline::downloaded_history, int> download_history(workplace& at,

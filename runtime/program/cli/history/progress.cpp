@@ -6,6 +6,8 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli::history {
 namespace {
 
@@ -35,9 +37,9 @@ void progress_reporter::update(std::uint64_t done) {
   next_print_ = now + (is_terminal_ ? terminal_interval : line_interval);
   auto line = "troupe: " + step_;
   if (total_ > 0)
-    line += ": " + std::to_string(std::min(done, total_) * 100 / total_) + "%";
+    line += formatted(": {}%", std::min(done, total_) * 100 / total_);
   else if (done > 0)
-    line += ": " + std::to_string(done);
+    line += formatted(": {}", done);
   err_ << (is_terminal_ ? erase_line + line : line + '\n') << std::flush;
   is_shown_ = is_terminal_;
 }

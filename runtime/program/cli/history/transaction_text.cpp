@@ -3,6 +3,7 @@
 #include <array>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
 namespace troupe::cli::history {
@@ -64,8 +65,8 @@ std::string user_text(const txn& decided) {
 }
 
 std::string transaction_prefix(const txn& decided, bool is_committed) {
-  return to_string(decided.zxid) + (is_committed ? " " : "? ") + utc_text(decided.time.ms) + " " +
-         to_string(decided.session) + " ";
+  return formatted("{}{}{} {} ", to_string(decided.zxid), is_committed ? " " : "? ",
+                   utc_text(decided.time.ms), to_string(decided.session));
 }
 
 json change_json(const txn_change& any) { return std::visit(change_describer{}, any); }
@@ -75,7 +76,7 @@ std::string change_text(const json& change) {
   for (const auto& member : change.items()) {
     const auto& key = member.key();
     if (key == "op" || key == "acl" || key.starts_with("data")) continue;
-    text += (key == "path" ? " " : " " + key + "=") + backup::value_text(member.value());
+    text += (key == "path" ? " " : formatted(" {}=", key)) + backup::value_text(member.value());
   }
   return text;
 }

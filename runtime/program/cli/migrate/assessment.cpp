@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/config/scalars.hpp>
 #include <troupe/sdk/tls_options.hpp>
@@ -24,7 +25,7 @@ namespace {
 constexpr const char* log_dir_advice =
     "set dataDir and dataLogDir in zoo.cfg to the directories that ZooKeeper writes to";
 
-std::string process_name(const running_jvm& jvm) { return "process " + std::to_string(jvm.pid); }
+std::string process_name(const running_jvm& jvm) { return formatted("process {}", jvm.pid); }
 
 const std::string& log_dir_of(const compose::plan& deployment) {
   return deployment.zookeeper_log_dir.empty() ? deployment.zookeeper_data_dir
@@ -42,9 +43,9 @@ void check_open_log(const compose::plan& deployment, const running_jvm& jvm, ass
       std::filesystem::equivalent(jvm.log_dir, log_dir_of(deployment), missing))
     return;
   result.findings.push_back({severity::error, "wrong_log_dir",
-                             process_name(jvm) + " writes its log below " + jvm.log_dir +
-                                 ", but the import would read " + log_dir_of(deployment),
-                             "set dataLogDir=" + jvm.log_dir + " in zoo.cfg"});
+                             formatted("{} writes its log below {}, but the import would read {}",
+                                       process_name(jvm), jvm.log_dir, log_dir_of(deployment)),
+                             formatted("set dataLogDir={} in zoo.cfg", jvm.log_dir)});
 }
 
 void query_client_port(const compose::plan& deployment, assessment& result) {
@@ -66,8 +67,9 @@ void check_mode(const compose::plan& deployment, assessment& result) {
   if (!result.live || result.live->mode == "standalone" || deployment.find("peers") != nullptr)
     return;
   result.findings.push_back({severity::error, "ensemble_member",
-                             "ZooKeeper is a member of an ensemble (mode: " + result.live->mode +
-                                 "), but this zoo.cfg describes a single server",
+                             formatted("ZooKeeper is a member of an ensemble (mode: {}), but this "
+                                       "zoo.cfg describes a single server",
+                                       result.live->mode),
                              "add the ensemble's server.N lines to zoo.cfg"});
 }
 
@@ -85,7 +87,7 @@ bool check_earlier_import(const compose::plan& deployment, const std::string& ea
   if (holds_data(earlier_dir) && !std::filesystem::equivalent(directory, earlier_dir, ignored)) {
     result.findings.push_back(
         {severity::error, "already_imported",
-         "both " + directory + " and " + earlier_dir + " hold Troupe's data",
+         formatted("both {} and {} hold Troupe's data", directory, earlier_dir),
          "compare them with `troupe inspect`, and move the outdated directory away"});
   } else if (result.jvm) {
     result.findings.push_back(
@@ -128,8 +130,9 @@ void check_new_ports(const compose::plan& deployment, assessment& result) {
     if (address.port == 0 || !is_port_in_use(address)) continue;
     result.findings.push_back(
         {severity::error, "port_in_use",
-         "Troupe's component " + name + " needs " + sdk::to_string(address) + ", which is in use",
-         "stop the program on that port, or add --set " + name + ".listen=127.0.0.1:PORT"});
+         formatted("Troupe's component {} needs {}, which is in use", name,
+                   sdk::to_string(address)),
+         formatted("stop the program on that port, or add --set {}.listen=127.0.0.1:PORT", name)});
   }
 }
 
@@ -173,16 +176,16 @@ void check_completeness(const compose::plan& deployment, assessment& result) {
   if (files_are_behind(result)) {
     result.findings.push_back(
         {severity::error, "files_behind",
-         "ZooKeeper is at zxid " + to_string(result.live->last) + ", but the files " +
-             (result.rehearsed ? "end at " + to_string(result.rehearsed->summary.last)
-                               : "hold no data") +
-             ", so the import would lose writes",
+         formatted("ZooKeeper is at zxid {}, but the files {}, so the import would lose writes",
+                   to_string(result.live->last),
+                   result.rehearsed ? "end at " + to_string(result.rehearsed->summary.last)
+                                    : "hold no data"),
          log_dir_advice});
   } else if (!result.rehearsed) {
     result.findings.push_back(
         {severity::warning, "no_data",
          deployment.zookeeper_data_dir + " holds no ZooKeeper data, so there is nothing to import",
-         std::string{"if it should have data, "} + log_dir_advice});
+         formatted("if it should have data, {}", log_dir_advice)});
   }
 }
 
@@ -198,9 +201,10 @@ void check_pause(assessment& result) {
   if (!shortest || result.pause < *shortest) return;
   result.findings.push_back(
       {severity::warning, "pause_exceeds_timeout",
-       "the switch pauses the service for about " + config::format_duration(result.pause) +
-           ", which reaches the shortest session timeout, " + config::format_duration(*shortest) +
-           "; Troupe keeps the session, but a client such as Curator may abandon it and its locks",
+       formatted("the switch pauses the service for about {}, which reaches the shortest session "
+                 "timeout, {}; Troupe keeps the session, but a client such as Curator may abandon "
+                 "it and its locks",
+                 config::format_duration(result.pause), config::format_duration(*shortest)),
        "raise the timeout of those clients, or switch at a time when losing their locks is "
        "acceptable"});
 }
@@ -216,23 +220,25 @@ void assess_process(const std::string& zoo_cfg, assessment& result) {
   if (jvms.empty()) {
     result.findings.push_back(
         {severity::warning, "jvm_not_found",
-         "no process that this user can inspect runs ZooKeeper with " + zoo_cfg +
-             ", so flags from a systemd unit or a start script are unknown",
+         formatted("no process that this user can inspect runs ZooKeeper with {}, so flags from a "
+                   "systemd unit or a start script are unknown",
+                   zoo_cfg),
          "run this command as root while ZooKeeper runs, or pass those flags in SERVER_JVMFLAGS"});
   } else if (jvms.size() > 1) {
     std::vector<std::string> pids(jvms.size());
     std::ranges::transform(jvms, pids.begin(), [](auto& jvm) { return std::to_string(jvm.pid); });
     result.findings.push_back(
         {severity::error, "several_jvms",
-         "the processes " + config::all_of(pids) + " each run ZooKeeper with " + zoo_cfg,
+         formatted("the processes {} each run ZooKeeper with {}", config::all_of(pids), zoo_cfg),
          "find out which one is this server; each needs its own zoo.cfg"});
   } else {
     result.jvm = std::move(jvms.front());
     if (result.jvm->process.environment) return;
-    result.findings.push_back({severity::warning, "environment_unreadable",
-                               "this user may not read the environment of " +
-                                   process_name(*result.jvm) + ", which can hold further flags",
-                               "run this command as root, or as ZooKeeper's user"});
+    result.findings.push_back(
+        {severity::warning, "environment_unreadable",
+         formatted("this user may not read the environment of {}, which can hold further flags",
+                   process_name(*result.jvm)),
+         "run this command as root, or as ZooKeeper's user"});
   }
 }
 
@@ -246,9 +252,9 @@ void check_owner(const std::string& data_dir, const running_jvm& jvm, assessment
     is_owner = belongs_to(file->path(), jvm.user);
   if (is_owner || error == std::errc::permission_denied) return;
   result.findings.push_back({severity::error, "foreign_process",
-                             process_name(jvm) + " names this zoo.cfg, but its user " +
-                                 std::to_string(jvm.user) + " owns nothing in " + snapshots +
-                                 ", so its flags cannot be trusted",
+                             formatted("{} names this zoo.cfg, but its user {} owns nothing in {}, "
+                                       "so its flags cannot be trusted",
+                                       process_name(jvm), jvm.user, snapshots),
                              "check dataDir, and find out whether that process is your ZooKeeper"});
 }
 
@@ -261,12 +267,12 @@ void assess_trial(const compose::plan& deployment, const std::optional<sdk::addr
   auto trial = query_trial(address);
   result.trial_has_ports = trial && address == deployment.find("http")->options.address("listen");
   const auto is_followed = [&](const auto& member) {
-    return (trial->members + ' ').find('=' + sdk::to_string(member.second) + ' ') !=
+    return (trial->members + ' ').find(formatted("={} ", sdk::to_string(member.second))) !=
            std::string::npos;
   };
   if (trial && !trial->members.empty() &&
       (peers == nullptr || std::ranges::none_of(peers->options.addresses("members"), is_followed)))
-    trial = failure{"the trial at " + sdk::to_string(address) + " follows another ensemble"};
+    trial = failure{formatted("the trial at {} follows another ensemble", sdk::to_string(address))};
   if (!trial) {
     if (!http) return;
     result.findings.push_back({severity::error, "trial_not_found", trial.error().message,

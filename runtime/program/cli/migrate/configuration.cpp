@@ -5,6 +5,8 @@
 #include <ostream>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/config/overlay.hpp"
 #include "runtime/program/cli/migrate/administrator.hpp"
 #include "runtime/program/cli/migrate/keytool.hpp"
@@ -105,10 +107,12 @@ result<configuration> prepare_configuration(const configuration_input& input,
   const auto& path = input.zoo_cfg.path;
   zoo_cfg::local_machine host{around.variables, input.directory};
   const auto contents = host.read(path);
-  if (!contents) return failure{"troupe migrate: " + harmless(contents.error().message) + '\n'};
+  if (!contents)
+    return failure{formatted("troupe migrate: {}\n", harmless(contents.error().message))};
   if (!path.ends_with(".cfg") && !compose::is_zoo_cfg(*contents)) {
-    return failure{"troupe migrate: " + harmless(path) +
-                   " is not a zoo.cfg; name the file with ZooKeeper's dataDir\n"};
+    return failure{
+        formatted("troupe migrate: {} is not a zoo.cfg; name the file with ZooKeeper's dataDir\n",
+                  harmless(path))};
   }
   auto prepared = check_in_scratch(input, *contents, around);
   if (!prepared) return prepared;
@@ -120,12 +124,12 @@ result<configuration> prepare_configuration(const configuration_input& input,
   prepared->earlier_dir = translated->earlier_dir;
   prepared->krb5_config = around.variables("KRB5_CONFIG");
   if (const auto bad = plan_copies(input.directory, *prepared, translated->deployment))
-    return failure{"troupe migrate: " + harmless(bad->message) + '\n'};
-  prepared->yaml = "# Written by `troupe migrate` from " + harmless(host.absolute(path)) +
-                   ".\n# `troupe describe TYPE` explains the options.\n";
+    return failure{formatted("troupe migrate: {}\n", harmless(bad->message))};
+  prepared->yaml = formatted(
+      "# Written by `troupe migrate` from {}.\n# `troupe describe TYPE` explains the options.\n",
+      harmless(host.absolute(path)));
   for (const auto& [old_id, new_id] : translated->renumbered_ids) {
-    prepared->yaml += "# ZooKeeper's server." + std::to_string(old_id) + " has the id " +
-                      std::to_string(new_id) + " here.\n";
+    prepared->yaml += formatted("# ZooKeeper's server.{} has the id {} here.\n", old_id, new_id);
   }
   prepared->yaml += '\n' + zoo_cfg::to_yaml(translated->deployment);
   prepared->secrets = host.secrets();

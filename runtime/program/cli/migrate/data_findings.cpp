@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
@@ -20,8 +21,8 @@ constexpr std::uint64_t bytes_per_mib = std::uint64_t{1} << 20U;
 std::uint64_t whole_mib(std::uint64_t bytes) { return (bytes + bytes_per_mib - 1) / bytes_per_mib; }
 
 std::string describe_group(const znode_group& group) {
-  if (group.count == 1) return "the znode " + group.example + " has";
-  return std::to_string(group.count) + " znodes, such as " + group.example + ", have";
+  if (group.count == 1) return formatted("the znode {} has", group.example);
+  return formatted("{} znodes, such as {}, have", group.count, group.example);
 }
 
 bool is_client_port(const compose::planned_component& component) {
@@ -37,14 +38,12 @@ void compare_size(const data_statistics& data, const compose::planned_component&
   const auto needed = whole_mib(packet);
   findings.push_back(
       {severity::error, "znode_too_large",
-       "the znode " + data.largest_path + " holds " + std::to_string(data.largest_bytes) +
-           " bytes, but the component " + gateway.name + " limits a whole request to " +
-           std::to_string(limit) +
-           " bytes, so a client that writes this value again is disconnected",
-       needed > 64
-           ? "Troupe accepts at most 64 MiB; make the application store less in one znode"
-           : "set jute.maxbuffer=" + std::to_string(needed * bytes_per_mib) + " in zoo.cfg, or " +
-                 gateway.name + ".max_packet_bytes to " + std::to_string(needed) + "MiB"});
+       formatted("the znode {} holds {} bytes, but the component {} limits a whole request to {} "
+                 "bytes, so a client that writes this value again is disconnected",
+                 data.largest_path, data.largest_bytes, gateway.name, limit),
+       needed > 64 ? "Troupe accepts at most 64 MiB; make the application store less in one znode"
+                   : formatted("set jute.maxbuffer={} in zoo.cfg, or {}.max_packet_bytes to {}MiB",
+                               needed * bytes_per_mib, gateway.name, needed)});
 }
 
 void compare_ttl(const data_statistics& data, const compose::planned_component& tree,
@@ -53,7 +52,8 @@ void compare_ttl(const data_statistics& data, const compose::planned_component& 
   findings.push_back(
       {severity::error, "ttl_disabled",
        describe_group(data.ttl) + " a TTL, but the settings let no client create such a znode",
-       "set extendedTypesEnabled=true in zoo.cfg, or " + tree.name + ".extended_types to true"});
+       formatted("set extendedTypesEnabled=true in zoo.cfg, or {}.extended_types to true",
+                 tree.name)});
 }
 
 /// Whether a client of the ZooKeeper protocol can obtain an identity with this scheme.
@@ -84,16 +84,16 @@ void compare_schemes(const data_statistics& data, const compose::planned_compone
   for (const auto& [scheme, group] : data.acl_schemes) {
     if (scheme == "world") continue;
     const auto subject =
-        describe_group(group) + " an ACL with the scheme " + config::quoted(scheme);
+        formatted("{} an ACL with the scheme {}", describe_group(group), config::quoted(scheme));
     if (!offers_login(deployment, scheme)) {
       findings.push_back({has_all_logins ? severity::warning : severity::error, "acl_without_login",
-                          subject + ", but no client can log in with it" +
-                              (has_all_logins ? ", as on the running ZooKeeper" : ""),
+                          formatted("{}, but no client can log in with it{}", subject,
+                                    has_all_logins ? ", as on the running ZooKeeper" : ""),
                           login_advice(scheme)});
     } else if (std::ranges::count(tree.options.list("acl_schemes"), scheme) == 0) {
       findings.push_back({severity::error, "acl_scheme_disabled",
                           subject + ", but the settings let no client set such an ACL",
-                          "add " + scheme + " to " + tree.name + ".acl_schemes"});
+                          formatted("add {} to {}.acl_schemes", scheme, tree.name)});
     }
   }
 }
@@ -106,11 +106,12 @@ void compare_memory(std::uint64_t size, const compose::planned_component& tree,
   const auto option = tree.name + ".max_bytes";
   findings.push_back(
       {is_full ? severity::error : severity::warning, is_full ? "tree_full" : "tree_nearly_full",
-       "the tree takes " + std::to_string(size) + " bytes, and beyond " + std::to_string(limit) +
-           " (" + option + ") the server refuses client writes that make it grow",
+       formatted("the tree takes {} bytes, and beyond {} ({}) the server refuses client writes "
+                 "that make it grow",
+                 size, limit, option),
        (tree.options.has("max_bytes")
-            ? "raise " + option + " to " + std::to_string(whole_mib(size + size / 2)) + "MiB"
-            : "give the server " + std::to_string(whole_mib(3 * size) + 64) + " MiB of memory") +
+            ? formatted("raise {} to {}MiB", option, whole_mib(size + size / 2))
+            : formatted("give the server {} MiB of memory", whole_mib(3 * size) + 64)) +
            ", or have the applications remove znodes that they no longer need"});
 }
 

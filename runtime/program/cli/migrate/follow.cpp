@@ -61,7 +61,7 @@ constexpr std::int64_t min_random_id = 32, max_random_id = 99;
 constexpr const char* id_file = "trial-id";
 
 failure trial_failure(const std::string& text) {
-  return {"troupe follow: " + harmless(text) + '\n'};
+  return {formatted("troupe follow: {}\n", harmless(text))};
 }
 
 /// Java stores become PKCS#12 files in memory, so that no key is left on a disk.
@@ -105,7 +105,8 @@ public:
     if (!plan) return plan;
     if (checks_.jvm) check_owner(zookeeper_.data_dir, *checks_.jvm, checks_);
     for (const auto& found : checks_.findings) {
-      if (found.level == severity::error) return trial_failure(found.message + "; " + found.advice);
+      if (found.level == severity::error)
+        return trial_failure(formatted("{}; {}", found.message, found.advice));
       around_.err << "troupe follow: warning: " << harmless(found.message) << "; " << found.advice
                   << '\n';
     }
@@ -196,7 +197,7 @@ private:
                                             "first port of each server line, such as zk-1:2888")
                                   .message};
       }
-      text += "      - \"" + sdk::to_string(*address) + "\"\n";
+      text += formatted("      - \"{}\"\n", sdk::to_string(*address));
       add_client_port({address->host, usual_client_port});
     }
     choose_id({});
@@ -286,12 +287,13 @@ private:
     for (const auto& [name, first_port] : trial_ports) {
       const auto* gateway = plan.find(name);
       if (gateway == nullptr || sdk::is_loopback(gateway->options.address("listen"))) continue;
-      return trial_failure(
-          std::string{name} + ".listen must be a loopback address, because " +
-          (has_zoo_cfg_ ? "the flags of ZooKeeper's JVM are unknown and can hold login rules"
-                        : "the members' addresses do not show ZooKeeper's login rules") +
-          "; to serve other machines, run `troupe follow` with the zoo.cfg of a running member on "
-          "its machine, as root or as ZooKeeper's user");
+      return trial_failure(formatted(
+          "{}.listen must be a loopback address, because {}; to serve other machines, run `troupe "
+          "follow` with the zoo.cfg of a running member on its machine, as root or as ZooKeeper's "
+          "user",
+          name,
+          has_zoo_cfg_ ? "the flags of ZooKeeper's JVM are unknown and can hold login rules"
+                       : "the members' addresses do not show ZooKeeper's login rules"));
     }
     return std::nullopt;
   }
@@ -299,8 +301,9 @@ private:
   [[nodiscard]] std::optional<failure> check_resources(const compose::plan& plan) const {
     for (const auto& directory : {zookeeper_.data_dir, zookeeper_.log_dir}) {
       if (directory.empty() || !is_inside(plan.data_dir, directory)) continue;
-      return trial_failure("the data directory " + plan.data_dir + " is inside ZooKeeper's " +
-                           directory + "; choose another with --set node.data_dir=DIR");
+      return trial_failure(formatted("the data directory {} is inside ZooKeeper's {}; choose "
+                                     "another with --set node.data_dir=DIR",
+                                     plan.data_dir, directory));
     }
     for (const auto& [name, first_port] : trial_ports) {
       const auto* gateway = plan.find(name);
@@ -310,9 +313,9 @@ private:
       const bool is_reserved =
           zookeeper_.is_on_this_machine && zookeeper_.ports.contains(address.port);
       if (address.port == 0 || (!is_reserved && !is_port_in_use(address))) continue;
-      return trial_failure(sdk::to_string(address) +
-                           (is_reserved ? " is a port of ZooKeeper" : " is in use") +
-                           "; choose another with --set " + name + ".listen=HOST:PORT");
+      return trial_failure(formatted("{}{}; choose another with --set {}.listen=HOST:PORT",
+                                     sdk::to_string(address),
+                                     is_reserved ? " is a port of ZooKeeper" : " is in use", name));
     }
     return std::nullopt;
   }
@@ -326,7 +329,8 @@ private:
       is_known = true;
       const auto release = server->version.substr(0, 4);
       if (release == "3.8." || release == "3.9.") continue;
-      const auto found = sdk::to_string(address) + " runs ZooKeeper " + server->version;
+      const auto found =
+          formatted("{} runs ZooKeeper {}", sdk::to_string(address), server->version);
       if (release.ends_with('.') && release < "3.6.") {
         return trial_failure(found +
                              ", but a trial needs the digests of 3.6 or later; upgrade "

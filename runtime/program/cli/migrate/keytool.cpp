@@ -58,7 +58,8 @@ result<int> run_to_file(std::vector<std::string> words, std::vector<std::string>
   int status = 0;
   while (error == 0 && ::waitpid(child, &status, 0) < 0)
     if (errno != EINTR) error = errno;
-  if (error != 0) return failure{"cannot run " + words.front() + ": " + std::strerror(error)};
+  if (error != 0)
+    return failure{formatted("cannot run {}: {}", words.front(), std::strerror(error))};
   return status;
 }
 
@@ -92,7 +93,7 @@ result<std::string> run_keytool(const zoo_cfg::store_conversion& store,
   const auto summary = last_line_of(output);
   const bool skipped = summary.ends_with(" entries failed or cancelled") &&
                        !summary.ends_with(" 0 entries failed or cancelled");
-  if (*status != 0 || skipped) return failure{*keytool + " failed: " + summary};
+  if (*status != 0 || skipped) return failure{formatted("{} failed: {}", *keytool, summary)};
   return zoo_cfg::local_machine{variables}.read(store.target);
 }
 
@@ -103,8 +104,9 @@ scratch_directory::scratch_directory() {
   path_ = (std::filesystem::temp_directory_path(error) / "troupe-migrate-XXXXXX").string();
   if (!error && ::mkdtemp(path_.data()) == nullptr) error.assign(errno, std::generic_category());
   if (error)
-    throw std::runtime_error("cannot create a temporary directory: " + error.message() +
-                             "; set TMPDIR to a writable directory with free space");
+    throw std::runtime_error(formatted("cannot create a temporary directory: {}; set TMPDIR to a "
+                                       "writable directory with free space",
+                                       error.message()));
 }
 
 scratch_directory::~scratch_directory() {
@@ -116,8 +118,8 @@ result<std::string> convert_store(const zoo_cfg::store_conversion& store,
                                   const config::environment& variables) {
   auto converted = run_keytool(store, variables);
   if (converted) return converted;
-  return failure{harmless(store.source + ": error: cannot convert this store to PKCS#12: " +
-                          converted.error().message) +
+  return failure{harmless(formatted("{}: error: cannot convert this store to PKCS#12: {}",
+                                    store.source, converted.error().message)) +
                  "\n  if keytool is missing, install a Java runtime; otherwise check the "
                  "store's path, type and password in ZooKeeper's settings\n"};
 }

@@ -52,8 +52,8 @@ result<live_server> query_server(sdk::address listen) {
   try {
     reply = fetch_reply(address, "srvr");
   } catch (const kj::Exception& problem) {
-    return failure{address + " does not answer the command srvr (" +
-                   problem.getDescription().cStr() + ')'};
+    return failure{formatted("{} does not answer the command srvr ({})", address,
+                             problem.getDescription().cStr())};
   }
   const auto version = srvr_field(reply, "Zookeeper version: ");
   live_server server{std::string{srvr_field(reply, "Mode: ")},
@@ -85,7 +85,7 @@ result<trial_result> query_trial(const sdk::address& http) {
                         trial.at("verified").get<std::uint64_t>(),
                         trial.at("mismatches").get<std::uint64_t>()};
   } catch (const kj::Exception& problem) {
-    return failure{address + " does not answer (" + problem.getDescription().cStr() + ')'};
+    return failure{formatted("{} does not answer ({})", address, problem.getDescription().cStr())};
   } catch (const nlohmann::json::exception&) {
     return failure{address + " is not the HTTP port of `troupe follow`"};
   }

@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/program/cli/migrate/administrator.hpp"
@@ -37,9 +38,9 @@ void create_open_directory(const std::filesystem::path& directory) {
   if (!error && std::filesystem::create_directory(directory, error))
     std::filesystem::permissions(directory, std::filesystem::perms{0755}, error);
   if (error)
-    throw std::runtime_error("cannot create the directory " + directory.string() + ": " +
-                             error.message() +
-                             "; check the permissions, or name another directory with --out");
+    throw std::runtime_error(formatted("cannot create the directory {}: {}; check the permissions, "
+                                       "or name another directory with --out",
+                                       directory.string(), error.message()));
 }
 
 std::vector<security::new_file> wanted_files(const configuration& config, const std::string& login,
@@ -53,7 +54,7 @@ std::vector<security::new_file> wanted_files(const configuration& config, const 
     files.push_back({store.name, store.source + " as PKCS#12", store.contents, true});
   for (const auto& [name, source, contents] : config.copies)
     files.push_back(
-        {name, "a copy of " + source + "; from now on, renew this copy", contents, true});
+        {name, formatted("a copy of {}; from now on, renew this copy", source), contents, true});
   for (const auto& [name, contents] : config.secrets)
     files.push_back({name, "credentials from ZooKeeper's settings", contents, true});
   return files;
@@ -82,8 +83,8 @@ result<std::string> login_for(const std::string& directory) {
   if (!contents) return failure{contents.error().message + ", or run this command as its owner"};
   auto login = parse_login(*contents);
   if (login) return login;
-  return failure{path + " is invalid: " + login.error().message +
-                 "; move it away to get a new password"};
+  return failure{formatted("{} is invalid: {}; move it away to get a new password", path,
+                           login.error().message)};
 }
 
 result<std::vector<output_file>> write_output(const configuration& config, const std::string& login,
@@ -100,8 +101,9 @@ result<std::vector<output_file>> write_output(const configuration& config, const
       different.push_back(file.name);
   }
   if (!different.empty()) {
-    return failure{unit.directory + " already has a different or unreadable version of " +
-                   config::all_of(different) + ", so nothing was written"};
+    return failure{
+        formatted("{} already has a different or unreadable version of {}, so nothing was written",
+                  unit.directory, config::all_of(different))};
   }
   create_open_directory(unit.directory);
   security::create_files(unit.directory, missing);
@@ -110,9 +112,9 @@ result<std::vector<output_file>> write_output(const configuration& config, const
     const auto path = unit.directory + '/' + file.name;
     if (file.is_for_service && ::lchown(path.c_str(), unit.user, unit.group) != 0) {
       const char* const reason = std::strerror(errno);
-      throw std::runtime_error(
-          "cannot change the owner of " + path + ": " + reason +
-          "; use --out with a directory on a file system where root can run chown");
+      throw std::runtime_error(formatted("cannot change the owner of {}: {}; use --out with a "
+                                         "directory on a file system where root can run chown",
+                                         path, reason));
     }
   }
   return all;

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/tls_options.hpp>
 
@@ -120,11 +121,13 @@ void check_placement(const configuration& config, const std::string& out,
   if (safe_place_for(log_dir + "/troupe") != deployment.data_dir ||
       share_file_system(deployment.data_dir, log_dir))
     return;
-  findings.push_back({severity::warning, "data_dir_other_disk",
-                      "Troupe's data goes to " + deployment.data_dir +
-                          ", which is on another file system than ZooKeeper's log in " + log_dir,
-                      "check the space and the speed of that file system, or name another "
-                      "directory with --set node.data_dir=DIR"});
+  findings.push_back(
+      {severity::warning, "data_dir_other_disk",
+       formatted(
+           "Troupe's data goes to {}, which is on another file system than ZooKeeper's log in {}",
+           deployment.data_dir, log_dir),
+       "check the space and the speed of that file system, or name another "
+       "directory with --set node.data_dir=DIR"});
 }
 
 }  // namespace troupe::cli::migrate

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "runtime/server/compose/health/wording.hpp"
@@ -16,43 +17,42 @@ using report_json = nlohmann::ordered_json;
 const char* severity_name(severity level) { return level == severity::error ? "error" : "warning"; }
 
 std::string report_row(const std::string& name, const std::string& value, std::size_t width = 8) {
-  return "  " + harmless(name) + std::string(width + 2 - name.size(), ' ') + harmless(value) + '\n';
+  return formatted("  {}{}{}\n", harmless(name), std::string(width + 2 - name.size(), ' '),
+                   harmless(value));
 }
 
 std::string summary_text(const migration_report& report) {
   const auto& checks = report.checks;
   std::string text;
   if (const auto& jvm = checks.jvm) {
-    text += report_row("process", std::to_string(jvm->pid) + "; its flags" +
-                                      (jvm->process.environment ? " and environment" : "") +
-                                      " were read");
+    text += report_row("process", formatted("{}; its flags{} were read", jvm->pid,
+                                            jvm->process.environment ? " and environment" : ""));
   }
   if (checks.live)
-    text += report_row("server", checks.live->mode + " at zxid " + to_string(checks.live->last));
+    text += report_row("server",
+                       formatted("{} at zxid {}", checks.live->mode, to_string(checks.live->last)));
   if (checks.rehearsed) {
     const auto& summary = checks.rehearsed->summary;
     const auto shortest = checks.rehearsed->data.shortest_session_timeout;
-    text += report_row("data", "zxid " + to_string(summary.last) + ", znodes " +
-                                   std::to_string(summary.znodes) + ", sessions " +
-                                   std::to_string(summary.sessions) + ", digest " +
-                                   (summary.digest_verified ? "verified" : "not verified"));
-    text += report_row("pause", "about " + config::format_duration(checks.pause) +
-                                    (shortest ? "; the shortest session timeout is " +
-                                                    config::format_duration(*shortest)
-                                              : "; there is no session"));
+    text += report_row("data", formatted("zxid {}, znodes {}, sessions {}, digest {}",
+                                         to_string(summary.last), summary.znodes, summary.sessions,
+                                         summary.digest_verified ? "verified" : "not verified"));
+    text += report_row("pause", formatted("about {}{}", config::format_duration(checks.pause),
+                                          shortest ? "; the shortest session timeout is " +
+                                                         config::format_duration(*shortest)
+                                                   : "; there is no session"));
   }
   if (const auto& trial = checks.trial) {
-    text += report_row("trial", "following for " +
-                                    health::period_text(trial->following.count() / 1000) +
-                                    ", verified " + std::to_string(trial->verified) +
-                                    ", mismatches " + std::to_string(trial->mismatches) + ", lag " +
-                                    config::format_duration(trial->lag));
+    text += report_row("trial", formatted("following for {}, verified {}, mismatches {}, lag {}",
+                                          health::period_text(trial->following.count() / 1000),
+                                          trial->verified, trial->mismatches,
+                                          config::format_duration(trial->lag)));
   } else {
     text += report_row("trial", "not checked; if one runs, name it with --trial HOST:PORT");
   }
   for (const auto& [old_id, new_id] : report.renumbered_ids) {
-    text += report_row("id", "server." + std::to_string(old_id) + " becomes " +
-                                 std::to_string(new_id) + "; zoo.cfg and myid stay as they are");
+    text += report_row(
+        "id", formatted("server.{} becomes {}; zoo.cfg and myid stay as they are", old_id, new_id));
   }
   return text;
 }
@@ -62,7 +62,7 @@ std::string verdict_text(const migration_report& report) {
   const auto errors = std::ranges::count(findings, severity::error, &finding::level);
   const auto warnings = std::ssize(findings) - errors;
   const auto counted = [](auto count, const std::string& noun) {
-    return count == 0 ? "" : ", " + std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+    return count == 0 ? "" : formatted(", {} {}{}", count, noun, count == 1 ? "" : "s");
   };
   return harmless(report.zoo_cfg) + (errors > 0 ? ": not ready" : ": ready") +
          counted(errors, "error") + counted(warnings, "warning") + '\n';
@@ -71,10 +71,11 @@ std::string verdict_text(const migration_report& report) {
 std::string steps_text(const char* title, const std::vector<step>& steps) {
   auto text = std::string{"\n"} + title + '\n';
   for (std::size_t i = 0; i < steps.size(); ++i) {
-    text += "  " + std::to_string(i + 1) + ". " + harmless(steps[i].text) + '\n';
+    text += formatted("  {}. {}\n", i + 1, harmless(steps[i].text));
     const auto& commands = steps[i].commands;
     for (const auto& command : commands)
-      text += "       " + harmless(command) + (&command == &commands.back() ? "\n" : " &&\n");
+      text += formatted("       {}{}", harmless(command),
+                        &command == &commands.back() ? "\n" : " &&\n");
   }
   return text;
 }
@@ -82,14 +83,14 @@ std::string steps_text(const char* title, const std::vector<step>& steps) {
 std::string report_text(const migration_report& report) {
   auto text = verdict_text(report) + summary_text(report);
   for (const auto& found : report.checks.findings) {
-    text += std::string{"\n"} + severity_name(found.level) + ": " + harmless(found.message) +
-            "\n  " + harmless(found.advice) + '\n';
+    text += formatted("\n{}: {}\n  {}\n", severity_name(found.level), harmless(found.message),
+                      harmless(found.advice));
   }
   if (report.files.empty()) return text;
   std::size_t width = 0;
   for (const auto& file : report.files)
     width = std::max(width, file.name.size());
-  text += "\nFiles in " + harmless(report.directory) + ":\n";
+  text += formatted("\nFiles in {}:\n", harmless(report.directory));
   for (const auto& file : report.files)
     text += report_row(file.name, file.purpose, width);
   return text + steps_text("To switch to Troupe, do this as root:", report.steps) +

@@ -67,8 +67,8 @@ std::string unit_text(const service& unit) {
       {"StateDirectoryMode", ""},
       {"Group", "Group=" + unit.group_name() + '\n'},
       {"WorkingDirectory", access_lines(unit)},
-      {"ExecStart", "ExecStart=" + unit_word(unit.program) + " run " +
-                        unit_word(unit.directory + '/' + deployment_file, true) + '\n'}};
+      {"ExecStart", formatted("ExecStart={} run {}\n", unit_word(unit.program),
+                              unit_word(unit.directory + '/' + deployment_file, true))}};
   std::string_view packaged = packaged_unit;
   packaged.remove_prefix(packaged.find("[Unit]"));
   packaged.remove_suffix(1);  // The last line end.

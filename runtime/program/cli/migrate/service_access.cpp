@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/shell_quote.hpp"
 
 namespace troupe::cli::migrate {
@@ -38,7 +40,7 @@ std::filesystem::path closed_part(std::filesystem::path path, const service& uni
 }
 
 std::string user_may_not(const service& unit) {
-  return "the service runs as " + unit.user_name() + ", and that user may not ";
+  return formatted("the service runs as {}, and that user may not ", unit.user_name());
 }
 
 }  // namespace
@@ -48,17 +50,18 @@ void check_data_access(const service& unit, const std::string& data_dir,
   const auto parent = std::filesystem::path{data_dir}.parent_path();
   if (const auto closed = closed_part(parent, unit); !closed.empty()) {
     findings.push_back({severity::error, "data_dir_unwritable",
-                        user_may_not(unit) + "enter " + closed.string(),
+                        formatted("{}enter {}", user_may_not(unit), closed.string()),
                         "give that user access, or name another directory with --set "
                         "node.data_dir=DIR"});
     return;
   }
   if (!denies_user(data_dir, unit, S_IWOTH)) return;
-  findings.push_back(
-      {severity::error, "data_dir_unwritable", user_may_not(unit) + "write to " + data_dir,
-       "run this as root to give that user Troupe's data directory: install -d -m 750 -o " +
-           shell_quote(unit.user_name()) + " -g " + shell_quote(unit.group_name()) + ' ' +
-           shell_quote(data_dir)});
+  findings.push_back({severity::error, "data_dir_unwritable",
+                      formatted("{}write to {}", user_may_not(unit), data_dir),
+                      formatted("run this as root to give that user Troupe's data directory: "
+                                "install -d -m 750 -o {} -g {} {}",
+                                shell_quote(unit.user_name()), shell_quote(unit.group_name()),
+                                shell_quote(data_dir))});
 }
 
 void check_read_access(const service& unit, const std::string& path,
@@ -66,20 +69,22 @@ void check_read_access(const service& unit, const std::string& path,
   std::error_code ignored;
   const auto file = std::filesystem::weakly_canonical(path, ignored);
   if (!denies_user(file, unit, S_IROTH) && closed_part(file.parent_path(), unit).empty()) return;
-  findings.push_back({severity::error, "file_unreadable", user_may_not(unit) + "read " + path,
+  findings.push_back({severity::error, "file_unreadable",
+                      formatted("{}read {}", user_may_not(unit), path),
                       "check that the server should use this file, and give that user access"});
 }
 
 void check_service_files(const service& unit, std::vector<finding>& findings) {
   if (const auto closed = closed_part(unit.directory, unit); !closed.empty()) {
     findings.push_back({severity::error, "output_unreachable",
-                        user_may_not(unit) + "enter " + closed.string(),
+                        formatted("{}enter {}", user_may_not(unit), closed.string()),
                         "give that user access, or name another directory with --out"});
   }
   if (const auto closed = closed_part(unit.program, unit); !closed.empty()) {
     findings.push_back(
         {severity::warning, "program_unreachable",
-         user_may_not(unit) + "run " + unit.program + ", because of the mode of " + closed.string(),
+         formatted("{}run {}, because of the mode of {}", user_may_not(unit), unit.program,
+                   closed.string()),
          "before the switch, install Troupe where every user can run it, and correct ExecStart in "
          "the systemd unit"});
   }

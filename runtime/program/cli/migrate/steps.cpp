@@ -3,6 +3,8 @@
 #include <filesystem>
 #include <initializer_list>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/migrate/administrator.hpp"
 #include "runtime/program/cli/shell_quote.hpp"
 #include "runtime/program/cli/zookeeper_package.hpp"
@@ -35,8 +37,8 @@ std::vector<std::string> zookeeper_commands(const step_context& context, const c
 /// Deletes nothing, also when an earlier way back has left a directory with the new name. The
 /// operator may have moved the directory away already.
 std::string move_aside(const std::string& directory) {
-  return "{ " + command_line({"test", "!", "-e", directory}) + " || " +
-         command_line({"mv", "-T", "--backup=numbered", directory, directory + ".old"}) + "; }";
+  return formatted("{{ {} || {}; }}", command_line({"test", "!", "-e", directory}),
+                   command_line({"mv", "-T", "--backup=numbered", directory, directory + ".old"}));
 }
 
 step review_step(const step_context& context) {
@@ -47,22 +49,24 @@ step review_step(const step_context& context) {
   const auto port = [&](const char* name) {
     return sdk::to_string(context.deployment.find(name)->options.address("listen"));
   };
-  return {"Review " + context.unit.directory + '/' + deployment_file +
-              ". Beyond ZooKeeper's settings, it has the native port " + port("native") +
-              (context.deployment.find("http")->options.boolean("api")
-                   ? " and the HTTP API on " + port("http") + ", through which clients can write"
-                   : "") +
-              (recipes.empty() ? "" : ", and these recipes below /troupe: " + recipes) +
-              ". Remove the recipes that you do not want, and `api: true` to close the API.",
+  return {formatted("Review {}/{}. Beyond ZooKeeper's settings, it has the native port {}{}{}. "
+                    "Remove the recipes that you do not want, and `api: true` to close the API.",
+                    context.unit.directory, deployment_file, port("native"),
+                    context.deployment.find("http")->options.boolean("api")
+                        ? formatted(" and the HTTP API on {}, through which clients can write",
+                                    port("http"))
+                        : "",
+                    recipes.empty() ? "" : ", and these recipes below /troupe: " + recipes),
           {}};
 }
 
 step install_step(const step_context& context) {
   const auto& unit = context.unit;
-  step install{"Install the systemd unit" + on_all(context) + '.', {}};
+  step install{formatted("Install the systemd unit{}.", on_all(context)), {}};
   if (unit.needs_surviving_user()) {
-    install.text += std::string{" Its user "} + surviving_user + " has the id of the user " +
-                    zookeeper_user + ", and outlives ZooKeeper's package.";
+    install.text +=
+        formatted(" Its user {} has the id of the user {}, and outlives ZooKeeper's package.",
+                  surviving_user, zookeeper_user);
     install.commands.emplace_back(add_surviving_user);
   }
   std::error_code ignored;
@@ -95,7 +99,8 @@ step verify_step(const step_context& context) {
   const auto server = native.port == 0 ? native.host + ":PORT" : sdk::to_string(native);
   verify.commands = {
       command_line({"journalctl", "-u", unit_file}),
-      "export TROUPE_AUTH=\"$(" + command_line({"cat", unit.directory + '/' + login_file}) + ")\"",
+      formatted("export TROUPE_AUTH=\"$({})\"",
+                command_line({"cat", unit.directory + '/' + login_file})),
       command_line({unit.program, "--server", server, "status"}),
       command_line({unit.program, "--server", server, "backup", "save", "migrated.backup"})};
   return verify;
@@ -123,19 +128,21 @@ step restart_step(const step_context& context) {
 std::vector<step> switch_steps(const step_context& context) {
   std::vector<step> steps;
   if (has_members(context)) {
-    steps.push_back({std::string{"Run `troupe migrate` on every other member. Each gets its own "
-                                 "administrator password, unless you first copy "} +
-                         login_file + " into its --out directory.",
-                     {}});
+    steps.push_back(
+        {formatted("Run `troupe migrate` on every other member. Each gets its own administrator "
+                   "password, unless you first copy {} into its --out directory.",
+                   login_file),
+         {}});
   }
   steps.push_back(review_step(context));
   steps.push_back(install_step(context));
   if (context.has_trial)
     steps.push_back({"Stop `troupe follow`. Its clients move to ZooKeeper's members.", {}});
   if (context.imported_dir.empty()) {
-    steps.push_back({"Stop ZooKeeper" + on_all(context) + ", and keep it from starting again.",
-                     zookeeper_commands(context, "disable")});
-    steps.push_back({"Start Troupe" + on_all(context) + ". It imports ZooKeeper's data.",
+    steps.push_back(
+        {formatted("Stop ZooKeeper{}, and keep it from starting again.", on_all(context)),
+         zookeeper_commands(context, "disable")});
+    steps.push_back({formatted("Start Troupe{}. It imports ZooKeeper's data.", on_all(context)),
                      {command_line({"systemctl", "enable", "--now", unit_file})}});
   } else {
     steps.push_back(restart_step(context));
@@ -167,9 +174,9 @@ std::vector<step> way_back_steps(const step_context& context) {
   }
 
   step replace{
-      "If the export succeeded, replace ZooKeeper's files" + on_all(context) + '.',
+      formatted("If the export succeeded, replace ZooKeeper's files{}.", on_all(context)),
       // Without an export, the first command fails, and nothing is moved.
-      {"ls " + shell_quote(exported + "/version-2") + "/snapshot.*", move_aside(snapshots)}};
+      {formatted("ls {}/snapshot.*", shell_quote(exported + "/version-2")), move_aside(snapshots)}};
   std::error_code missing;
   if (!deployment.zookeeper_log_dir.empty() &&
       !std::filesystem::equivalent(deployment.zookeeper_log_dir, deployment.zookeeper_data_dir,
@@ -179,14 +186,15 @@ std::vector<step> way_back_steps(const step_context& context) {
   replace.commands.push_back(command_line({"chown", "-R", owner_of(context.unit), snapshots}));
   replace.commands.push_back(move_aside(deployment.data_dir));
   steps.push_back(replace);
-  steps.push_back({"If that succeeded, start ZooKeeper" + on_all(context) +
-                       ", with its unchanged zoo.cfg" +
-                       (is_ensemble ? " and myid. If you have changed the members since, correct "
-                                      "the server.N lines first."
-                                    : ".") +
-                       " Security settings that you have added to the deployment no longer apply. "
-                       "Imported sessions continue, and those that Troupe has opened expire.",
-                   zookeeper_commands(context, "enable")});
+  steps.push_back(
+      {formatted("If that succeeded, start ZooKeeper{}, with its unchanged zoo.cfg{} Security "
+                 "settings that you have added to the deployment no longer apply. Imported "
+                 "sessions continue, and those that Troupe has opened expire.",
+                 on_all(context),
+                 is_ensemble ? " and myid. If you have changed the members since, correct "
+                               "the server.N lines first."
+                             : "."),
+       zookeeper_commands(context, "enable")});
   return steps;
 }
 

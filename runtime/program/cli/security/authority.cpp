@@ -15,6 +15,8 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli::security {
 namespace {
 
@@ -30,9 +32,9 @@ void require_openssl(bool succeeded, const char* step) {
   if (succeeded) return;
   const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
-  throw std::runtime_error(std::string{"OpenSSL cannot "} + step + ": " +
-                           (reason != nullptr ? reason : "unknown error") +
-                           "; check the OpenSSL installation and its configuration");
+  throw std::runtime_error(
+      formatted("OpenSSL cannot {}: {}; check the OpenSSL installation and its configuration", step,
+                reason != nullptr ? reason : "unknown error"));
 }
 
 bool is_ip_address(const std::string& host) {
@@ -136,8 +138,9 @@ std::string alternative_names(const std::vector<std::string>& hosts) {
   std::string names;
   for (const auto& host : hosts) {
     if (!is_certificate_host(host))
-      throw std::logic_error("internal error: the invalid host name " + host +
-                             " was not rejected earlier; report this as a bug");
+      throw std::logic_error(formatted(
+          "internal error: the invalid host name {} was not rejected earlier; report this as a bug",
+          host));
     names += std::string{names.empty() ? "" : ","} + (is_ip_address(host) ? "IP:" : "DNS:") + host;
   }
   return names;

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/token.hpp>
 
 #include "runtime/program/cli/security/new_files.hpp"
@@ -87,9 +88,9 @@ std::optional<tls::settings> resolve_tls(const tls_flags& flags, bool has_token,
   if (switched.value_or(true)) complete_from_variables(files, has_token, variables);
   if (!flags.enabled && !switched.value_or(false) && files == tls::settings{}) return std::nullopt;
   if (const auto loaded = tls::context::load_for_client(files); !loaded)
-    throw usage_error("troupe: " + loaded.error().message +
-                      " (from a --tls-... option, a TROUPE_TLS_... variable or " +
-                      directory_variable + ")");
+    throw usage_error(
+        formatted("troupe: {} (from a --tls-... option, a TROUPE_TLS_... variable or {})",
+                  loaded.error().message, directory_variable));
   return files;
 }
 

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 #include <troupe/config/diagnostic.hpp>
 
@@ -42,9 +43,9 @@ offline::backup_info verified_site_backup(const site_request& request,
   const auto info = input.named(
       offline::verify_backup(input.path(), std::filesystem::exists(key) ? key.string() : ""));
   if (!info)
-    throw std::invalid_argument("--restore: " + harmless(info.error().message) +
-                                ". Nothing was changed; name a valid backup, and check that " +
-                                key.string() + " has its key");
+    throw std::invalid_argument(formatted(
+        "--restore: {}. Nothing was changed; name a valid backup, and check that {} has its key",
+        harmless(info.error().message), key.string()));
   return *info;
 }
 
@@ -104,16 +105,16 @@ void add_copy_target(const std::filesystem::path& directory, const std::string& 
   plan.files.insert(plan.files.end() - 1, {"admin/backup.env", {}, "COPY_TO=\"" + value + "\"\n"});
   const auto remotes = directory / "admin/rclone.conf";
   if (value.empty() || std::filesystem::exists(remotes)) return;
-  plan.warnings.push_back("the backup timer needs the remote of --copy-to; define it with `rclone "
-                          "config --config " +
-                          shell_quote(remotes) + "`");
+  plan.warnings.push_back(formatted(
+      "the backup timer needs the remote of --copy-to; define it with `rclone config --config {}`",
+      shell_quote(remotes)));
 }
 
 /// Lets the operator notice a wrong backup, which has no file name if it comes from a pipe.
 void describe_site_backup(const site_restore& restore, nlohmann::ordered_json& object,
                           std::string& text) {
   auto& backup = object["backup"];
-  text += "The backup to restore has " + std::to_string(restore.backup_bytes) + " bytes";
+  text += formatted("The backup to restore has {} bytes", restore.backup_bytes);
   backup["bytes"] = restore.backup_bytes;
   if (!restore.ensemble.empty()) {
     text += ", from ensemble " + restore.ensemble;
@@ -130,17 +131,18 @@ void print_site(const std::filesystem::path& directory, const site_change& chang
                 const site_plan& plan, standalone_workplace& at) {
   const auto steps = steps_after_init(directory, change, plan);
   const auto& layout = plan.layout;
-  std::string text = (plan.earlier.members.empty() ? "Created " : "Updated ") + directory.string() +
-                     "; the certificates are valid until " + plan.expires + ".\n";
+  std::string text = formatted("{}{}; the certificates are valid until {}.\n",
+                               plan.earlier.members.empty() ? "Created " : "Updated ",
+                               directory.string(), plan.expires);
   auto members = nlohmann::ordered_json::array();
   for (const auto& [id, host] : layout.members) {
     const bool observes = layout.observers.contains(id);
     members.push_back({{"id", id}, {"host", host}, {"observer", observes}});
-    text += "  " + (directory / host).string() + ": member " + std::to_string(id) +
-            (observes ? ", an observer\n" : "\n");
+    text += formatted("  {}: member {}{}", (directory / host).string(), id,
+                      observes ? ", an observer\n" : "\n");
   }
-  text += "  " + (directory / "admin").string() + ": the administrator's login\n";
-  text += "  " + (directory / "troupe.yaml").string() + ": the options of all members\n";
+  text += formatted("  {}: the administrator's login\n", (directory / "admin").string());
+  text += formatted("  {}: the options of all members\n", (directory / "troupe.yaml").string());
   nlohmann::ordered_json object{{"directory", std::filesystem::absolute(directory).string()},
                                 {"members", members},
                                 {"expires", plan.expires},

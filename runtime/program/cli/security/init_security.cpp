@@ -14,6 +14,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/program/cli/security/authority.hpp"
@@ -85,9 +86,10 @@ output new_deployment(const init_request& request, const std::filesystem::path& 
 std::string read_authority_file(const std::filesystem::path& file) {
   const std::ifstream input(file, std::ios::binary);
   if (!input)
-    throw std::invalid_argument("cannot read " + file.string() + ": " + std::strerror(errno) +
-                                "; name a directory that `troupe init-security DIR` has filled, "
-                                "and check the permissions");
+    throw std::invalid_argument(
+        formatted("cannot read {}: {}; name a directory that `troupe init-security DIR` has "
+                  "filled, and check the permissions",
+                  file.string(), std::strerror(errno)));
   std::ostringstream contents;
   contents << input.rdbuf();
   return contents.str();
@@ -106,17 +108,19 @@ output further_certificate(const init_request& request, const std::filesystem::p
                             : "the client certificate of " + created.identity,
              issue(authority, name, created.hosts));
   } catch (const std::invalid_argument& problem) {
-    throw std::invalid_argument("ca.pem and ca-key.pem in " + directory.string() +
-                                " cannot issue a certificate: " + problem.what());
+    throw std::invalid_argument(
+        formatted("ca.pem and ca-key.pem in {} cannot issue a certificate: {}", directory.string(),
+                  problem.what()));
   }
   const auto file = [&](const std::string& base) { return shell_quote(directory / base); };
   if (request.server)
-    created.next_commands = {"scp " + file(name + "-key.pem") + " HOST:SECURITY_DIR/server-key.pem",
-                             "scp " + file(name + ".pem") + " HOST:SECURITY_DIR/server.pem"};
+    created.next_commands = {
+        formatted("scp {} HOST:SECURITY_DIR/server-key.pem", file(name + "-key.pem")),
+        formatted("scp {} HOST:SECURITY_DIR/server.pem", file(name + ".pem"))};
   else
-    created.next_commands = {"troupe --tls-ca " + file("ca.pem") + " --tls-certificate " +
-                             file(name + ".pem") + " --tls-key " + file(name + "-key.pem") +
-                             " whoami"};
+    created.next_commands = {
+        formatted("troupe --tls-ca {} --tls-certificate {} --tls-key {} whoami", file("ca.pem"),
+                  file(name + ".pem"), file(name + "-key.pem"))};
   return created;
 }
 
@@ -125,14 +129,15 @@ void print_output(const output& created, const std::filesystem::path& directory,
   for (const auto& file : created.files)
     width = std::max(width, file.name.size());
   std::vector<std::string> names;
-  std::string text = "Created in " + directory.string() + ":\n";
+  std::string text = formatted("Created in {}:\n", directory.string());
   for (const auto& file : created.files) {
     names.push_back(file.name);
-    text += "  " + file.name + std::string(width - file.name.size() + 2, ' ') + file.purpose + "\n";
+    text += formatted("  {}{}{}\n", file.name, std::string(width - file.name.size() + 2, ' '),
+                      file.purpose);
   }
   text += "Next:\n";
   for (const auto& command : created.next_commands)
-    text += "  " + command + "\n";
+    text += formatted("  {}\n", command);
   const nlohmann::ordered_json object{{"directory", directory.string()},
                                       {"files", names},
                                       {"hosts", created.hosts},

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <system_error>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 #include "runtime/server/offline/pending_file.hpp"
@@ -24,8 +25,9 @@ using std::filesystem::path;
 void require_system_call(bool succeeded, const char* action, const path& file) {
   if (succeeded) return;
   const char* const reason = std::strerror(errno);
-  throw std::runtime_error(std::string{"cannot "} + action + " " + file.string() + ": " + reason +
-                           "; check the path, its permissions and the free disk space");
+  throw std::runtime_error(
+      formatted("cannot {} {}: {}; check the path, its permissions and the free disk space", action,
+                file.string(), reason));
 }
 
 void sync_directory(const path& directory) {
@@ -115,8 +117,8 @@ kj::AutoCloseFd lock_directory(const path& directory) {
   require_system_call(handle.get() >= 0, "open", directory);
   // NFS cannot lock a directory, which is no reason to refuse it.
   if (::flock(handle.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    throw std::runtime_error("another command is writing to " + directory.string() +
-                             "; wait until it has finished");
+    throw std::runtime_error(formatted(
+        "another command is writing to {}; wait until it has finished", directory.string()));
   return handle;
 }
 

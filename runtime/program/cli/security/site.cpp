@@ -114,7 +114,7 @@ public:
     std::string servers;
     for (const auto& [id, host] : layout.members) {
       // The subject is never a host's name, which could be that of a user's certificate.
-      certify(host, "server", "member " + std::to_string(id), server_hosts(host, layout.aliases));
+      certify(host, "server", formatted("member {}", id), server_hosts(host, layout.aliases));
       copy_secret(host, "disk.key", disk_key);
       servers += (servers.empty() ? "" : ",") + endpoint_text(host, "2190");
     }
@@ -134,8 +134,10 @@ private:
     plan_.files.push_back({name, {}, contents, is_secret});
   }
   [[nodiscard]] std::invalid_argument missing(const std::string& name) const {
-    return std::invalid_argument(path_of(name) + " is missing or empty, and a new one would not " +
-                                 "fit the other files; restore it from your copy of the directory");
+    return std::invalid_argument(
+        formatted("{} is missing or empty, and a new one would not fit the other files; restore it "
+                  "from your copy of the directory",
+                  path_of(name)));
   }
 
   void read_record() {
@@ -183,17 +185,18 @@ private:
     for (const auto& [id, host] : plan_.earlier.members) {
       if (std::erase(hosts, host) != 0) continue;
       if (!change_.restore && std::filesystem::exists(directory_ / host))
-        throw std::invalid_argument(
-            "--members lacks " + host + "; list all members. To remove this one, first run " +
-            "`troupe member remove " + std::to_string(id) + "` and delete " + path_of(host) +
-            ". If a majority is lost, add --survivor or --restore");
+        throw std::invalid_argument(formatted(
+            "--members lacks {}; list all members. To remove this one, first run `troupe member "
+            "remove {}` and delete {}. If a majority is lost, add --survivor or --restore",
+            host, id, path_of(host)));
       plan_.layout.members.erase(id);
       plan_.layout.observers.erase(id);
     }
     for (const auto& host : hosts) {
       if (last_id_ >= max_member_id)
-        throw std::invalid_argument("no id is left for " + host + ", because ids end at " +
-                                    std::to_string(max_member_id) + "; name fewer members");
+        throw std::invalid_argument(
+            formatted("no id is left for {}, because ids end at {}; name fewer members", host,
+                      max_member_id));
       plan_.layout.members[++last_id_] = host;
     }
   }
@@ -201,7 +204,8 @@ private:
   [[nodiscard]] int id_of_host(const std::string& option, const std::string& host) const {
     for (const auto& [id, name] : plan_.layout.members)
       if (name == host) return id;
-    throw std::invalid_argument(option + ": " + host + " is not a member; add it to --members");
+    throw std::invalid_argument(
+        formatted("{}: {} is not a member; add it to --members", option, host));
   }
 
   void assign_roles() {
@@ -215,7 +219,7 @@ private:
       return !layout.observers.contains(member.first);
     });
     if (voter == layout.members.end())
-      throw std::invalid_argument(std::string{"all members are observers; "} + voting_advice);
+      throw std::invalid_argument(formatted("all members are observers; {}", voting_advice));
     warn_of_few_voters();
     if (!change_.restore) return;
     const auto& survivor = change_.restore->survivor;
@@ -223,12 +227,12 @@ private:
     if (survivor.empty()) return;
     const int id = id_of_host("--survivor", survivor);
     if (!plan_.earlier.members.contains(id))
-      throw std::invalid_argument("--survivor: " + survivor +
-                                  " is new to this site; name a host "
-                                  "that has the data, or use --restore");
+      throw std::invalid_argument(formatted(
+          "--survivor: {} is new to this site; name a host that has the data, or use --restore",
+          survivor));
     if (layout.observers.contains(id))
-      throw std::invalid_argument("--survivor: " + survivor + " must vote, but is an observer; " +
-                                  voting_advice);
+      throw std::invalid_argument(
+          formatted("--survivor: {} must vote, but is an observer; {}", survivor, voting_advice));
   }
 
   /// Observers keep their role in a restore, although the voters may be gone.
@@ -241,10 +245,10 @@ private:
       std::string hosts;
       for (const int id : layout.observers)
         hosts += (hosts.empty() ? "" : ", ") + layout.members.at(id);
-      warning += ". Only " + std::to_string(voters) + " of " +
-                 std::to_string(layout.members.size()) + " members will vote, and not " + hosts +
-                 "; to make all members voters, repeat this command with `--observers none` " +
-                 "before you install them";
+      warning +=
+          formatted(". Only {} of {} members will vote, and not {}; to make all members voters, "
+                    "repeat this command with `--observers none` before you install them",
+                    voters, layout.members.size(), hosts);
     }
     plan_.warnings.push_back(std::move(warning));
   }
@@ -253,7 +257,7 @@ private:
   void choose_restore_options(const site_restore& order) {
     const auto min_epoch = std::max(order.min_epoch, next_min_epoch_);
     if (order.run_missed) plan_.restore_options += " --run-missed";
-    if (min_epoch != 0) plan_.restore_options += " --min-epoch " + std::to_string(min_epoch);
+    if (min_epoch != 0) plan_.restore_options += formatted(" --min-epoch {}", min_epoch);
     const auto expected = internal::restore_epoch(order.source_epoch, wall_time{wall_clock_ms()});
     next_min_epoch_ = internal::epoch_after_gap(std::max(min_epoch, expected));
   }
@@ -273,8 +277,8 @@ private:
     const auto existing = read(file);
     if (!existing) return add(file, secret, true);
     if (*existing != secret)
-      throw std::invalid_argument(path_of(file) + " differs from " + path_of(name) +
-                                  "; copy the right one over the other");
+      throw std::invalid_argument(formatted("{} differs from {}; copy the right one over the other",
+                                            path_of(file), path_of(name)));
   }
 
   /// A renewal keeps the key, so a running server never sees a key without its certificate.
@@ -286,8 +290,8 @@ private:
     try {
       add(owner + '/' + stem + ".pem", issue(authority_, subject, hosts, *key).certificate);
     } catch (const std::invalid_argument& problem) {
-      throw std::invalid_argument("cannot issue a certificate for " + path_of(key_file) + ": " +
-                                  problem.what());
+      throw std::invalid_argument(
+          formatted("cannot issue a certificate for {}: {}", path_of(key_file), problem.what()));
     }
     plan_.expires = expiry_date(plan_.files.back().contents);
     add(owner + "/ca.pem", authority_.certificate);
@@ -357,9 +361,10 @@ private:
       add(name, text);
       add_extra_files(host, text);
       if (follows(file)) continue;
-      plan_.warnings.push_back(path_of(name) + " has its own edits, so it does not follow " +
-                               path_of("troupe.yaml") + "; to share the options, move the edits " +
-                               "there, delete the member's file, and run this command again");
+      plan_.warnings.push_back(
+          formatted("{} has its own edits, so it does not follow {}; to share the options, move "
+                    "the edits there, delete the member's file, and run this command again",
+                    path_of(name), path_of("troupe.yaml")));
     }
   }
 
@@ -385,11 +390,12 @@ private:
   }
 
   void warn_of_absent_file(const std::string& path, const std::string& name) {
-    const auto warning =
-        "the options name " + path + ", which the site lacks, so a new host will not get it; " +
-        (name.empty() ? "save it as " + path_of("NAME") + ", name it as /etc/troupe/NAME"
-                      : "save it as " + path_of(name)) +
-        ", and run this command again";
+    const auto warning = formatted(
+        "the options name {}, which the site lacks, so a new host will not get it; {}, and run "
+        "this command again",
+        path,
+        name.empty() ? formatted("save it as {}, name it as /etc/troupe/NAME", path_of("NAME"))
+                     : "save it as " + path_of(name));
     if (std::ranges::count(plan_.warnings, warning) == 0) plan_.warnings.push_back(warning);
   }
 
@@ -404,8 +410,8 @@ private:
       if (const auto& restore = change_.restore) {
         if (host == plan_.founder) source = restore->survivor.empty() ? "backup" : "survivor";
         script.replace(script.find(no_restore), no_restore.size(),
-                       "restore_id='" + restore_id + "' source='" + source + "' ensemble='" +
-                           restore->ensemble + "' options='" + plan_.restore_options + "'");
+                       formatted("restore_id='{}' source='{}' ensemble='{}' options='{}'",
+                                 restore_id, source, restore->ensemble, plan_.restore_options));
       }
       add(host + "/install.sh", script);
       add(host + "/troupe.service", member_unit);
@@ -436,14 +442,15 @@ std::vector<std::string> parse_member_hosts(const std::string& option, const std
   for (const auto word : split(list, ",")) {
     const auto host = canonical_host(std::string{word});
     if (const auto problem = member_problem(host); !problem.empty())
-      throw std::invalid_argument(option + ": " + problem);
+      throw std::invalid_argument(formatted("{}: {}", option, problem));
     if (std::ranges::count(hosts, host) != 0)
-      throw std::invalid_argument(option + " names " + host + " twice; name each host once");
+      throw std::invalid_argument(
+          formatted("{} names {} twice; name each host once", option, host));
     hosts.push_back(host);
     if (is_loopback_host(host) != is_loopback_host(hosts.front()))
-      throw std::invalid_argument(option + ": " + host + " and " + hosts.front() +
-                                  " cannot reach " +
-                                  "each other; use loopback addresses for all members or for none");
+      throw std::invalid_argument(formatted("{}: {} and {} cannot reach each other; use loopback "
+                                            "addresses for all members or for none",
+                                            option, host, hosts.front()));
   }
   return hosts;
 }

@@ -30,14 +30,14 @@ std::string listen_value(const std::string& line, const std::string& host) {
 managed_values member_values(const site_layout& layout, int id) {
   std::string members, allowed = '"' + layout.members.at(id) + '"';
   for (const auto& [number, name] : layout.members)
-    members += (members.empty() ? "" : ", ") + std::to_string(number) + ": \"" +
-               endpoint_text(name, "2888") + '"';
+    members +=
+        formatted("{}{}: \"{}\"", members.empty() ? "" : ", ", number, endpoint_text(name, "2888"));
   // The option takes no patterns. TLS and the login protect the API whatever the name is.
   for (const auto& alias : layout.aliases)
-    allowed += ", \"" + (alias.starts_with('*') ? "*" : alias) + '"';
+    allowed += formatted(", \"{}\"", alias.starts_with('*') ? "*" : alias);
   return {{"id", std::to_string(id)},
-          {"members", "{ " + members + " }"},
-          {"allowed_hosts", "[ " + allowed + " ]"}};
+          {"members", formatted("{{ {} }}", members)},
+          {"allowed_hosts", formatted("[ {} ]", allowed)}};
 }
 
 /// These options follow the line `members`, unless their value is empty.
@@ -45,7 +45,7 @@ managed_values optional_peer_values(const site_layout& layout) {
   std::string observers;
   for (const int id : layout.observers)
     observers += (observers.empty() ? "" : ", ") + std::to_string(id);
-  return {{"observers", observers.empty() ? "" : "[ " + observers + " ]"},
+  return {{"observers", observers.empty() ? "" : formatted("[ {} ]", observers)},
           {"next_secret_file", layout.has_next_secret ? "\"${file.dir}/peer-next.secret\"" : ""}};
 }
 
@@ -53,7 +53,7 @@ std::string managed_lines(std::size_t indent, const managed_values& values) {
   std::string lines;
   for (const auto& [key, value] : values)
     if (!value.empty())
-      lines += std::string(indent, ' ') + key + ": " + value + "  " + managed_mark + '\n';
+      lines += formatted("{}{}: {}  {}\n", std::string(indent, ' '), key, value, managed_mark);
   return lines;
 }
 
@@ -75,7 +75,7 @@ std::string deployment_template::for_member(const site_layout& layout, int id) c
     const auto key = line.substr(indent, line.find(':') - indent);
     if (!line.substr(0, line.find_last_not_of(" \t\r") + 1).ends_with(managed_mark)) {
       if (optional.contains(key) && !optional.at(key).empty())
-        throw std::invalid_argument(path + " sets `" + key + "` itself; remove that line");
+        throw std::invalid_argument(formatted("{} sets `{}` itself; remove that line", path, key));
       edited += line + '\n';
     } else if (key == "listen") {
       edited += managed_lines(indent, {{key, listen_value(line, layout.members.at(id))}});
@@ -88,8 +88,8 @@ std::string deployment_template::for_member(const site_layout& layout, int id) c
   }
   for (const char* const key : {"id", "members"})
     if (values.contains(key))
-      throw std::invalid_argument(path + " needs one line `" + key +
-                                  ": ...` that ends with `# init`; restore that line");
+      throw std::invalid_argument(formatted(
+          "{} needs one line `{}: ...` that ends with `# init`; restore that line", path, key));
   if (layout.has_next_secret && text.find("/peer.secret") == std::string::npos)
     throw std::invalid_argument(path + " does not use the site's peer.secret; see "
                                        "docs/operate/peers.md#security to rotate another one");

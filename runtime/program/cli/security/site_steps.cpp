@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/ensemble_file.hpp>
 
 #include "runtime/program/cli/shell_quote.hpp"
@@ -25,8 +26,9 @@ public:
   site_steps write(const site_change& change) && {
     const bool is_new = plan_.earlier.members.empty();
     if (is_new)
-      note("Keep a private copy of " + directory_.string() +
-           ": without its disk.key, neither the data nor a backup can be read.");
+      note(formatted("Keep a private copy of {}: without its disk.key, neither the data nor a "
+                     "backup can be read.",
+                     directory_.string()));
     if (change.restore)
       restore(*change.restore);
     else if (is_new)
@@ -35,7 +37,7 @@ public:
       update();
     if (plan_.layout.has_next_secret) {
       heading("Both peer secrets are valid now. Once all members are updated, retire the old one");
-      command("troupe init " + shell_quote(directory_) + " --rotate peer-secret");
+      command(formatted("troupe init {} --rotate peer-secret", shell_quote(directory_)));
     } else if (change.rotates_secret) {
       note("After this update, only the new peer secret is valid.");
     }
@@ -53,10 +55,10 @@ private:
     return shell_quote(directory_ / host / name);
   }
   void install(const std::string& host) {
-    if (runs_in_place_) return command("troupe run " + file(host, "troupe.yaml") + " &");
-    command("scp -r " + shell_quote(directory_ / host) + ' ' +
-            shell_quote(endpoint_text(host, "")));
-    command("ssh -t " + host + " sudo sh " + host + "/install.sh");
+    if (runs_in_place_) return command(formatted("troupe run {} &", file(host, "troupe.yaml")));
+    command(formatted("scp -r {} {}", shell_quote(directory_ / host),
+                      shell_quote(endpoint_text(host, ""))));
+    command(formatted("ssh -t {} sudo sh {}/install.sh", host, host));
   }
   void log_in() {
     const auto login = std::filesystem::absolute(directory_ / "admin").lexically_normal();
@@ -82,9 +84,9 @@ private:
   }
 
   void restore(const site_restore& order) {
-    note("\nFirst stop every former member that still runs. " + plan_.founder +
-         (order.survivor.empty() ? " restores the backup" : " keeps its data") +
-         ", and the others copy its tree.");
+    note(formatted(
+        "\nFirst stop every former member that still runs. {}{}, and the others copy its tree.",
+        plan_.founder, order.survivor.empty() ? " restores the backup" : " keeps its data"));
     if (runs_in_place_) restore_in_place(order);
     start_all("Start the members in this order, and do not continue after an error");
     note("\nIf the addresses have changed, tell the clients: see docs/operate/disaster.md.");
@@ -102,14 +104,15 @@ private:
   void restore_in_place(const site_restore& order) {
     heading("Replace the data");
     const auto& founder = plan_.founder;
-    command("troupe backup restore " +
-            (order.survivor.empty() ? file(founder, site_backup) + " --replace"
-                                    : "--from-data-dir " + file(founder, "data")) +
-            " --config " + file(founder, "troupe.yaml") + plan_.restore_options +
-            supersede_option(order));
+    command(formatted("troupe backup restore {} --config {}{}{}",
+                      order.survivor.empty() ? file(founder, site_backup) + " --replace"
+                                             : "--from-data-dir " + file(founder, "data"),
+                      file(founder, "troupe.yaml"), plan_.restore_options,
+                      supersede_option(order)));
     for (const auto& [id, host] : members_)
       if (host != founder && std::filesystem::exists(directory_ / host / "data"))
-        command("mv -T --backup=numbered " + file(host, "data") + ' ' + file(host, "data.old"));
+        command(
+            formatted("mv -T --backup=numbered {} {}", file(host, "data"), file(host, "data.old")));
   }
 
   void change_member(int id, const std::string& host) {
@@ -117,12 +120,13 @@ private:
     const bool observes = plan_.layout.observers.contains(id);
     if (!is_new && observes == plan_.earlier.observers.contains(id)) return;
     const auto number = std::to_string(id);
-    heading(is_new ? "Add member " + number + " to the running ensemble"
-                   : "Make member " + number + (observes ? " an observer" : " a voter"));
+    heading(is_new ? formatted("Add member {} to the running ensemble", number)
+                   : formatted("Make member {}{}", number, observes ? " an observer" : " a voter"));
     log_in();
     if (!is_new && observes) command("troupe member remove " + number);
     if (is_new || observes)
-      command("troupe member add " + number + ' ' + shell_quote(endpoint_text(host, "2888")));
+      command(
+          formatted("troupe member add {} {}", number, shell_quote(endpoint_text(host, "2888"))));
     if (is_new) install(host);
     if (!observes) command("troupe member promote " + number);
   }
@@ -142,7 +146,7 @@ private:
       else
         install(host);
     }
-    note("Also replace every copy of " + (directory_ / "admin").string() + '.');
+    note(formatted("Also replace every copy of {}.", (directory_ / "admin").string()));
   }
 
   std::filesystem::path directory_;

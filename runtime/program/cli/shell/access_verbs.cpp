@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "runtime/program/cli/commands.hpp"
@@ -88,8 +89,9 @@ void add_acl(command_spec& command, std::string& words, bool required) {
       ->check([](const std::string& text) {
         return read_acl(text)
                    ? std::string{}
-                   : '"' + text + "\" is not a valid ACL; write SCHEME:ID:PERMISSIONS, such as "
-                                  "world:anyone:r; the permission letters are c, d, r, w and a";
+                   : formatted("\"{}\" is not a valid ACL; write SCHEME:ID:PERMISSIONS, such as "
+                               "world:anyone:r; the permission letters are c, d, r, w and a",
+                               text);
       });
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/blocking_session.hpp>
 #include <troupe/commands/waiting.hpp>
 
@@ -39,10 +40,9 @@ std::string ask_leader(workplace& at, const member_request& request) {
   const auto result = at.with.write(to_operation(request)).front();
   if (result.error == error_code::ok) return result.path;
   const auto reason = at.with.why_refused();
-  throw member_error{reason.empty()
-                         ? "the request failed (" + std::string{to_string(result.error)} +
-                               "); run `troupe doctor`"
-                         : reason};
+  throw member_error{reason.empty() ? formatted("the request failed ({}); run `troupe doctor`",
+                                                to_string(result.error))
+                                    : reason};
 }
 
 member_row split_words(const std::string& line) {
@@ -67,14 +67,14 @@ std::vector<member_row> member_rows(workplace& at) {
 member_list stored_members(workplace& at) {
   at.with.write(sync_op{"/"});
   auto list = parse_members(at.with.read(get_data_op{std::string{config_path}}).data.view());
-  if (!list) throw member_error{std::string{config_path} + ": " + list.error().message};
+  if (!list) throw member_error{formatted("{}: {}", config_path, list.error().message)};
   return *std::move(list);
 }
 
 member_row row_of(workplace& at, std::uint32_t id) {
   for (auto& row : member_rows(at))
     if (row.at(id_column) == std::to_string(id)) return row;
-  throw member_error{"server " + std::to_string(id) + " is not a member; see `troupe member list`"};
+  throw member_error{formatted("server {} is not a member; see `troupe member list`", id)};
 }
 
 /// Returns the member's row once `is_reached` accepts it, or its last row after `wait_s`.
@@ -148,11 +148,12 @@ void list_members(workplace& at, const member_arguments& /*arguments*/) {
 
 void add_member(workplace& at, const member_arguments& arguments) {
   if (arguments.address.find(':') == std::string::npos)
-    throw member_error{"the address " + arguments.address + " has no port; write HOST:PORT"};
+    throw member_error{formatted("the address {} has no port; write HOST:PORT", arguments.address)};
   const auto current = stored_members(at);
   const auto id = std::to_string(arguments.id);
   if (current.members.contains({arguments.id}))
-    throw member_error{"server " + id + " is a member already; remove it first to replace it"};
+    throw member_error{
+        formatted("server {} is a member already; remove it first to replace it", id)};
   change_members(at, current,
                  "server." + id + "=" + arguments.address + ":observer;" +
                      arguments.client_address);
@@ -161,7 +162,7 @@ void add_member(workplace& at, const member_arguments& arguments) {
 }
 
 void promote_member(workplace& at, const member_arguments& arguments) {
-  const auto name = "server " + std::to_string(arguments.id);
+  const auto name = formatted("server {}", arguments.id);
   if (row_of(at, arguments.id).at(role_column) != "observer")
     throw member_error{name + " is not an observer; only an observer can be promoted"};
   const auto is_synced = [](const member_row& row) { return row.at(state_column) == "synced"; };
@@ -170,8 +171,9 @@ void promote_member(workplace& at, const member_arguments& arguments) {
     return await_member(at, arguments.id, arguments.wait_s, is_synced);
   }();
   if (!is_synced(row)) {
-    throw member_error{name + " has not caught up (its state is " + row.at(state_column) +
-                       "), so it stays an observer. Check its log, or allow more time with --wait"};
+    throw member_error{formatted("{} has not caught up (its state is {}), so it stays an observer. "
+                                 "Check its log, or allow more time with --wait",
+                                 name, row.at(state_column))};
   }
   const auto current = stored_members(at);
   member_list promoted;
@@ -191,8 +193,9 @@ void transfer_leader(workplace& at, const member_arguments& arguments) {
   const auto leads = [](const member_row& row) { return row.at(role_column) == "leader"; };
   const auto id = static_cast<std::uint32_t>(std::stoul(heir));
   if (!leads(await_member(at, id, 10, leads)))
-    throw member_error{"server " + heir + " has not become the leader; see `troupe member list`"};
-  at.show.record("{\"leader\":" + heir + "}", "server " + heir + " is the leader\n");
+    throw member_error{
+        formatted("server {} has not become the leader; see `troupe member list`", heir)};
+  at.show.record("{\"leader\":" + heir + "}", formatted("server {} is the leader\n", heir));
 }
 
 /// Takes the arguments of zkCli's command of this name.
@@ -202,8 +205,9 @@ member_request reconfig_request(const std::vector<std::string>& words) {
     const auto& flag = *word;
     if (flag == "-s") continue;
     if (++word == words.end())
-      throw usage_error{"reconfig", "cannot use " + flag +
-                                        " alone; write an option and its value, such as -remove 3"};
+      throw usage_error{
+          "reconfig",
+          formatted("cannot use {} alone; write an option and its value, such as -remove 3", flag)};
     if (flag == "-add" || flag == "-members") {
       request.members = *word;
     } else if (flag == "-remove") {
@@ -211,14 +215,15 @@ member_request reconfig_request(const std::vector<std::string>& words) {
     } else if (flag == "-file") {
       std::ifstream file{*word};
       if (!file)
-        throw usage_error{"reconfig", "cannot read " + *word + "; check its path and permissions"};
+        throw usage_error{"reconfig",
+                          formatted("cannot read {}; check its path and permissions", *word)};
       request.members.assign(std::istreambuf_iterator<char>{file}, {});
     } else if (flag == "-v" && parse_members("version=" + *word)) {
       request.version = static_cast<std::int64_t>(parse_members("version=" + *word)->version.value);
     } else {
-      throw usage_error{
-          "reconfig", "cannot use " + flag + " " + *word +
-                          "; use -add, -remove, -members, -file, or -v with a hexadecimal version"};
+      throw usage_error{"reconfig", formatted("cannot use {} {}; use -add, -remove, -members, "
+                                              "-file, or -v with a hexadecimal version",
+                                              flag, *word)};
     }
     if (flag == "-members" || flag == "-file") request.what = member_request::kind::replace;
   }

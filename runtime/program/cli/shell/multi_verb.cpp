@@ -3,6 +3,8 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/program/cli/shell/multi_words.hpp"
 #include "runtime/program/cli/shell/verbs.hpp"
@@ -64,9 +66,9 @@ int refuse_step(workplace& at, const choose_op&, const write_result& result) {
 // comes with it tells them apart.
 int refuse_step(workplace& at, const delete_tree_op& op, const write_result& result) {
   if (result.error == error_code::limit_exceeded && result.number == op.most)
-    return refused(at, op.path, result.error,
-                   "the subtree has more znodes than --most " + std::to_string(op.most) +
-                       " allows; raise that limit");
+    return refused(
+        at, op.path, result.error,
+        formatted("the subtree has more znodes than --most {} allows; raise that limit", op.most));
   // It may be about a node below.
   return refused(at, result.path.empty() ? op.path : result.path, result.error);
 }

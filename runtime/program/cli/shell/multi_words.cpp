@@ -8,6 +8,7 @@
 #include "runtime/program/cli/parser.hpp"
 #include "runtime/program/cli/plugin_defaults.hpp"
 #include "runtime/program/cli/shell/operation_words.hpp"
+#include <troupe/base/text.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 namespace troupe::cli {
@@ -72,7 +73,7 @@ private:
 
   script_step choice(std::size_t depth) {
     if (depth == script_op::deepest)
-      fail("`if` can be nested at most " + std::to_string(depth) + " deep; use fewer levels");
+      fail(formatted("`if` can be nested at most {} deep; use fewer levels", depth));
     const auto begun = std::to_string(number_);
     choose_op made;
     take("if");
@@ -80,8 +81,9 @@ private:
     if (take("then")) made.then = steps(depth + 1);
     if (take("else")) made.otherwise = steps(depth + 1);
     if (!take("end"))
-      fail("the `if` of operation " + begun +
-           " is not closed; write its parts in the order `, then`, `, else` (optional), `, end`");
+      fail(formatted("the `if` of operation {} is not closed; write its parts in the order `, "
+                     "then`, `, else` (optional), `, end`",
+                     begun));
     return {std::move(made)};
   }
 
@@ -104,7 +106,8 @@ private:
     if (result.what == parse_result::kind::help) throw help_requested{};
     if (const auto option = std::find_if(words.begin(), words.end(), is_common_option);
         option != words.end())
-      fail("write " + option->substr(0, option->find('=')) + " before `multi` (or before `shell`)");
+      fail(formatted("write {} before `multi` (or before `shell`)",
+                     option->substr(0, option->find('='))));
     fail(result.what == parse_result::kind::unknown_command ? no_such_operation() : result.detail);
   }
 
@@ -125,9 +128,9 @@ private:
   }
 
   [[noreturn]] void fail(const std::string& why) const {
-    const auto where =
-        ahead_.empty() ? "at its end"
-                       : "operation " + std::to_string(number_) + ", at " + config::quoted(next());
+    const auto where = ahead_.empty()
+                           ? "at its end"
+                           : formatted("operation {}, at {}", number_, config::quoted(next()));
     throw usage_error("troupe: multi, " + where, why);
   }
 
@@ -138,9 +141,9 @@ private:
 }  // namespace
 
 std::string multi_help() {
-  const auto guard_defaults = " (default:\n" + std::string(32, ' ') + '$' + guard_path_variable +
-                              " and $" + guard_token_variable + ", set by `troupe " + guard_plugin +
-                              "`)";
+  const auto guard_defaults =
+      formatted(" (default:\n{}${} and ${}, set by `troupe {}`)", std::string(32, ' '),
+                guard_path_variable, guard_token_variable, guard_plugin);
   return R"(Separate the operations with a comma that has a space on each side:
   create [-s] [-e] [-c] [-t MS] PATH [DATA] [ACL]
     -p,--parents                Also create missing ancestors

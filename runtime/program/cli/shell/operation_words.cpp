@@ -12,6 +12,7 @@
 #include "runtime/program/cli/shell/acl_words.hpp"
 #include "runtime/program/cli/shell/verbs.hpp"
 #include "runtime/program/cli/shell/words.hpp"
+#include <troupe/base/text.hpp>
 #include <troupe/commands/values.hpp>
 #include <troupe/config/diagnostic.hpp>
 
@@ -69,16 +70,16 @@ void add_check(command_spec& app, const take_script_step& take) {
 guard_op guard_of(const std::string& path, const std::string& token) {
   const std::string plugin = guard_plugin;
   if (path.empty() || token.empty()) {
-    const auto hint = "; under `troupe " + plugin + "` they are in " + guard_path_variable +
-                      " and " + guard_token_variable + ", and can be left out";
+    const auto hint = formatted("; under `troupe {}` they are in {} and {}, and can be left out",
+                                plugin, guard_path_variable, guard_token_variable);
     throw usage_error("guard needs the PATH of a lock and a TOKEN" + (plugin.empty() ? "" : hint));
   }
   const auto number = read_zxid(token);
   if (!number) {
-    const auto hint = "; write the number that `troupe " + plugin + "` puts in " +
-                      guard_token_variable;
-    throw usage_error(config::quoted(token) + " is not a token" +
-                      (plugin.empty() ? "; write the lock's fencing token" : hint));
+    const auto hint =
+        formatted("; write the number that `troupe {}` puts in {}", plugin, guard_token_variable);
+    throw usage_error(formatted("{} is not a token{}", config::quoted(token),
+                                plugin.empty() ? "; write the lock's fencing token" : hint));
   }
   return {path, *number};
 }

@@ -33,7 +33,7 @@ void colour_state_at(std::string& line, std::size_t start) {
 std::vector<std::size_t> state_columns(const std::string& line) {
   std::vector<std::size_t> offsets;
   for (const auto key : state_keys)
-    if (const auto offset = ("  " + line + "  ").find("  " + std::string{key} + "  ");
+    if (const auto offset = (formatted("  {}  ", line)).find(formatted("  {}  ", key));
         offset != std::string::npos)
       offsets.push_back(offset);
   std::sort(offsets.rbegin(), offsets.rend());

@@ -4,6 +4,8 @@
 #include <sstream>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/shell/acl_words.hpp"
 #include "runtime/program/cli/shell/printer.hpp"
 #include "runtime/program/cli/shell/state_colours.hpp"
@@ -18,15 +20,15 @@ std::string time_words(std::int64_t ms) {
   const auto seconds = static_cast<std::time_t>(ms / 1000);
   std::tm parts{};
   char text[64] = "";
-  if (gmtime_r(&seconds, &parts) == nullptr) return std::to_string(ms) + " ms";
+  if (gmtime_r(&seconds, &parts) == nullptr) return formatted("{} ms", ms);
   std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S", &parts);
   const auto rest = std::to_string(1000 + ms % 1000).substr(1);
-  return text + ("." + rest) + " UTC";
+  return formatted("{}{} UTC", text, "." + rest);
 }
 
 rows rows_of(const stat& s) {
-  rows all{{"created", to_string(s.czxid) + ", " + time_words(s.ctime_ms)},
-           {"modified", to_string(s.mzxid) + ", " + time_words(s.mtime_ms)},
+  rows all{{"created", formatted("{}, {}", to_string(s.czxid), time_words(s.ctime_ms))},
+           {"modified", formatted("{}, {}", to_string(s.mzxid), time_words(s.mtime_ms))},
            {"children changed", to_string(s.pzxid)},
            {"version", std::to_string(s.version)},
            {"acl version", std::to_string(s.aversion)},

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli {
 namespace {
 
@@ -38,7 +40,7 @@ std::string take_quoted(std::string_view& rest) {
   std::string text;
   for (;;) {
     if (rest.empty())
-      throw bad_line(std::string{"the quote "} + quote + " is not closed; add the closing quote");
+      throw bad_line(formatted("the quote {} is not closed; add the closing quote", quote));
     if (const auto escaped = take_escape(rest, quote)) {
       text += *escaped;
       continue;
@@ -49,8 +51,9 @@ std::string take_quoted(std::string_view& rest) {
     text += c;
   }
   if (!rest.empty() && separators.find(rest.front()) == separators.npos)
-    throw bad_line(std::string{"text follows the closing quote "} + quote +
-                   "; add a space, or put the whole word in the other kind of quotes");
+    throw bad_line(formatted("text follows the closing quote {}; add a space, or put the whole "
+                             "word in the other kind of quotes",
+                             quote));
   return text;
 }
 

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/history/history_point.hpp"
 
@@ -69,29 +71,29 @@ std::string difference_line(std::string label, const std::string& text) {
 
 std::string omission_line(const char* label, std::size_t total, std::size_t limit) {
   if (total <= limit) return {};
-  return difference_line(label, "... and " + std::to_string(total - limit) + " more (see --limit)");
+  return difference_line(label, formatted("... and {} more (see --limit)", total - limit));
 }
 
 }  // namespace
 
 void plan_report::print_difference(printer& show) const {
-  auto text = "Undo of " + harmless(path) + " to zxid " + to_string(point);
-  if (point_time) text += " (" + history::point_text(*point_time) + ")";
+  auto text = formatted("Undo of {} to zxid {}", harmless(path), to_string(point));
+  if (point_time) text += formatted(" ({})", history::point_text(*point_time));
   text += '\n';
   std::string totals;
   for (const auto& action : sections_of(plan, limit)) {
     for (const auto listed : action.listed)
       text += difference_line(action.name, harmless(listed));
     text += omission_line(action.name, action.total, limit);
-    totals += std::string{action.name} + " " + std::to_string(action.total) + ", ";
+    totals += formatted("{} {}, ", action.name, action.total);
   }
   for (std::size_t i = 0; i < plan.skipped.size() && i < limit; ++i) {
     const auto& skipped = plan.skipped[i];
-    text += difference_line("skip",
-                            harmless(skipped.path) + "  (" + text_of(skipped).explanation + ")");
+    text += difference_line(
+        "skip", formatted("{}  ({})", harmless(skipped.path), text_of(skipped).explanation));
   }
   text += omission_line("skip", plan.skipped.size(), limit);
-  show.record("", text + "Total: " + totals + "skip " + std::to_string(plan.skipped.size()) + '\n');
+  show.record("", formatted("{}Total: {}skip {}\n", text, totals, plan.skipped.size()));
 }
 
 void plan_report::print_outcome(printer& show, bool applied) const {
@@ -109,13 +111,14 @@ void plan_report::print_outcome(printer& show, bool applied) const {
                     {"applied", applied}, {"totals", totals},       {"changes", changes},
                     {"skipped", skips}};
   std::string text = "Nothing was changed. To apply this, " + how_to_apply();
-  if (applied) text = "Applied. The state before this undo is zxid " + to_string(newest) + ".";
+  if (applied)
+    text = formatted("Applied. The state before this undo is zxid {}.", to_string(newest));
   if (plan.steps.empty()) text = "There is nothing that undo can change.";
   show.record(backup::json_line(object), text + '\n');
 }
 
 std::string plan_report::how_to_apply() const {
-  return "repeat the command with --to " + to_string(point) + " --apply";
+  return formatted("repeat the command with --to {} --apply", to_string(point));
 }
 
 }  // namespace troupe::cli::undo

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <troupe/base/history_origin.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/commands/times.hpp>
 
@@ -183,10 +184,11 @@ int run_undo(const undo_options& options, workplace& at) {
   const auto excluded = excluded_subtrees(at);
   for (const auto& subtree : excluded) {
     if (!is_at_or_below(options.path, subtree)) continue;
-    return refused(at, options.path, error_code::bad_arguments,
-                   "undo does not change " + harmless(subtree) +
-                       ", which belongs to a recipe or to the server; `troupe changes` shows what "
-                       "happened there, and how to read deleted data");
+    return refused(
+        at, options.path, error_code::bad_arguments,
+        formatted("undo does not change {}, which belongs to a recipe or to the server; `troupe "
+                  "changes` shows what happened there, and how to read deleted data",
+                  harmless(subtree)));
   }
   // The leader tracks the subtree from before the download, so no change can go unnoticed.
   if (options.apply) {

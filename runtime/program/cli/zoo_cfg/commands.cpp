@@ -6,6 +6,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/security/new_files.hpp"
 #include "runtime/program/cli/zoo_cfg/document.hpp"
 #include "runtime/program/cli/zoo_cfg/local_machine.hpp"
@@ -140,9 +142,9 @@ int convert(const convert_request& request, standalone_workplace& at, const surr
     at.err << "troupe: warning: the deployment names password or certificate files in " << directory
            << ", which were not written; add --secrets-dir " << directory << '\n';
   }
-  at.show.text("yaml", "# Written by `troupe convert` from " + harmless(host.absolute(path)) +
-                           ".\n# `troupe describe TYPE` explains the options.\n\n" +
-                           to_yaml(translated->deployment));
+  at.show.text("yaml", formatted("# Written by `troupe convert` from {}.\n# `troupe describe TYPE` "
+                                 "explains the options.\n\n{}",
+                                 harmless(host.absolute(path)), to_yaml(translated->deployment)));
   return exit_ok;
 }
 

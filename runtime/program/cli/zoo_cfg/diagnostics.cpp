@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli::zoo_cfg {
 
 std::uint32_t diagnostics::add_source(std::string name, std::string_view text) {
@@ -24,7 +26,7 @@ std::string diagnostics::warnings_text() const {
   for (const auto& warning : sorted) {
     text += errors_.source_at(warning.where.source).name;
     if (warning.where.line > 0) text += ':' + std::to_string(warning.where.line);
-    text += ": warning: " + warning.message + '\n';
+    text += formatted(": warning: {}\n", warning.message);
   }
   return text;
 }

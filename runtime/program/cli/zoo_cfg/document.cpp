@@ -48,8 +48,8 @@ std::string flow_yaml(const located_value& value) {
   for (const auto& item : value.items)
     inner += (inner.empty() ? " " : ", ") + flow_yaml(item);
   for (const auto& entry : value.entries)
-    inner +=
-        (inner.empty() ? " " : ", ") + yaml_scalar(entry.key.text) + ": " + flow_yaml(entry.value);
+    inner += formatted("{}{}: {}", inner.empty() ? " " : ", ", yaml_scalar(entry.key.text),
+                       flow_yaml(entry.value));
   if (!inner.empty()) inner += ' ';
   return value.is_sequence() ? '[' + inner + ']' : '{' + inner + '}';
 }
@@ -57,7 +57,7 @@ std::string flow_yaml(const located_value& value) {
 /// A mapping takes one line if it fits, except at the top level.
 std::string block_yaml(const config::located_entry& entry, const std::string& indent) {
   const auto start = indent + yaml_scalar(entry.key.text) + ':';
-  const auto line = start + ' ' + flow_yaml(entry.value) + '\n';
+  const auto line = formatted("{} {}\n", start, flow_yaml(entry.value));
   if (!entry.value.is_mapping() || (!indent.empty() && line.size() <= max_yaml_columns))
     return line;
   auto text = start + '\n';

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "runtime/program/cli/zoo_cfg/text.hpp"
@@ -71,7 +72,7 @@ private:
     const bool has_brackets = host.starts_with('[') && host.ends_with(']');
     const sdk::address address{has_brackets ? host.substr(1, host.size() - 2) : host, 1};
     if (!config::parse_address(sdk::to_string(address)).value) {
-      from_.report().error(setting->where, key + " cannot be " + config::quoted(host),
+      from_.report().error(setting->where, formatted("{} cannot be {}", key, config::quoted(host)),
                            "write a host name or an IP address, without a port");
     }
     return address.host;
@@ -94,8 +95,8 @@ private:
                        (!is_wildcard(configured->value.host) && !is_wildcard(listed->host) &&
                         configured->value.host != listed->host))) {
       from_.report().error(configured->where,
-                           key + " or its address differs from " + sdk::to_string(*listed) +
-                               " in this server's line",
+                           formatted("{} or its address differs from {} in this server's line", key,
+                                     sdk::to_string(*listed)),
                            "use the same address and port in both places");
     }
     if (configured && is_wildcard(listed->host)) return configured;

@@ -90,7 +90,7 @@ private:
   }
 
   void expect(char symbol) {
-    if (!accept(symbol)) throw jaas_syntax_error{at_, std::string{"expected "} + symbol};
+    if (!accept(symbol)) throw jaas_syntax_error{at_, formatted("expected {}", symbol)};
   }
 
   static bool is_word_character(char c) {

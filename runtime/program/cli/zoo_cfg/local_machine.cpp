@@ -13,6 +13,7 @@
 #include <system_error>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/tls.hpp>
 
 #include "runtime/program/cli/zoo_cfg/package_layout.hpp"
@@ -107,8 +108,9 @@ std::string local_machine::add_secret_file(const std::string& name, const std::s
   if (descriptor < 0 || ::write(descriptor, contents.data(), contents.size()) !=
                             static_cast<ssize_t>(contents.size())) {
     const char* const reason = std::strerror(errno);
-    throw std::runtime_error("cannot keep the generated file " + name + " in memory: " + reason +
-                             "; check the limits on memory and open files");
+    throw std::runtime_error(formatted("cannot keep the generated file {} in memory: {}; check the "
+                                       "limits on memory and open files",
+                                       name, reason));
   }
   path = "/proc/self/fd/" + std::to_string(descriptor);
   return path;

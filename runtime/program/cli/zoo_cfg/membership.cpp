@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "runtime/program/cli/zoo_cfg/text.hpp"
@@ -36,7 +37,7 @@ result<server_line> parse_quorum_address(std::string_view text) {
   if (!election) return election.error();
   const auto role = fields.size() == 3 ? lower_case(fields[2]) : "participant";
   if (role != "participant" && role != "observer")
-    return failure{"the role " + quoted(role) + " is neither participant nor observer"};
+    return failure{formatted("the role {} is neither participant nor observer", quoted(role))};
   server_line line;
   line.quorum = *quorum;
   line.election_port = election->port;
@@ -62,7 +63,7 @@ std::optional<std::int64_t> server_id_of(std::string_view text, place where,
   if (!id) {
     from.report().error(where, quoted(text) + " is not a server id", "write a decimal number");
   } else if (from.options().migration_dir) {
-    from.report().error(where, "server " + std::to_string(*id) + " cannot be renumbered",
+    from.report().error(where, formatted("server {} cannot be renumbered", *id),
                         "add a server line with this id; an ensemble can have at most 254 servers");
   } else {
     from.report().error(where, "Troupe's server ids go from 1 to 254, and this is " + quoted(text),
@@ -98,12 +99,12 @@ void read_servers(settings& from, membership& members) {
     }
     if (!id || !line) continue;
     if (!members.servers.try_emplace(*id, located<server_line>{*line, setting->where}).second)
-      report.error(setting->where, "two lines describe server " + std::to_string(*id),
+      report.error(setting->where, formatted("two lines describe server {}", *id),
                    "remove one of the two");
     if (line->has_more_addresses) {
-      report.warning(setting->where, "Troupe uses only the first address of server " +
-                                         std::to_string(*id) + ", " + sdk::to_string(line->quorum) +
-                                         "; make sure that all members can reach it");
+      report.warning(setting->where, formatted("Troupe uses only the first address of server {}, "
+                                               "{}; make sure that all members can reach it",
+                                               *id, sdk::to_string(line->quorum)));
     }
   }
 }
@@ -143,7 +144,7 @@ std::set<std::int64_t> add_weights(settings& from, const membership& members,
     if (!id || !weight) continue;
     const auto server = members.servers.find(*id);
     if (server == members.servers.end()) {
-      from.report().error(setting->where, "there is no line for server." + std::to_string(*id),
+      from.report().error(setting->where, formatted("there is no line for server.{}", *id),
                           "remove this weight, or add the server line");
     } else if (weight->value == 0) {
       weightless.insert(*id);
@@ -197,8 +198,9 @@ void check_peer_type(settings& from, const membership& members) {
                         "write participant or observer");
   } else if (role != actual) {
     from.report().warning(setting->where,
-                          "peerType has no effect, because this server's line says " + actual +
-                              "; remove peerType, or change the role in that line");
+                          formatted("peerType has no effect, because this server's line says {}; "
+                                    "remove peerType, or change the role in that line",
+                                    actual));
   }
 }
 
@@ -263,9 +265,10 @@ membership read_membership(settings& from, const located<std::string>& data_dir,
   if (members.is_ensemble && members.own_line() == nullptr &&
       from.report().errors().size() == errors_before) {
     const auto number = std::to_string(id.value_or(members.own_id.value));
-    from.report().error(members.own_id.where,
-                        "this is server " + number + ", but there is no line for server." + number,
-                        "correct the id, or add the server line");
+    from.report().error(
+        members.own_id.where,
+        formatted("this is server {}, but there is no line for server.{}", number, number),
+        "correct the id, or add the server line");
   }
   check_peer_type(from, members);
   return members;

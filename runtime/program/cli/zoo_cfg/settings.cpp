@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/zoo_cfg/text.hpp"
 
 namespace troupe::cli::zoo_cfg {
@@ -117,10 +119,10 @@ void settings::add_flags(jvm_flags flags) {
     const auto key = key_of_system_property(definition.key);
     if (key.empty()) continue;
     if (is_membership_key(key)) {
-      report_.warning(definition.where, quoted(definition.key) +
-                                            " has no effect on Troupe as a JVM flag; if it "
-                                            "describes a member, write it as " +
-                                            quoted(key) + " beside the other server lines");
+      report_.warning(definition.where,
+                      formatted("{} has no effect on Troupe as a JVM flag; if it describes a "
+                                "member, write it as {} beside the other server lines",
+                                quoted(definition.key), quoted(key)));
       continue;
     }
     definition.key = key;
@@ -147,11 +149,10 @@ void settings::warn_about_inactive_flags(const std::string& directory) {
       continue;
     report_.warning(
         whole_file(),
-        quoted(flag.definition.key) + " in " +
-            of_files.errors().source_at(flag.definition.where.source).name +
-            " is not applied, because the running ZooKeeper was not started with that value; if "
-            "Troupe needs the setting, set " +
-            quoted(key) + " in zoo.cfg");
+        formatted("{} in {} is not applied, because the running ZooKeeper was not started with "
+                  "that value; if Troupe needs the setting, set {} in zoo.cfg",
+                  quoted(flag.definition.key),
+                  of_files.errors().source_at(flag.definition.where.source).name, quoted(key)));
   }
 }
 
@@ -161,10 +162,12 @@ void settings::add(property definition) {
   const auto [found, is_new] = entries_.try_emplace(definition.key);
   const auto& earlier = found->second.definition;
   if (!is_new && earlier.value != definition.value) {
-    report_.warning(earlier.where, quoted(earlier.key) + " has no effect here, because line " +
-                                       std::to_string(definition.where.line) + " of " +
-                                       report_.errors().source_at(definition.where.source).name +
-                                       " sets it again; remove one of the two");
+    report_.warning(
+        earlier.where,
+        formatted(
+            "{} has no effect here, because line {} of {} sets it again; remove one of the two",
+            quoted(earlier.key), definition.where.line,
+            report_.errors().source_at(definition.where.source).name));
   }
   found->second = {std::move(definition)};
 }
@@ -223,9 +226,8 @@ std::optional<located<std::int64_t>> settings::number(const std::string& key, st
   if (setting == nullptr) return std::nullopt;
   const auto value = to_integer(setting->value);
   if (value && *value >= min && *value <= max) return {{*value, setting->where}};
-  report_.error(setting->where, key + " cannot be " + quoted(setting->value),
-                value_hint(*setting, "write a decimal number from " + std::to_string(min) + " to " +
-                                         std::to_string(max)));
+  report_.error(setting->where, formatted("{} cannot be {}", key, quoted(setting->value)),
+                value_hint(*setting, formatted("write a decimal number from {} to {}", min, max)));
   return std::nullopt;
 }
 
@@ -234,7 +236,7 @@ std::optional<located<bool>> settings::boolean(const std::string& key) {
   if (setting == nullptr) return std::nullopt;
   const auto value = lower_case(setting->value);
   if (value == "true" || value == "false") return {{value == "true", setting->where}};
-  report_.error(setting->where, key + " cannot be " + quoted(setting->value),
+  report_.error(setting->where, formatted("{} cannot be {}", key, quoted(setting->value)),
                 value_hint(*setting, "write true or false"));
   return std::nullopt;
 }
@@ -254,8 +256,10 @@ std::optional<located<std::string>> settings::path(const std::string& key) {
   }
   const auto full_path = absolute(value);
   if (!value.starts_with('/') && !knows_working_directory()) {
-    report_.warning(setting->where, key + " is a relative path and means " + quoted(full_path) +
-                                        "; write the absolute path that ZooKeeper uses");
+    report_.warning(
+        setting->where,
+        formatted("{} is a relative path and means {}; write the absolute path that ZooKeeper uses",
+                  key, quoted(full_path)));
   }
   if (value.find_first_of("#\"$") != std::string::npos) {
     report_.warning(setting->where,

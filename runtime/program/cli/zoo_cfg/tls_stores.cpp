@@ -5,6 +5,8 @@
 
 #include <openssl/pem.h>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/tls/cipher_suites.hpp"
 #include "runtime/base/tls/decode.hpp"
 #include "runtime/program/cli/zoo_cfg/text.hpp"
@@ -35,11 +37,11 @@ void convert_java_store(settings& from, const std::string& key, store& file,
   file.bytes.clear();
   const auto& directory = from.options().migration_dir;
   if (!directory) {
-    from.report().error(file.path.where, "Troupe cannot read a " + type + " store",
+    from.report().error(file.path.where, formatted("Troupe cannot read a {} store", type),
                         "run `troupe migrate ZOO_CFG --out DIR`, which converts it with keytool");
   } else if (target_password.empty()) {
-    from.report().error(file.path.where, "a " + type + " key store needs a password",
-                        "set " + key + ".password");
+    from.report().error(file.path.where, formatted("a {} key store needs a password", type),
+                        formatted("set {}.password", key));
   } else {
     const auto target = from.host().absolute(*directory + '/' + key + ".p12");
     stores.push_back({file.path.value, type, file.password ? file.password->value : "", target,
@@ -91,9 +93,9 @@ std::string trust_store_path(settings& from, const std::string& prefix, const st
   const auto bundle = tls::decode_certificates(trusted.bytes, password_of(trusted));
   if (bundle) return from.host().add_secret_file(prefix + "ca.pem", to_pem(*bundle));
   from.report().error(trusted.path.where, "the trust store " + bundle.error().message,
-                      "its password, if any, comes from " + prefix +
-                          "trustStore.password, or from the file that " + prefix +
-                          "trustStore.passwordPath names");
+                      formatted("its password, if any, comes from {}trustStore.password, or from "
+                                "the file that {}trustStore.passwordPath names",
+                                prefix, prefix));
   return trusted.path.value;
 }
 
@@ -147,9 +149,10 @@ void add_cipher_suites(settings& from, const std::string& prefix, located_value&
       if (const auto found = known.find(name); found != known.end()) {
         if (only_tls13 == nullptr || found->second.is_tls13) suites.push_back(name);
       } else if (!name.empty()) {
-        from.report().warning(where, "Troupe does not offer the unknown or weak cipher suite " +
-                                         config::quoted(name) +
-                                         "; correct the name, or remove it from the list");
+        from.report().warning(where,
+                              formatted("Troupe does not offer the unknown or weak cipher suite "
+                                        "{}; correct the name, or remove it from the list",
+                                        config::quoted(name)));
       }
     }
   }
@@ -180,7 +183,8 @@ located<std::string> client_certificate_policy(settings& from, const std::string
   if (value == "none") return {"none", setting->where};
   if (value == "want") return {"optional", setting->where};
   if (value != "need" && !value.empty()) {
-    from.report().error(setting->where, setting->key + " cannot be " + config::quoted(value),
+    from.report().error(setting->where,
+                        formatted("{} cannot be {}", setting->key, config::quoted(value)),
                         "write none, want or need");
   }
   return {"required", setting->where};
@@ -203,7 +207,7 @@ located_value tls_file_options(settings& from, const std::string& prefix, place 
   auto trusted = read_store(from, prefix + "trustStore");
   const auto policy = client_certificate_policy(from, prefix, needed_by);
   if (!keys) {
-    from.report().error(needed_by, "TLS needs " + prefix + "keyStore.location",
+    from.report().error(needed_by, formatted("TLS needs {}keyStore.location", prefix),
                         "set it in zoo.cfg, or pass ZooKeeper's -D flags in SERVER_JVMFLAGS");
     return options;
   }
@@ -220,7 +224,7 @@ located_value tls_file_options(settings& from, const std::string& prefix, place 
         scalar(trust_store_path(from, prefix, *keys, *trusted), trusted->path.where));
   } else if (policy.value != "none" || prefix != "ssl.") {
     from.report().error(
-        needed_by, "verifying certificates needs " + prefix + "trustStore.location",
+        needed_by, formatted("verifying certificates needs {}trustStore.location", prefix),
         "Troupe never trusts the system's certificate authorities; name a trust store");
   }
   put(options, "tls_client_certificates", scalar(policy.value, policy.where));

@@ -5,6 +5,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/config/scalars.hpp>
 #include <troupe/config/yaml_reader.hpp>
 
@@ -72,9 +73,9 @@ void add_skip_acl(settings& from, located_value& tree) {
         "skipACL is yes, so ACLs are not enforced; remove this setting to enforce them");
   } else if (const auto value = lower_case(setting->value); value != "no" && value != "false") {
     from.report().warning(setting->where,
-                          "ACLs are enforced, as in ZooKeeper, because skipACL is " +
-                              config::quoted(setting->value) +
-                              " and not yes; write yes to skip ACLs, or remove this setting");
+                          formatted("ACLs are enforced, as in ZooKeeper, because skipACL is {} and "
+                                    "not yes; write yes to skip ACLs, or remove this setting",
+                                    config::quoted(setting->value)));
   }
 }
 
@@ -178,9 +179,9 @@ located_number session_limit(settings& from, const std::string& key, const locat
   auto limit = from.number(key, -1, max_setting);
   if (!limit || limit->value == -1) limit = {default_ticks * tick.value, tick.where};
   if (limit->value > 24 * hour_ms) {
-    from.report().warning(limit->where,
-                          "Troupe lowers " + key +
-                              " to its maximum of 24 hours; set it to at most 86400000");
+    from.report().warning(
+        limit->where,
+        formatted("Troupe lowers {} to its maximum of 24 hours; set it to at most 86400000", key));
     limit->value = 24 * hour_ms;
   }
   return *limit;

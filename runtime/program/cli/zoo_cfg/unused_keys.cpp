@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
 #include "runtime/program/cli/zoo_cfg/text.hpp"
@@ -159,7 +160,7 @@ void report_unknown_key(const property& setting, const std::vector<std::string>&
     return;
   }
   const auto intended = intended_key(setting.key, known);
-  const auto suggestion = intended.empty() ? "" : "did you mean " + quoted(intended) + "?";
+  const auto suggestion = intended.empty() ? "" : formatted("did you mean {}?", quoted(intended));
   if (concerns_security(setting.key) || concerns_security(intended)) {
     report.error(setting.where, "Troupe cannot apply the security setting " + name,
                  intended.empty() ? "remove it if the server may run without it" : suggestion);
@@ -167,8 +168,8 @@ void report_unknown_key(const property& setting, const std::vector<std::string>&
     report.error(setting.where, "unknown key " + name, suggestion);
   } else {
     report.warning(setting.where,
-                   "the unknown key " + name + " has no effect" +
-                       (intended.empty() ? "; correct or remove it" : "; " + suggestion));
+                   formatted("the unknown key {} has no effect{}", name,
+                             intended.empty() ? "; correct or remove it" : "; " + suggestion));
   }
 }
 
@@ -176,7 +177,7 @@ void report_unknown_key(const property& setting, const std::vector<std::string>&
 void report_stray_flag(const jvm_flag& flag, diagnostics& report) {
   const auto& key = flag.definition.key;
   const auto where = flag.definition.where;
-  const auto subject = quoted(key) + " in " + flag.stray_in;
+  const auto subject = formatted("{} in {}", quoted(key), flag.stray_in);
   if (flag.stray_in == "CLIENT_JVMFLAGS" || matches_any(key, client_keys)) {
     report.warning(where,
                    subject + " has no effect on the server; only clients read it, so it can stay");
@@ -209,8 +210,9 @@ void report_unused_keys(const settings& from) {
     if (setting->value.empty() && matches_any(setting->key, keys_without_default)) continue;
     if (const auto* reason = reason_to_ignore(setting->key)) {
       if (from.options().is_trial) continue;  // ZooKeeper still uses the setting.
-      from.report().warning(setting->where, quoted(setting->key) + " has no effect: " + reason +
-                                                ". Remove this setting after the migration");
+      from.report().warning(
+          setting->where, formatted("{} has no effect: {}. Remove this setting after the migration",
+                                    quoted(setting->key), reason));
     } else {
       report_unknown_key(*setting, known, from.report());
     }

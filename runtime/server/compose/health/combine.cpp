@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/compose/health/judgement.hpp"
 #include "runtime/server/compose/health/wording.hpp"
 
@@ -30,7 +32,7 @@ ensemble_finding as_ensemble_finding(server_id reporter, finding found) {
       std::ranges::count(shared_findings, std::string_view{found.name}) == 0)
     found.member = reporter;
   if (found.name == "link_down")
-    found.message = "has no link to member " + std::to_string(reporter.value);
+    found.message = formatted("has no link to member {}", reporter.value);
   // The errors can quote a secret from the file, and this list can reach a chat.
   if (found.name == "deployment_invalid") found.detail.clear();
   return {finding_key(found.name, found.member),

@@ -37,11 +37,12 @@ void check_budgets(judgement& judged) {
   for (const auto& component : judged.report.components) {
     const auto& mount = component.mount;
     if (mount.empty()) continue;
-    check_bytes(judged, "mount_nearly_full", "the mount " + mount + " takes",
+    check_bytes(judged, "mount_nearly_full", formatted("the mount {} takes", mount),
                 needed("mount_bytes:" + mount, "mount_reclaimable_bytes:" + mount),
                 amount_in(judged.tree, "mount_max_bytes:" + mount), "new work is refused",
-                "consume or delete data in the mount, or raise `" + component.name +
-                    ".max_mount_bytes` on all members and run `troupe reload` on each");
+                formatted("consume or delete data in the mount, or raise `{}.max_mount_bytes` on "
+                          "all members and run `troupe reload` on each",
+                          component.name));
   }
 }
 
@@ -57,7 +58,7 @@ void check_backups(judgement& judged) {
   const auto max_age_ms = amount_in(judged.tree, "backup_max_age_ms");
   if (max_age_ms <= 0 || age_ms <= max_age_ms) return;
   judged.add("backup_overdue", severity::warning,
-             "the last regular backup is " + period_text(age_ms / 1000) + " old",
+             formatted("the last regular backup is {} old", period_text(age_ms / 1000)),
              "check the job that runs `troupe backup rotate`, as with `journalctl -u "
              "troupe-backup`. If you have ended it on purpose, run `troupe delete "
              "/zookeeper/backup`");
@@ -97,7 +98,7 @@ void check_state(judgement& judged, const member_report::component& component) {
                impact::degraded);
   }
   if (component.ready && component.answered) return;
-  const auto subject = "component '" + component.name + "' (" + component.type + ")";
+  const auto subject = formatted("component '{}' ({})", component.name, component.type);
   auto effect = component.ready          ? impact::unresponsive
                 : component.restarts > 0 ? impact::restarting
                                          : impact::starting;
@@ -105,7 +106,7 @@ void check_state(judgement& judged, const member_report::component& component) {
   const auto failure = text_in(component.status, "last_failure");
   if (!component.ready && !failure.empty()) {
     judged.add(
-        "component_down", severity::critical, subject + " has failed: " + failure,
+        "component_down", severity::critical, formatted("{} has failed: {}", subject, failure),
         "remove that cause; the server keeps restarting the component. `component_failed` in its "
         "log has the details",
         std::max(effect, impact::degraded));
@@ -118,7 +119,7 @@ void check_state(judgement& judged, const member_report::component& component) {
     // Without a leader, components wait for a reason that has its own finding.
     const auto reason = text_in(component.status, "warning");
     judged.add("component_down", severity::warning,
-               subject + " is not ready" + (reason.empty() ? "" : ": " + reason),
+               formatted("{} is not ready{}", subject, reason.empty() ? "" : ": " + reason),
                "let it start. If this lasts, read the member's log", effect);
   }
 }
@@ -134,8 +135,8 @@ void check_warnings(judgement& judged, const member_report::component& component
                  "get a fixed version of the plugin. See docs/extend/plugin-faults.md");
     } else {
       judged.add("component_warning", severity::info, text,
-                 "check the options of component " + component.name +
-                     ", and read the member's log");
+                 formatted("check the options of component {}, and read the member's log",
+                           component.name));
     }
   }
 }
@@ -144,7 +145,8 @@ void check_certificate(judgement& judged, const member_report::component& compon
   if (text_in(component.status, "tls_reload_failing") == "true") {
     judged.add(
         "tls_reload_failing", severity::warning,
-        "component " + component.name + " cannot load its TLS files, and uses the previous ones",
+        formatted("component {} cannot load its TLS files, and uses the previous ones",
+                  component.name),
         "correct the files before the member restarts; `tls_reload_failed` in its log has the "
         "reason");
   }
@@ -154,9 +156,9 @@ void check_certificate(judgement& judged, const member_report::component& compon
   if (!left || *left >= warning_expiry_seconds) return;
   judged.add("certificate_expiring",
              *left < critical_expiry_seconds ? severity::critical : severity::warning,
-             "the certificate, CA or revocation list of component " + component.name +
-                 (*left > 0 ? " expires in " + period_text(*left) : " has expired") +
-                 (expired.empty() ? "" : " (" + expired + ")"),
+             formatted("the certificate, CA or revocation list of component {}{}{}", component.name,
+                       *left > 0 ? " expires in " + period_text(*left) : " has expired",
+                       expired.empty() ? "" : formatted(" ({})", expired)),
              "renew the file; the server loads it without a restart. See "
              "docs/operate/security.md#rotation",
              expired.empty() ? impact::none : impact::degraded);
@@ -182,7 +184,7 @@ void check_exposure(judgement& judged, const member_report::component& component
   }
   judged
       .add("open_port", severity::warning,
-           "other hosts can use " + address + " (" + component.name + ") without authentication",
+           formatted("other hosts can use {} ({}) without authentication", address, component.name),
            component.role == "peer"
                ? "give the members a secret, and then remove `trusted_network`: see "
                  "docs/operate/peers.md#add-a-secret-to-a-running-ensemble"
@@ -201,16 +203,17 @@ void check_refusals(judgement& judged, const status_values& status) {
   if (const auto count = amount_in(status, "watch_refusals_recent"); count > 0) {
     judged
         .add("watches_refused", severity::warning,
-             "has refused " + count_text(count, "watch request") +
-                 " within five minutes, because watches have used up their memory",
+             formatted(
+                 "has refused {} within five minutes, because watches have used up their memory",
+                 count_text(count, "watch request")),
              "make the client with the most watches use fewer, or raise `tree.max_watch_bytes`")
         .detail = client("largest_watcher");
   }
   if (const auto count = amount_in(status, "waiting_refusals_recent"); count > 0) {
     judged
         .add("waiting_refused", severity::warning,
-             "has refused " + count_text(count, "waiting HTTP request") +
-                 " within five minutes, because their slots were taken",
+             formatted("has refused {} within five minutes, because their slots were taken",
+                       count_text(count, "waiting HTTP request")),
              "make the client with the most watches and waiting calls use fewer, or raise "
              "`max_connections` of gateway.http")
         .detail = client("largest_waiter");
@@ -254,7 +257,8 @@ std::vector<ensemble_finding> application_findings(const member_report::componen
   for (const auto& [fact, count] : status) {
     if (!fact.starts_with(recipe_finding_prefix) || count == "0") continue;
     const auto name = fact.substr(recipe_finding_prefix.size());
-    const auto opening = owner + " has " + text_in(status, "finding_subject:" + name) + ": ";
+    const auto opening =
+        formatted("{} has {}: ", owner, text_in(status, "finding_subject:" + name));
     const bool is_warning = text_in(status, "finding_severity:" + name) == "warning";
     findings.push_back({.key = name + ":" + (mount.empty() ? component.type : mount),
                         .name = name,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/server/compose/health/judgement.hpp"
 #include "runtime/server/compose/health/wording.hpp"
@@ -42,9 +43,10 @@ void check_service(judgement& judged) {
   } else if (!awaited.empty()) {
     const bool leads = text_in(judged.broadcast, "mode") == "leader";
     judged.add("quorum_unproven", leads ? severity::critical : severity::warning,
-               std::string{leads ? "no member takes requests, and the leader"
-                                 : "the server takes no requests, and"} +
-                   " waits for " + awaited,
+               formatted("{} waits for {}",
+                         leads ? "no member takes requests, and the leader"
+                               : "the server takes no requests, and",
+                         awaited),
                slow_links_advice, impact::unready);
   } else if (amount_in(judged.broadcast, "commit_pending_ms") >= stall_ms &&
              can_store(judged.report)) {
@@ -65,7 +67,7 @@ void check_trial(judgement& judged) {
                trial_advice, impact::no_leader);
   } else if (const auto lag_ms = amount_in(facts, "lag_ms"); lag_ms >= stall_ms) {
     judged.add("trial_lagging", severity::warning,
-               "the trial is " + period_text(lag_ms / 1000) + " behind ZooKeeper's leader",
+               formatted("the trial is {} behind ZooKeeper's leader", period_text(lag_ms / 1000)),
                "check this machine's load and its network, and move its clients back to ZooKeeper");
   }
   if (const auto count = amount_in(facts, "digest_mismatches"); count > 0) {
@@ -83,8 +85,9 @@ void check_staleness(judgement& judged) {
   const auto age_ms = number_in(judged.broadcast, "staleness_ms");
   if (last_current.empty() || (age_ms && *age_ms <= max_staleness_ms)) return;
   judged.add("observer_stale", severity::warning,
-             age_ms ? "the observer's copy was last current " + period_text(*age_ms / 1000) +
-                          " ago, at " + last_current + "; promoting it can lose all later writes"
+             age_ms ? formatted("the observer's copy was last current {} ago, at {}; promoting it "
+                                "can lose all later writes",
+                                period_text(*age_ms / 1000), last_current)
                     : "the observer does not know when its copy was last current, if ever",
              "if it is still copying the tree, wait. Otherwise check its link to the leader, and "
              "its disk. See docs/operate/second-site.md#watch-the-copy");
@@ -108,7 +111,7 @@ void check_followers(judgement& judged) {
       if (!slow_ms.empty()) {
         judged
             .add("member_lagging", severity::warning,
-                 "needs " + slow_ms + " ms to answer the leader, so it cannot serve clients",
+                 formatted("needs {} ms to answer the leader, so it cannot serve clients", slow_ms),
                  slow_links_advice)
             .member = member_in(name);
         continue;
@@ -117,7 +120,7 @@ void check_followers(judgement& judged) {
       if (lag <= max_lag_transactions) continue;
       judged
           .add("member_lagging", severity::warning,
-               "is " + count_text(lag, "transaction") + " behind the leader",
+               formatted("is {} behind the leader", count_text(lag, "transaction")),
                "check its disk and its network; `slow_sync` in its log points to the disk")
           .member = member_in(name);
     }
@@ -154,8 +157,9 @@ void check_listed_members(judgement& judged) {
   const auto ids = text_in(judged.report.status, "unlisted_voters");
   if (ids.empty()) return;
   judged.add("members_outdated", severity::warning,
-             "`members` in its deployment file lacks voters (" + ids +
-                 "), so with an empty data directory it could found a second ensemble",
+             formatted("`members` in its deployment file lacks voters ({}), so with an empty data "
+                       "directory it could found a second ensemble",
+                       ids),
              "list the servers of `troupe member list` in that file, and run `troupe reload` on "
              "the member. See docs/operate/membership.md#files-and-the-stored-list");
 }
@@ -234,15 +238,16 @@ std::optional<finding> voters_finding(const quorum_system& quorum) {
   if (!indispensable(quorum, voters).empty()) {
     return finding_named(
         "voters", severity::warning,
-        "the failure of one member can stop the ensemble, although it has " + count + " voters",
+        formatted("the failure of one member can stop the ensemble, although it has {} voters",
+                  count),
         "add voters, or change weights or groups, until a quorum remains after any one failure" +
             procedure);
   }
   if (voters.size() % 2 != 0 || quorum != quorum_system::majority(voters)) return std::nullopt;
-  return finding_named("voters", severity::warning,
-                       count + " voters tolerate no more failures than " +
-                           std::to_string(voters.size() - 1) + " would",
-                       "add a voter, or make one an observer" + procedure);
+  return finding_named(
+      "voters", severity::warning,
+      formatted("{} voters tolerate no more failures than {} would", count, voters.size() - 1),
+      "add a voter, or make one an observer" + procedure);
 }
 
 }  // namespace troupe::health

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/server/compose/health/judgement.hpp"
 #include "runtime/server/compose/health/wording.hpp"
@@ -56,8 +57,9 @@ void check_bytes(judgement& judged, std::string_view name, const std::string& su
   if (level == severity::ok) return;
   judged
       .add(name, level,
-           subject + " " + size_text(static_cast<double>(bytes)) + " of " +
-               size_text(static_cast<double>(limit)) + "; at the limit, " + effect,
+           formatted("{} {} of {}; at the limit, {}", subject,
+                     size_text(static_cast<double>(bytes)), size_text(static_cast<double>(limit)),
+                     effect),
            std::move(advice))
       .detail = std::move(detail);
 }
@@ -84,7 +86,8 @@ void judgement::raise(impact effect, const std::string& cause) {
   if (reason.empty())
     reason = cause;
   else
-    reason = effect > highest_ ? cause + "; " + reason : reason + "; " + cause;
+    reason =
+        effect > highest_ ? formatted("{}; {}", cause, reason) : formatted("{}; {}", reason, cause);
   highest_ = std::max(highest_, effect);
 }
 

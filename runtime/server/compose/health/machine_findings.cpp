@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/compose/health/judgement.hpp"
 #include "runtime/server/compose/health/wording.hpp"
 
@@ -41,11 +43,11 @@ void check_replaced_data(judgement& judged) {
   if (count == 0) return;
   judged
       .add("replaced_data", severity::info,
-           "keeps " + size_text(static_cast<double>(amount_in(judged.storage, "replaced_bytes"))) +
-               " of data from before a restore",
+           formatted("keeps {} of data from before a restore",
+                     size_text(static_cast<double>(amount_in(judged.storage, "replaced_bytes")))),
            "delete that data when you have checked the restored data and saved a backup")
-      .detail = "it is in " + text_in(judged.storage, "replaced_path") +
-                (count > 1 ? " and " + std::to_string(count - 1) + " more" : "");
+      .detail = formatted("it is in {}{}", text_in(judged.storage, "replaced_path"),
+                          count > 1 ? formatted(" and {} more", count - 1) : "");
 }
 
 void check_disk(judgement& judged) {
@@ -69,11 +71,11 @@ void check_disk(judgement& judged) {
     break;
   }
   if (const auto slow_ms = amount_in(judged.storage, "last_slow_sync_ms"); slow_ms > 0) {
-    judged.add("disk_slow", severity::warning,
-               "has a slow disk: a sync of its log took " + std::to_string(slow_ms) +
-                   " ms within the last minute",
-               "give the data directory a disk of its own. See "
-               "docs/operate/troubleshooting.md#slow-server");
+    judged.add(
+        "disk_slow", severity::warning,
+        formatted("has a slow disk: a sync of its log took {} ms within the last minute", slow_ms),
+        "give the data directory a disk of its own. See "
+        "docs/operate/troubleshooting.md#slow-server");
   }
   if (!number_in(judged.storage, "free_bytes")) return;
   // A snapshot is no larger than the tree's estimate of its memory.
@@ -82,9 +84,8 @@ void check_disk(judgement& judged) {
   const auto free = static_cast<double>(amount_in(judged.storage, "free_bytes"));
   if (free >= needed + disk_margin_of(judged.report)) return;
   judged.add("disk_low", free < needed ? severity::critical : severity::warning,
-             "has " + size_text(free) +
-                 " of free disk space; the log and the next snapshot need up to " +
-                 size_text(needed),
+             formatted("has {} of free disk space; the log and the next snapshot need up to {}",
+                       size_text(free), size_text(needed)),
              free_space_advice);
 }
 
@@ -98,8 +99,8 @@ void check_process(judgement& judged) {
   const auto usable = amount_in(status, "usable_files");
   if (const auto level = severity_of_share(files, usable); level != severity::ok) {
     judged.add("files_low", level,
-               "has " + count_text(files, "open file") + "; from " + std::to_string(usable) +
-                   " on, its limit of open files makes it refuse connections",
+               formatted("has {}; from {} on, its limit of open files makes it refuse connections",
+                         count_text(files, "open file"), usable),
                "raise LimitNOFILE or `ulimit -n`, or close unused clients; `troupe sessions` lists "
                "them");
   }
@@ -107,8 +108,8 @@ void check_process(judgement& judged) {
   if (dropped <= 0 && amount_in(status, "log_stalled_ms") < stall_ms) return;
   judged.add("log_stalled", severity::warning,
              "the reader of its log has stalled" +
-                 (dropped > 0 ? ", and it has dropped " + count_text(dropped, "line") +
-                                    " within five minutes"
+                 (dropped > 0 ? formatted(", and it has dropped {} within five minutes",
+                                          count_text(dropped, "line"))
                               : ""),
              "check the program or file that takes its standard error, such as journald, or "
              "an embedding application's log sink");
@@ -119,13 +120,13 @@ void check_serving_thread(judgement& judged) {
   const auto spare = amount_in(judged.report.status, "spare_processors");
   // The log and the snapshots need one of them.
   if (spare < 2) return;
-  judged.add("thread_saturated", severity::info,
-             "its serving thread is saturated, while " + count_text(spare, "processor") +
-                 " are idle",
-             "set `runtime.io_threads: " +
-                 std::to_string(std::min<std::int64_t>(spare - 1, max_advised_threads)) +
-                 "` and restart it. `troupe top --all --paths` shows the busiest paths and their "
-                 "clients. See docs/operate/sizing.md#use-more-cores");
+  judged.add(
+      "thread_saturated", severity::info,
+      formatted("its serving thread is saturated, while {} are idle",
+                count_text(spare, "processor")),
+      formatted("set `runtime.io_threads: {}` and restart it. `troupe top --all --paths` shows the "
+                "busiest paths and their clients. See docs/operate/sizing.md#use-more-cores",
+                std::min<std::int64_t>(spare - 1, max_advised_threads)));
 }
 
 std::string clock_period_text(std::int64_t ms) { return period_text(std::abs(ms / 1000)); }
@@ -133,25 +134,29 @@ std::string clock_period_text(std::int64_t ms) { return period_text(std::abs(ms 
 void check_clock_skew(judgement& judged) {
   const auto direction = skew_direction(judged.report);
   if (direction == 0) return;
-  const auto skew = clock_period_text(amount_in(judged.tree, "clock_skew_ms")) +
-                    (direction > 0 ? " ahead of" : " behind") + " the ensemble's time";
+  const auto skew = formatted("{}{} the ensemble's time",
+                              clock_period_text(amount_in(judged.tree, "clock_skew_ms")),
+                              direction > 0 ? " ahead of" : " behind");
   const auto is_shared = text_in(judged.broadcast, "mode") == "standalone"
                              ? std::optional{true}
                              : judged.known.quorum_shares_skew;
   if (!is_shared.has_value()) {
     judged.add("clock_skew", severity::warning,
-               "this machine's clock is " + skew +
-                   ", which follows within a minute only if a quorum of the clocks agrees",
+               formatted("this machine's clock is {}, which follows within a minute only if a "
+                         "quorum of the clocks agrees",
+                         skew),
                "run `troupe doctor`, which compares the clocks of all members");
   } else if (*is_shared) {
-    judged.add("clock_skew", severity::warning,
-               "a quorum of the clocks has stepped, and is " + skew +
-                   ", which will follow within a minute",
-               "if the new time is right, do nothing. Otherwise correct the clocks now, because "
-               "schedules and the expiry of tokens will follow them");
+    judged.add(
+        "clock_skew", severity::warning,
+        formatted(
+            "a quorum of the clocks has stepped, and is {}, which will follow within a minute",
+            skew),
+        "if the new time is right, do nothing. Otherwise correct the clocks now, because "
+        "schedules and the expiry of tokens will follow them");
   } else {
     judged.add("clock_skew", severity::warning,
-               "its clock is " + skew + ", which will not follow, because no quorum agrees",
+               formatted("its clock is {}, which will not follow, because no quorum agrees", skew),
                "correct this machine's clock, and check its time synchronisation");
   }
 }
@@ -160,9 +165,9 @@ void check_clock_step(judgement& judged) {
   const auto step = amount_in(judged.tree, "clock_step_ms");
   if (step == 0) return;
   judged.add("clock_stepped", severity::warning,
-             "within the last hour, the time of the whole ensemble has moved " +
-                 clock_period_text(step) + (step > 0 ? " forwards" : " backwards") +
-                 " to follow a quorum of the clocks",
+             formatted("within the last hour, the time of the whole ensemble has moved {}{} to "
+                       "follow a quorum of the clocks",
+                       clock_period_text(step), step > 0 ? " forwards" : " backwards"),
              "if the date is right now, do nothing. Otherwise correct the clocks of all machines. "
              "Schedules and the expiry of tokens use the new time; durations are not affected");
 }
@@ -191,9 +196,8 @@ finding full_disk(const std::string& data_dir) {
   return finding_named(
       "disk_full", severity::critical,
       "cannot write its transaction log" + (data_dir.empty() ? "" : ": no space in " + data_dir),
-      std::string{
-          "its log event `no_space` or `disk_lags` gives the cause. If the disk is full, "} +
-          free_space_advice);
+      formatted("its log event `no_space` or `disk_lags` gives the cause. If the disk is full, {}",
+                free_space_advice));
 }
 
 }  // namespace troupe::health

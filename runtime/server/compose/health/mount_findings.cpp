@@ -2,6 +2,7 @@
 // lack.
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
 #include "runtime/server/compose/health/judgement.hpp"
@@ -17,10 +18,10 @@ void check_timers(judgement& judged, const member_report::component& recipe) {
   const bool is_faulty = text_in(recipe.status, "timer_handler_faulty") == "true";
   judged
       .add("timers_failing", is_faulty ? severity::warning : severity::info,
-           "the mount " + recipe.mount + " has " + count_text(count, "failing timer"),
-           "remove the cause, or install a version of the plugin that handles them. `troupe recipe "
-           "timers " +
-               recipe.name + "` lists them, and --drop deletes them")
+           formatted("the mount {} has {}", recipe.mount, count_text(count, "failing timer")),
+           formatted("remove the cause, or install a version of the plugin that handles them. "
+                     "`troupe recipe timers {}` lists them, and --drop deletes them",
+                     recipe.name))
       .detail = text_in(recipe.status, "timer_failure");
 }
 
@@ -28,18 +29,18 @@ void check_data_version(judgement& judged, const member_report::component& recip
   if (text_in(recipe.status, "data_upgrade") == "failed") {
     judged
         .add("recipe_upgrade_failed", severity::warning,
-             "a step of the data upgrade of the mount " + recipe.mount + " fails",
+             formatted("a step of the data upgrade of the mount {} fails", recipe.mount),
              "repair the znode that the error names, or install a fixed plugin; the upgrade then "
              "continues")
         .detail =
         text_in(recipe.status, std::string{sdk::finding_detail_prefix} + "recipe_upgrade_failed");
   }
   if (const auto members = text_in(recipe.status, "outdated_members"); !members.empty()) {
-    judged.add("recipe_outdated", severity::warning,
-               "the mount " + recipe.mount + " has data version " +
-                   text_in(recipe.status, "data_version_stored") + ", which the plugin on member " +
-                   members + " cannot serve",
-               "install the newer plugin there, and restart one member at a time");
+    judged.add(
+        "recipe_outdated", severity::warning,
+        formatted("the mount {} has data version {}, which the plugin on member {} cannot serve",
+                  recipe.mount, text_in(recipe.status, "data_version_stored"), members),
+        "install the newer plugin there, and restart one member at a time");
   }
 }
 
@@ -52,7 +53,7 @@ void check_leaders_recipes(judgement& judged) {
   }
   if (mounts.empty()) return;
   judged.add("leader_lacks_recipe", severity::warning,
-             "leads without the recipe at " + mounts + ", so calls there fail",
+             formatted("leads without the recipe at {}, so calls there fail", mounts),
              "mount the same recipes on all voters, or start a voter that has them all. See "
              "docs/operate/recipes.md#a-member-without-a-recipe");
 }
@@ -73,7 +74,8 @@ void check_unserved_mounts(judgement& judged) {
   if (count == 0) return;
   judged
       .add("unserved_mount", severity::info,
-           "the tree has the data of " + count_text(count, "mount") + " that no member serves",
+           formatted("the tree has the data of {} that no member serves",
+                     count_text(count, "mount")),
            "mount the recipe again, or delete its data with `troupe recipe purge MOUNT`")
       .detail = "the data is at " + paths;
 }

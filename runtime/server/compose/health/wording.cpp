@@ -4,6 +4,8 @@
 #include <array>
 #include <cstddef>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/internal/classic_stream.hpp"
 #include "runtime/base/internal/numbers.hpp"
 
@@ -37,7 +39,7 @@ std::string period_text(std::int64_t seconds) {
 }
 
 std::string count_text(std::int64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+  return formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 }  // namespace troupe::health

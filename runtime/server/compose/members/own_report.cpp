@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <troupe/base/ensemble_finding.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/text_hash.hpp>
 
 namespace troupe::compose {
@@ -14,7 +15,7 @@ namespace {
 
 std::string bounded_text(const std::string& text) {
   if (text.size() <= max_report_text_bytes) return text;
-  const auto ending = "... (hash " + text_hash(text) + ")";
+  const auto ending = formatted("... (hash {})", text_hash(text));
   auto kept = max_report_text_bytes - ending.size();
   while (kept > 0 && (static_cast<unsigned char>(text[kept]) & 0xc0U) == 0x80U)
     --kept;  // Does not cut a UTF-8 character in two.

@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/embed/engine.hpp"
 
 namespace troupe::actor_api {
@@ -59,9 +61,10 @@ void local_transport::on_opened(const coordinator::opened& answer) {
   if (answer.error == error_code::operation_timeout) return open();
   if (answer.error != error_code::ok) {
     const auto name = std::string{to_string(answer.error)};
-    return lose(
-        to_call_error(answer.error, "no session was opened: " + name +
-                                        "; check the deployment's status and log, and retry"));
+    return lose(to_call_error(
+        answer.error,
+        formatted("no session was opened: {}; check the deployment's status and log, and retry",
+                  name)));
   }
   session_ = answer.session;
   timeout_ = answer.timeout;
@@ -146,10 +149,10 @@ void local_transport::on_down(const caf::actor_addr& source) {
 
 bool local_transport::check_deadline() {
   if (options_.predicts_expiry && ports_.clock.now() - confirmed_ >= timeout_) {
-    lose(session_lost_error("this member has had no leader, or was paused, for the session's "
-                            "timeout of " +
-                            std::to_string(timeout_.count()) +
-                            " ms; check the deployment's log, and spawn a new session"));
+    lose(session_lost_error(
+        formatted("this member has had no leader, or was paused, for the session's timeout of {} "
+                  "ms; check the deployment's log, and spawn a new session",
+                  timeout_.count())));
   }
   return !lost_;
 }

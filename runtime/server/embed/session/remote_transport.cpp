@@ -6,6 +6,7 @@
 
 #include <kj/async.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/send_call.hpp>
 #include <troupe/client/session.hpp>
 
@@ -75,8 +76,9 @@ private:
   }
 
   void taskFailed(kj::Exception&& error) override {
-    listener_.on_lost(session_lost_error(std::string{"an answer could not be handled: "} +
-                                         error.getDescription().cStr() + "; report this as a bug"));
+    listener_.on_lost(
+        session_lost_error(formatted("an answer could not be handled: {}; report this as a bug",
+                                     error.getDescription().cStr())));
   }
 
   listener& listener_;

@@ -18,6 +18,7 @@
 #include <troupe/adapter/actors.hpp>
 #include <troupe/adapter/relay.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/embed/supervisor.hpp>
 
 #include "runtime/server/embed/session/monitor_counts.hpp"
@@ -57,9 +58,10 @@ struct session_state_finder {
 caf::error needs_session_error(const std::type_info& type) {
   return to_caf_error(to_call_error(
       {.what = client::fault::bad_arguments,
-       .text = "this " + adapter::message_name(type) +
-               " depends on one session, and the actor of spawn_client replaces its session "
-               "without notice; send the request to an actor of spawn_session"}));
+       .text =
+           formatted("this {} depends on one session, and the actor of spawn_client replaces its "
+                     "session without notice; send the request to an actor of spawn_session",
+                     adapter::message_name(type))}));
 }
 
 /// Passes requests to its current session, and holds them while it has none. The subscriptions
@@ -191,11 +193,12 @@ private:
       if (is_open_) return;
       complete<blob>(
           id,
-          to_call_error(
-              {.what = client::fault::not_tried,
-               .text = "the request was not sent, because the client has had no session for " +
-                       std::to_string(max_hold_.count()) + " ms; check the servers, and repeat it" +
-                       (last_warning().empty() ? "" : " (" + last_warning() + ")")}));
+          to_call_error({.what = client::fault::not_tried,
+                         .text = formatted(
+                             "the request was not sent, because the client has had no session for "
+                             "{} ms; check the servers, and repeat it{}",
+                             max_hold_.count(),
+                             last_warning().empty() ? "" : formatted(" ({})", last_warning()))}));
     });
   }
 

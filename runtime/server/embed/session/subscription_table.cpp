@@ -7,6 +7,8 @@
 
 #include <caf/send.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::actor_api {
 namespace {
 
@@ -24,8 +26,10 @@ auto catching(Function function) -> decltype(function()) {
   try {
     return function();
   } catch (const std::exception& exception) {
-    return call_error{.message = std::string{"the subscription threw an exception: "} +
-                                 exception.what() + "; report this to the recipe's author"};
+    return call_error{
+        .message =
+            formatted("the subscription threw an exception: {}; report this to the recipe's author",
+                      exception.what())};
   }
 }
 

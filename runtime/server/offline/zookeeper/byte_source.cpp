@@ -12,6 +12,7 @@
 #include <zlib.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::offline::zookeeper {
 namespace {
@@ -49,9 +50,9 @@ public:
       input_.take(bytes.size() - stream_.avail_in);
       ended_ = status == Z_STREAM_END;
       if (status != Z_OK && !ended_) {
-        throw read_error{std::string{"the gzip data "} +
-                         (bytes.empty() ? "ends too early" : "is invalid") + " at byte " +
-                         std::to_string(input_.offset()) + " of the file"};
+        throw read_error{formatted("the gzip data {} at byte {} of the file",
+                                   bytes.empty() ? "ends too early" : "is invalid",
+                                   input_.offset())};
       }
     }
     return into.size() - stream_.avail_out;
@@ -91,8 +92,7 @@ private:
       valid = snappy_uncompress(packed.data(), packed.size(), block_.data(), &size) == SNAPPY_OK;
     }
     if (!valid)
-      throw read_error{"the snappy block at byte " + std::to_string(start) +
-                       " of the file is invalid"};
+      throw read_error{formatted("the snappy block at byte {} of the file is invalid", start)};
     unread_ = block_;
   }
 

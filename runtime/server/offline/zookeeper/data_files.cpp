@@ -7,6 +7,8 @@
 #include <system_error>
 #include <tuple>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/learner/readers/transaction.hpp"
 #include "runtime/server/offline/zookeeper/byte_source.hpp"
 #include "runtime/server/offline/zookeeper/log_file.hpp"
@@ -39,8 +41,8 @@ std::vector<data_file> files_named(const fs::path& directory, std::string_view p
       files.push_back({at, path.string()});
   }
   if (error && error != std::errc::no_such_file_or_directory)
-    throw read_error{directory.string() + " cannot be read: " + error.message() +
-                     "; check the path and its permissions"};
+    throw read_error{formatted("{} cannot be read: {}; check the path and its permissions",
+                               directory.string(), error.message())};
   std::ranges::sort(files, [](const data_file& a, const data_file& b) {
     return std::tie(a.at, a.path) < std::tie(b.at, b.path);
   });
@@ -66,8 +68,8 @@ std::optional<std::uint32_t> read_number_file(const std::string& path) {
   try {
     text = buffered_input{file_source(path)}.peek(64);
   } catch (const read_error& problem) {
-    throw read_error{path + " cannot be read: " + problem.what() +
-                     "; check the file and its permissions"};
+    throw read_error{formatted("{} cannot be read: {}; check the file and its permissions", path,
+                               problem.what())};
   }
   std::erase_if(text, [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; });
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
@@ -110,19 +112,21 @@ void check_log_location(const data_files& files) {
   if (fs::equivalent(files.snapshot_dir, files.log_dir, ignored) ||
       files_named(files.snapshot_dir, "log.").empty())
     return;
-  throw read_error{files.snapshot_dir + " holds transaction logs, but the log directory is " +
-                   files.log_dir + "; correct dataLogDir or --log-dir, or move the logs there"};
+  throw read_error{formatted("{} holds transaction logs, but the log directory is {}; correct "
+                             "dataLogDir or --log-dir, or move the logs there",
+                             files.snapshot_dir, files.log_dir)};
 }
 
 /// ZooKeeper 3.4 writes its first snapshot late, so its `version-2` can be empty despite writes.
 std::string find_absent_log(const data_files& files) {
   std::error_code ignored;
   if (!files.logs.empty() || !fs::exists(files.snapshot_dir, ignored)) return {};
-  return "the log directory " + files.log_dir +
-         (fs::exists(files.log_dir, ignored) ? " holds no transaction log" : " does not exist") +
-         (files.snapshots.empty()
-              ? ", and ZooKeeper has left no snapshot"
-              : ", so any writes after " + files.snapshots.back().path + " are missing");
+  return formatted(
+      "the log directory {}{}{}", files.log_dir,
+      fs::exists(files.log_dir, ignored) ? " holds no transaction log" : " does not exist",
+      files.snapshots.empty()
+          ? ", and ZooKeeper has left no snapshot"
+          : formatted(", so any writes after {} are missing", files.snapshots.back().path));
 }
 
 void check_stopped(const data_files& files) {
@@ -136,8 +140,8 @@ void check_stopped(const data_files& files) {
       if (fs::read_symlink(descriptor, ignored) == log &&
           (fs::symlink_status(descriptor, ignored).permissions() & fs::perms::owner_write) !=
               fs::perms::none)
-        throw read_error{"process " + process.filename().string() + " is writing to " +
-                         log.string() + "; stop ZooKeeper first"};
+        throw read_error{formatted("process {} is writing to {}; stop ZooKeeper first",
+                                   process.filename().string(), log.string())};
     }
   }
 }

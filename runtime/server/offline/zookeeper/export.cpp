@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/replace_file.hpp>
 
 #include "actors/gateway/zookeeper/codec/jute.hpp"
@@ -193,11 +194,11 @@ void warn_about_losses(const stored_tree& tree, const export_options& options,
 
 /// No member's directory can prove that it is the newest: even a leader may have been replaced.
 std::string member_warning(const std::string& source, std::uint32_t epoch, zxid last) {
-  return source + " belongs to one member of an ensemble, and ends in epoch " +
-         std::to_string(epoch) + " with zxid " + to_string(last) +
-         ". If this member was behind, the export lacks committed writes. Stop all members, run "
-         "`troupe inspect` on each data directory, and use this export only if no member has a "
-         "higher epoch, or the same epoch and a higher last_zxid";
+  return formatted("{} belongs to one member of an ensemble, and ends in epoch {} with zxid {}. If "
+                   "this member was behind, the export lacks committed writes. Stop all members, "
+                   "run `troupe inspect` on each data directory, and use this export only if no "
+                   "member has a higher epoch, or the same epoch and a higher last_zxid",
+                   source, epoch, to_string(last));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/learner/readers/converted_snapshot.hpp"
@@ -58,14 +59,12 @@ void check_missing_log(const std::string& finding, const import_options& options
   if (options.allow_missing_log)
     return report.warning(finding + ". You have allowed a missing log, so the import continues; "
                                     "check that the data is complete");
-  throw read_error{
-      finding + ". Nothing was imported. Name the directory of ZooKeeper's newest " +
-      "log files with " + names.log_dir +
-      ", mount its disk, or restore the missing files. If only this member of an ensemble lacks "
-      "its log, move its version-2 directories away while it is stopped, so that it gets the data "
-      "from the others. If you have checked that no writes are missing, or accept their loss, "
-      "add " +
-      names.allow_missing_log};
+  throw read_error{formatted(
+      "{}. Nothing was imported. Name the directory of ZooKeeper's newest log files with {}, mount "
+      "its disk, or restore the missing files. If only this member of an ensemble lacks its log, "
+      "move its version-2 directories away while it is stopped, so that it gets the data from the "
+      "others. If you have checked that no writes are missing, or accept their loss, add {}",
+      finding, names.log_dir, names.allow_missing_log)};
 }
 
 recovered_tree recover_with_advice(const import_options& options, const data_files& files,
@@ -73,11 +72,11 @@ recovered_tree recover_with_advice(const import_options& options, const data_fil
   try {
     return recover(files, options.ignore_digest, report);
   } catch (const read_error& problem) {
-    throw read_error{
-        std::string{problem.what()} +
-        ". Nothing was imported. If access is denied, correct the permissions. If files are "
+    throw read_error{formatted(
+        "{}. Nothing was imported. If access is denied, correct the permissions. If files are "
         "corrupt or missing, restore them; or, if the other members of an ensemble have intact "
-        "files, move this member's version-2 directories away, so that it gets the data from them"};
+        "files, move this member's version-2 directories away, so that it gets the data from them",
+        problem.what())};
   }
 }
 
@@ -187,10 +186,9 @@ std::optional<failure> check_import_source(const std::string& data_dir) {
     auto found = examine_migration(options, files);
     found.newer_directory.clear();  // Several members may have been imported from one directory.
     if (found.files && found.imported && found.files->newest > found.imported->newest) {
-      return failure{judge_history(found).reason +
-                     ". If this server only tests a copy of the data while ZooKeeper stays in use, "
-                     "remove the file " +
-                     source_note_path(options)};
+      return failure{formatted("{}. If this server only tests a copy of the data while ZooKeeper "
+                               "stays in use, remove the file {}",
+                               judge_history(found).reason, source_note_path(options))};
     }
     if (const auto bad = record_marker(options, found)) throw read_error{bad->message};
   } catch (const read_error& problem) {
@@ -214,9 +212,9 @@ result<std::optional<import_summary>> import_at_start(const import_options& opti
     } else if (found.is_new) {
       summary = run_import(options, files, server_options, report);
       if (!summary) {
-        report.warning(files.snapshot_dir +
-                       " holds no ZooKeeper data, so the server starts empty in " +
-                       options.data_dir + ". If it should have data, stop it and check both paths");
+        report.warning(formatted("{} holds no ZooKeeper data, so the server starts empty in {}. If "
+                                 "it should have data, stop it and check both paths",
+                                 files.snapshot_dir, options.data_dir));
       }
     }
     record_start(options, found, must_join, report);

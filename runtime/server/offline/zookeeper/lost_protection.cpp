@@ -9,6 +9,7 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/learner/readers/znodes.hpp"
@@ -36,11 +37,10 @@ struct znode_tally {
   }
   [[nodiscard]] std::string as_subtree() const {
     if (count == 1) return first;
-    return first + " and " + std::to_string(count - 1) + (count == 2 ? " znode" : " znodes") +
-           " below it";
+    return formatted("{} and {}{} below it", first, count - 1, count == 2 ? " znode" : " znodes");
   }
   [[nodiscard]] std::string as_example() const {
-    return count == 1 ? first : first + " and " + std::to_string(count - 1) + " more";
+    return count == 1 ? first : formatted("{} and {} more", first, count - 1);
   }
 };
 
@@ -52,7 +52,7 @@ struct open_subtree {
     std::string words;
     for (const auto& [bit, word] : permission_words)
       if ((permissions & bit) != 0) words.append(words.empty() ? "" : ", ").append(word);
-    return znodes.as_subtree() + ": " + words + " for every client";
+    return formatted("{}: {} for every client", znodes.as_subtree(), words);
   }
 };
 
@@ -128,18 +128,20 @@ std::vector<std::string> unsupported_protection(const tree::state& state) {
   }
   std::vector<std::string> warnings;
   if (!state.access().policy().users().empty()) {
-    warnings.push_back("ZooKeeper knows neither Troupe's users nor their tokens; give those "
-                       "clients other logins. The hashes of the tokens stay below " +
-                       std::string{access_path} + ", where super users and skipACL can read them");
+    warnings.push_back(formatted(
+        "ZooKeeper knows neither Troupe's users nor their tokens; give those clients other logins. "
+        "The hashes of the tokens stay below {}, where super users and skipACL can read them",
+        access_path));
   }
   if (with_users.count > 0) {
-    warnings.push_back("ACL entries with the scheme `user` match no client of ZooKeeper, in " +
-                       with_users.as_example() +
-                       "; replace them with `troupe setacl`, and export again");
+    warnings.push_back(formatted("ACL entries with the scheme `user` match no client of ZooKeeper, "
+                                 "in {}; replace them with `troupe setacl`, and export again",
+                                 with_users.as_example()));
   }
   if (quotas.count > 0) {
-    warnings.push_back("the tree has hard quotas, on " + quotas.as_example() +
-                       "; ZooKeeper enforces them only from 3.7 on, with enforceQuota=true");
+    warnings.push_back(formatted("the tree has hard quotas, on {}; ZooKeeper enforces them only "
+                                 "from 3.7 on, with enforceQuota=true",
+                                 quotas.as_example()));
   }
   if (has_recipe_data) {
     warnings.emplace_back("ZooKeeper runs no recipe, so only ACLs protect the znodes below /troupe "

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/learner/readers/snapshot_file.hpp"
 #include "actors/learner/readers/transaction.hpp"
 #include "actors/learner/readers/znodes.hpp"
@@ -17,7 +19,7 @@ namespace {
 constexpr std::uint64_t progress_interval = 250'000;
 
 std::string place_in(const std::string& path, std::uint64_t offset) {
-  return path + ", offset " + std::to_string(offset);
+  return formatted("{}, offset {}", path, offset);
 }
 
 /// Opens the file at the first read, so that one handler reports all errors.
@@ -48,8 +50,8 @@ public:
       check_log_is_complete();
     } catch (const read_error& problem) {
       if (invalid_.empty()) throw;
-      throw read_error{invalid_.front().error +
-                       ". The older files cannot replace this snapshot: " + problem.what()};
+      throw read_error{formatted("{}. The older files cannot replace this snapshot: {}",
+                                 invalid_.front().error, problem.what())};
     }
     check_digest(ignore_digest);
     check_nothing_is_lost();
@@ -57,7 +59,7 @@ public:
     try {
       result_.tree->finish(result_.last);
     } catch (const read_error& problem) {
-      throw read_error{result_.snapshot + ": " + problem.what()};
+      throw read_error{formatted("{}: {}", result_.snapshot, problem.what())};
     }
     return std::move(result_);
   }
@@ -79,11 +81,11 @@ private:
       try {
         snapshot_ = read_snapshot(input, *result_.tree, [&] {
           if (++count % progress_interval == 0)
-            report_.progress(std::to_string(count) + " znodes read");
+            report_.progress(formatted("{} znodes read", count));
         });
       } catch (const read_error& problem) {
         invalid_.push_back(
-            {file->at, place_in(file->path, input.offset()) + ": " + problem.what()});
+            {file->at, formatted("{}: {}", place_in(file->path, input.offset()), problem.what())});
         continue;
       }
       result_.snapshot = file->path;
@@ -111,8 +113,8 @@ private:
     const bool lacks_start = result_.last == zxid{} && next.epoch() > 1 &&
                              result_.snapshot.empty() && !files_.current_epoch;
     if (follows(result_.last, next) && !lacks_start) return;
-    throw read_error{"the transactions between " + to_string(result_.last) + " and " +
-                     to_string(next) + " are missing"};
+    throw read_error{formatted("the transactions between {} and {} are missing",
+                               to_string(result_.last), to_string(next))};
   }
 
   void replay(const std::string& path) {
@@ -132,10 +134,10 @@ private:
         }
         advance_to(at);
         if (++result_.transactions % progress_interval == 0)
-          report_.progress(std::to_string(result_.transactions) + " transactions replayed");
+          report_.progress(formatted("{} transactions replayed", result_.transactions));
       }
     } catch (const read_error& problem) {
-      throw read_error{place_in(path, log.offset()) + ": " + problem.what()};
+      throw read_error{formatted("{}: {}", place_in(path, log.offset()), problem.what())};
     }
     log_end_ = place_in(path, log.offset());
     if (log.is_torn())
@@ -146,10 +148,11 @@ private:
 
   void check_log_is_complete() const {
     if (snapshot_.newest <= result_.last) return;
-    throw read_error{(log_end_.empty() ? files_.log_dir : log_end_) +
-                     ": the log has no transaction after " + to_string(result_.last) + ", but " +
-                     result_.snapshot + " holds changes up to " + to_string(snapshot_.newest) +
-                     "; the end of the log is missing"};
+    throw read_error{formatted("{}: the log has no transaction after {}, but {} holds changes up "
+                               "to {}; the end of the log is missing",
+                               log_end_.empty() ? files_.log_dir : log_end_,
+                               to_string(result_.last), result_.snapshot,
+                               to_string(snapshot_.newest))};
   }
 
   void check_digest(bool ignore_mismatch) {
@@ -159,8 +162,8 @@ private:
       result_.digest_verified = zookeeper_digest(result_.tree->nodes(), encoding) == *digest_;
       if (result_.digest_verified) return;
     }
-    const auto problem = place_in(digest_file_, digest_offset_) + ": the tree at " +
-                         to_string(result_.last) + " does not match ZooKeeper's digest";
+    const auto problem = formatted("{}: the tree at {} does not match ZooKeeper's digest",
+                                   place_in(digest_file_, digest_offset_), to_string(result_.last));
     if (!ignore_mismatch)
       throw read_error{problem + ". If ZooKeeper itself logged digest mismatches, accept this "
                                  "tree with `troupe import --ignore-digest`"};
@@ -173,8 +176,9 @@ private:
       const bool is_vouched_for =
           snapshot.at.counter() == 0 && result_.last > snapshot.at && result_.digest_verified;
       if (!snapshot.reached && !is_vouched_for)
-        throw read_error{snapshot.error + ". The older files cannot replace this snapshot: the " +
-                         "log does not lead up to " + to_string(snapshot.at)};
+        throw read_error{formatted(
+            "{}. The older files cannot replace this snapshot: the log does not lead up to {}",
+            snapshot.error, to_string(snapshot.at))};
       report_.warning(snapshot.error + "; this snapshot is skipped, because the older files hold "
                                        "the same data; no action is needed");
     }
@@ -184,8 +188,9 @@ private:
   std::string find_missing_start() const {
     const auto& misfit = result_.tree->first_misfit();
     if (misfit.empty() || result_.digest_verified || files_.logs.front().at.epoch() <= 1) return {};
-    return "there is no usable snapshot, and the log begins with " + files_.logs.front().path +
-           ", but its change of " + misfit + " depends on earlier writes, which are missing";
+    return formatted("there is no usable snapshot, and the log begins with {}, but its change of "
+                     "{} depends on earlier writes, which are missing",
+                     files_.logs.front().path, misfit);
   }
 
   /// A log directory that ZooKeeper no longer uses ends before the snapshot. So does the log of a
@@ -194,8 +199,9 @@ private:
     if (files_.logs.empty()) return {};
     const auto end = std::max(newest_logged_, files_.logs.back().at);
     if (end >= snapshot_transaction_) return {};
-    return "the log in " + files_.log_dir + " ends with " + to_string(end) + ", before " +
-           result_.snapshot + ", so any writes after that snapshot are missing";
+    return formatted(
+        "the log in {} ends with {}, before {}, so any writes after that snapshot are missing",
+        files_.log_dir, to_string(end), result_.snapshot);
   }
 
   const data_files& files_;

@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/tls_stream.hpp>
 #include <troupe/sdk/sockets.hpp>
 
@@ -32,11 +33,10 @@ void require_descriptors(std::size_t started, std::size_t count) {
     if (descriptor < 0) {
       const auto reason = std::generic_category().message(errno);
       throw std::runtime_error(
-          "runtime.io_threads is " + std::to_string(count) + ", but only " +
-          std::to_string(started) + " could start: " + reason + ". Each needs up to " +
-          std::to_string(per_thread) + " file descriptors, and the limit is " +
-          std::to_string(sdk::file_limit()) +
-          "; raise it with LimitNOFILE or `ulimit -n`, or lower runtime.io_threads");
+          formatted("runtime.io_threads is {}, but only {} could start: {}. Each needs up to {} "
+                    "file descriptors, and the limit is {}; raise it with LimitNOFILE or `ulimit "
+                    "-n`, or lower runtime.io_threads",
+                    count, started, reason, per_thread, sdk::file_limit()));
     }
     tried.emplace_back(descriptor);
   }

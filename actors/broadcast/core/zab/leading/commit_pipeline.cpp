@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::broadcast::zab {
 
@@ -93,7 +94,7 @@ step_down commit_pipeline::propose() {
   }
   deliver();
   if (log.last().epoch() == term_.epoch && log.last().counter() >= shared_.fixed.last_counter)
-    return "the zxids of epoch " + std::to_string(term_.epoch) + " are exhausted";
+    return formatted("the zxids of epoch {} are exhausted", term_.epoch);
   return {};
 }
 

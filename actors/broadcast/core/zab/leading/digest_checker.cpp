@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::broadcast::zab {
 
 digest_checker::digest_checker(const common& shared, const leader_term& term,
@@ -47,11 +49,11 @@ step_down digest_checker::compare(zxid at) {
     }
     auto* const outlier = learners_.find(id);
     if (outlier == nullptr || !outlier->accepted() || !quorum_has(reported, own->second)) continue;
-    shared_.out.emplace_back(
-        effect::alarm{"trees_differ", "the tree of server " + std::to_string(id.value) +
-                                          " differs from a quorum's at " + to_string(at) +
-                                          "; the server receives a snapshot. Report a bug, unless "
-                                          "a data directory was restored or copied"});
+    shared_.out.emplace_back(effect::alarm{
+        "trees_differ",
+        formatted("the tree of server {} differs from a quorum's at {}; the server receives a "
+                  "snapshot. Report a bug, unless a data directory was restored or copied",
+                  id.value, to_string(at))});
     learners_.send(*outlier, tree_differs{at});
     learners_.remove(*outlier);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::broadcast::zab {
 namespace {
@@ -65,7 +66,7 @@ step_down epoch_discovery::joined(const learner& from) {
   // The voter promised that epoch to a candidate that failed, and cannot follow an earlier one.
   // Without a newer epoch it could never join.
   if (from.votes && from.joined.accepted_epoch > term_.epoch)
-    return "server " + std::to_string(from.id.value) + " has promised a later epoch";
+    return formatted("server {} has promised a later epoch", from.id.value);
   if (term_.phase > leader_phase::proposing_epoch) request_promise(from);
   return {};
 }
@@ -185,7 +186,7 @@ step_down epoch_discovery::promised(learner& from, epoch_promised report) {
   const bool before_claim = term_.phase == leader_phase::promising;
   if (before_claim && outranks_leader(from, report)) {
     outdone_by_ = best_candidate();
-    return "server " + std::to_string(from.id.value) + " has a newer history";
+    return formatted("server {} has a newer history", from.id.value);
   }
   from.stage = learner_stage::promised;
   from.promise.is_new = !report.again;
@@ -242,7 +243,7 @@ step_down epoch_discovery::claim_if_promised() {
                                       (each.joined.member || has_backed_founder(each)));
     });
     if (!needs_later_epoch) return {};
-    return "a voter had already promised epoch " + std::to_string(term_.epoch);
+    return formatted("a voter had already promised epoch {}", term_.epoch);
   }
   if (!quorum_remembers_promises()) {
     const auto is_unpinged = [this](const learner& each) {

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::broadcast::zab {
 
 learner_table::learner_table(const common& shared, std::function<void(server_id)> on_removal)
@@ -28,9 +30,9 @@ learner* learner_table::admit(server_id server, std::uint64_t conversation, cons
 std::string learner_table::objection_to(server_id server, const join& request) const {
   if (!shared_.members.admits(server)) return "the server is not a member; add it, or stop it";
   if (const auto level = request.offer.program; level < shared_.required_level) {
-    return "this ensemble has feature level " + to_string(shared_.required_level) +
-           ", and this member has " + to_string(level) +
-           ". Upgrade this member to the leader's release";
+    return formatted("this ensemble has feature level {}, and this member has {}. Upgrade this "
+                     "member to the leader's release",
+                     to_string(shared_.required_level), to_string(level));
   }
   return {};
 }
@@ -66,7 +68,7 @@ std::vector<entries> learner_table::in_messages(std::vector<encoded_txn> txns) c
 }
 
 void learner_table::drop(learner& target, const std::string& reason) {
-  shared_.note("learner_dropped", "server " + std::to_string(target.id.value) + ": " + reason);
+  shared_.note("learner_dropped", formatted("server {}: {}", target.id.value, reason));
   send(target, leave{reason, {}});
   remove(target);
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::broadcast::zab {
 
@@ -26,12 +27,12 @@ void synchronizer::start(learner& to) {
     return refuse_foreign_history(to);
   if (point.at < theirs.committed) {
     if (overrules_founder(to)) stands_alone_ = true;
-    shared_.out.emplace_back(effect::alarm{
-        "histories_contradict",
-        "server " + std::to_string(to.id.value) + " has committed " + to_string(theirs.committed) +
-            ", but shares this leader's history only up to " + to_string(point.at) +
-            ". Copy the data directories of both servers, and report a bug, unless one of them "
-            "was restored or copied before"});
+    shared_.out.emplace_back(
+        effect::alarm{"histories_contradict",
+                      formatted("server {} has committed {}, but shares this leader's history only "
+                                "up to {}. Copy the data directories of both servers, and report a "
+                                "bug, unless one of them was restored or copied before",
+                                to.id.value, to_string(theirs.committed), to_string(point.at))});
     return learners_.drop(to, "the histories contradict each other. Unless the leader steps down, "
                               "keep the learner's data directory as evidence, and start the "
                               "learner with an empty data directory");

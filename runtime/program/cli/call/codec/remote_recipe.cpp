@@ -5,6 +5,7 @@
 
 #include <capnp/serialize.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/client/recipe.hpp>
 #include <troupe/commands/session.hpp>
 #include <troupe/schemas/recipe.capnp.h>
@@ -21,8 +22,9 @@ client::problem refusal_in(const kj::Exception& error, const std::string& mount)
   auto why = client::problem_of(error);
   if (why.what == client::fault::session_lost) throw not_connected(why.text);
   if (why.what == client::fault::unknown && error.getType() != kj::Exception::Type::FAILED)
-    throw not_connected("the recipe at " + mount + " did not answer: " + why.text +
-                        "; check the servers with `troupe doctor`");
+    throw not_connected(
+        formatted("the recipe at {} did not answer: {}; check the servers with `troupe doctor`",
+                  mount, why.text));
   return why;
 }
 

@@ -6,6 +6,8 @@
 #include <tuple>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/doctor/core/quorum_checks.hpp"
 #include "runtime/program/cli/doctor/core/report_checks.hpp"
 #include "runtime/program/cli/doctor/core/wording.hpp"
@@ -26,7 +28,7 @@ finding unchecked(check source, const std::string& subject, const gap& missing) 
   return {severity::unknown,
           source,
           {},
-          "not checked: " + subject + " (" + missing.reason + ")",
+          formatted("not checked: {} ({})", subject, missing.reason),
           advice_by_cause.at(static_cast<std::size_t>(missing.why))};
 }
 
@@ -70,17 +72,18 @@ finding missing_report(const member_state& member) {
   return {severity::unknown,
           check::report,
           {member.id},
-          std::string{"has sent no current report, so its "} + report_contents +
-              " were not checked",
+          formatted("has sent no current report, so its {} were not checked", report_contents),
           "run `troupe doctor` again. If this persists, read the member's /health and its log"};
 }
 
 finding quarantine_finding(const quarantine& entry) {
   const auto handler = handler_text(entry);
   const auto member = members_text({entry.member});
-  const auto effect = entry.state == "call_refused" ? "one call to " + handler + " is refused"
-                                                    : handler + " is " + entry.state;
-  const auto report = "send the log of " + member + " to the author of " + plugin_text(entry);
+  const auto effect = entry.state == "call_refused"
+                          ? formatted("one call to {} is refused", handler)
+                          : formatted("{} is {}", handler, entry.state);
+  const auto report =
+      formatted("send the log of {} to the author of {}", member, plugin_text(entry));
   const auto advice =
       entry.expires
           ? "wait: this ends by itself. If it happens again, check that member's load, and " +
@@ -90,7 +93,7 @@ finding quarantine_finding(const quarantine& entry) {
   return {entry.state == "quarantined" ? severity::critical : severity::warning,
           check::quarantine,
           {},
-          effect + " after a " + entry.cause + " on " + member + " (" + plugin_text(entry) + ")",
+          formatted("{} after a {} on {} ({})", effect, entry.cause, member, plugin_text(entry)),
           advice + ". See docs/extend/plugin-faults.md"};
 }
 
@@ -104,8 +107,8 @@ void add_level(const ensemble_state& state, diagnosis& result) {
     if (!level || (result.ensemble_level && &member != leader)) continue;
     const auto obstacle = text_in(tree->status, "level_obstacle");
     result.ensemble_level = level;
-    result.level_text =
-        "feature level " + std::to_string(*level) + (obstacle.empty() ? "" : " (" + obstacle + ")");
+    result.level_text = formatted("feature level {}{}", *level,
+                                  obstacle.empty() ? "" : formatted(" ({})", obstacle));
   }
 }
 
@@ -122,9 +125,8 @@ bool check_ensemble(const ensemble_state& state, std::vector<finding>& findings)
       findings.push_back(no_session(*state.session_gap, true));
   }
   if (state.members_gap) {
-    findings.push_back(unchecked(check::report,
-                                 std::string{"members, differences, "} + report_contents,
-                                 *state.members_gap));
+    findings.push_back(unchecked(
+        check::report, formatted("members, differences, {}", report_contents), *state.members_gap));
   }
   for (const auto& member : state.members) {
     if (member.report)
@@ -163,7 +165,7 @@ std::string summary_without_findings(const ensemble_state& state,
   std::string summary = "no findings";
   if (state.members.size() > 1) summary += " on " + count_text(std::ssize(state.members), "member");
   if (const auto* const leader = state.leader()) {
-    summary += state.members.size() > 1 ? "; " + members_text({leader->id}) + " leads"
+    summary += state.members.size() > 1 ? formatted("; {} leads", members_text({leader->id}))
                                         : " on the single server";
   }
   if (!level_text.empty()) summary += "; " + level_text;
@@ -205,7 +207,7 @@ std::string summary_of(const diagnosis& result, const std::string& headline) {
   const auto more = std::ssize(result.findings) - 1;
   return (result.level == severity::ok ? "the servers are healthy, but this needs attention: "
                                        : "") +
-         headline + (more > 0 ? " (and " + count_text(more, "more finding") + ")" : "");
+         headline + (more > 0 ? formatted(" (and {})", count_text(more, "more finding")) : "");
 }
 
 std::string_view name_of(check source) { return check_names.at(static_cast<std::size_t>(source)); }

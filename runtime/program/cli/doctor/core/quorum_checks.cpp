@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <troupe/base/quorum.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/program/cli/doctor/core/wording.hpp"
 #include "runtime/server/compose/health/judge.hpp"
@@ -113,8 +114,8 @@ private:
 
   void add_unreachable(const member_state& member, bool follows_leader) {
     const auto address = text_in(view_, key_of("member_address", member.id));
-    const auto link = members_text({state_.asked->id}) + " has no link to it" +
-                      (address.empty() ? "" : " at " + address);
+    const auto link = formatted("{} has no link to it{}", members_text({state_.asked->id}),
+                                address.empty() ? "" : " at " + address);
     if (follows_leader) {
       add(severity::warning, check::member, {member.id}, "follows the leader, but " + link,
           "check the network between these two members; an election may need that link",
@@ -127,7 +128,8 @@ private:
     const auto stall = std::ranges::find(state_.open_stalls, member.id, &quarantine::member);
     if (stall != state_.open_stalls.end()) {
       add(severity::warning, check::member, {member.id},
-          "has stalled in " + handler_text(*stall) + " (" + plugin_text(*stall) + "), so " + link,
+          formatted("has stalled in {} ({}), so {}", handler_text(*stall), plugin_text(*stall),
+                    link),
           "wait: it rejoins when the handler returns. If its process has ended, start it with its "
           "own data directory",
           "link_down");
@@ -139,7 +141,8 @@ private:
             ? asked->status("peer", "member_waiting:" + std::to_string(member.id.value))
             : "";
     if (!awaited.empty()) {
-      add(severity::warning, check::member, {member.id}, "runs, but " + awaited + ", so " + link,
+      add(severity::warning, check::member, {member.id},
+          formatted("runs, but {}, so {}", awaited, link),
           "read its /health or its log, which say what it needs. Keep its data directory, unless "
           "another finding says to move it away",
           "member_waiting");
@@ -156,16 +159,17 @@ private:
     std::ranges::copy_if(quorum.voters(), std::back_inserter(missing), [&](server_id voter) {
       return std::ranges::find(working, voter) == working.end();
     });
-    const auto share = "only " + std::to_string(working.size()) + " of " +
-                       std::to_string(quorum.voters().size()) + " voters can acknowledge writes";
+    const auto share = formatted("only {} of {} voters can acknowledge writes", working.size(),
+                                 quorum.voters().size());
     const auto advice =
-        "return " + members_text(missing) + " to service before you stop any other member";
+        formatted("return {} to service before you stop any other member", members_text(missing));
     if (!quorum.is_quorum(working)) {
       add(severity::critical, check::quorum, {}, share + ", which is not a quorum", advice,
           "voter_missing");
     } else if (!health::indispensable(quorum, working).empty()) {
       add(severity::warning, check::quorum, {},
-          share + " (not " + members_text(missing) + "); one more failure can stop the ensemble",
+          formatted("{} (not {}); one more failure can stop the ensemble", share,
+                    members_text(missing)),
           advice, "voter_missing");
     }
   }

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/doctor/core/wording.hpp"
 
 namespace troupe::cli::doctor {
@@ -49,7 +51,7 @@ std::string versions_by_member(const std::map<server_id, std::string>& versions)
   if (members_by_version.size() == 1) return members_by_version.begin()->first;
   std::string text;
   for (const auto& [version, members] : members_by_version)
-    text += (text.empty() ? "" : ", ") + version + " (" + members + ")";
+    text += formatted("{}{} ({})", text.empty() ? "" : ", ", version, members);
   return text;
 }
 
@@ -86,11 +88,11 @@ std::string data_version_line(const recipe_row& row) {
     highest = std::max(highest, version);
   }
   if (highest == 1 && row.upgrade.empty()) return {};
-  return row.mount + ": data version " +
-         (row.data_version ? std::to_string(*row.data_version) : "unknown") +
-         "; offered: " + versions_by_member(offers) +
-         (row.upgrade.empty() ? "" : "; upgrade " + row.upgrade) +
-         (row.obstacle.empty() ? "" : ": " + row.obstacle);
+  return formatted("{}: data version {}; offered: {}{}{}", row.mount,
+                   row.data_version ? std::to_string(*row.data_version) : "unknown",
+                   versions_by_member(offers),
+                   row.upgrade.empty() ? "" : "; upgrade " + row.upgrade,
+                   row.obstacle.empty() ? "" : ": " + row.obstacle);
 }
 
 std::string quarantines_text(const recipe_row& row) {
@@ -100,7 +102,7 @@ std::string quarantines_text(const recipe_row& row) {
       return member.second != entry.version && member.second != "unknown";
     });
     const auto version = is_mixed && !entry.version.empty() ? " in " + entry.version : "";
-    entries.push_back(entry.handler + " (" + entry.state + version + ")");
+    entries.push_back(formatted("{} ({}{})", entry.handler, entry.state, version));
   }
   std::string text;
   for (const auto& entry : count_repeats(entries))

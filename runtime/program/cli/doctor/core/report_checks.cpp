@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "runtime/server/compose/health/judge.hpp"
 
@@ -37,7 +38,7 @@ std::string object_sentences(const health::ensemble_finding& found) {
   for (std::size_t i = 0; i < shown; ++i)
     text += (i == 0 ? "" : " ") + found.objects[i].sentence;
   const auto rest = found.objects.size() - shown + found.more_objects;
-  return shown == 0 || rest == 0 ? text : text + " And " + std::to_string(rest) + " more.";
+  return shown == 0 || rest == 0 ? text : formatted("{} And {} more.", text, rest);
 }
 
 /// Returns an empty text unless `wanted` is a recipe's finding that names objects.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::cli::doctor {
 
 std::string members_text(const std::vector<server_id>& members) {
@@ -13,12 +15,13 @@ std::string members_text(const std::vector<server_id>& members) {
 
 std::string handler_text(const quarantine& entry) {
   if (entry.handler.starts_with("a "))  // A description such as "a message", not a name.
-    return "the handler for " + entry.handler + " in " + entry.mount;
-  return "the " + entry.kind + " " + entry.handler + " of " + entry.mount;
+    return formatted("the handler for {} in {}", entry.handler, entry.mount);
+  return formatted("the {} {} of {}", entry.kind, entry.handler, entry.mount);
 }
 
 std::string plugin_text(const quarantine& entry) {
-  return entry.plugin.empty() ? "the recipe" : "plugin " + entry.plugin + " " + entry.version;
+  return entry.plugin.empty() ? "the recipe"
+                              : formatted("plugin {} {}", entry.plugin, entry.version);
 }
 
 std::vector<std::string> count_repeats(const std::vector<std::string>& texts) {
@@ -26,7 +29,7 @@ std::vector<std::string> count_repeats(const std::vector<std::string>& texts) {
   for (auto text = texts.begin(); text != texts.end(); ++text) {
     if (std::find(texts.begin(), text, *text) != text) continue;
     const auto count = std::count(text, texts.end(), *text);
-    merged.push_back(count == 1 ? *text : *text + " " + count_text(count, "time"));
+    merged.push_back(count == 1 ? *text : formatted("{} {}", *text, count_text(count, "time")));
   }
   return merged;
 }

@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::compose {
 namespace {
 
@@ -120,7 +122,7 @@ std::string_view name_of(difference_kind kind) noexcept { return texts_of(kind).
 std::string_view advice_for(difference_kind kind) noexcept { return texts_of(kind).advice; }
 
 std::string member_difference::message() const {
-  auto text = std::string{texts_of(kind).before_subject} + subject + " is ";
+  auto text = formatted("{}{} is ", texts_of(kind).before_subject, subject);
   for (const auto& [value, members] : values) {
     if (&value != &values.front().value) text += " and ";
     text +=

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include <troupe/base/membership.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::compose {
 namespace {
@@ -59,7 +60,7 @@ std::string quorum_risk(const member_report& own, const std::vector<server_id>& 
     if (std::ranges::count(present, voter) == 0)
       ids += (ids.empty() ? "" : ", ") + std::to_string(voter.value);
   }
-  return (missing == 1 ? "member " + ids + " does" : "members " + ids + " do") +
+  return (missing == 1 ? formatted("member {} does", ids) : formatted("members {} do", ids)) +
          " not serve, and one more failure can stop the ensemble";
 }
 
