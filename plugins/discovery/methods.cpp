@@ -4,8 +4,8 @@
 #include <vector>
 
 #include <capnp/schema.h>
-#include <nlohmann/json.hpp>
 
+#include <troupe/base/json_keys.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
@@ -308,7 +308,7 @@ void delete_service(sdk::txn& txn, Services::DeleteParams::Reader params,
 
 std::string json_text(const std::string& text) {
   if (consists_of(text, "._-:=/,")) return '"' + text + '"';
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return troupe::json_string(text);
 }
 
 const char* state_name(state value) {
@@ -323,9 +323,7 @@ void append_targets(std::string& page, const std::string& service, const service
     const bool is_target = with_unavailable ? cached.decoded.valid : current == state::available;
     if (!is_target || !is_visible(id)) continue;
     const auto& endpoint = cached.decoded.endpoint;
-    std::string tags = endpoint.tags.empty() ? "" : ",";
-    for (const auto& tag : endpoint.tags)
-      tags.append(tag).append(",");
+    const auto tags = endpoint.tags.empty() ? "" : "," + troupe::joined(endpoint.tags, ",") + ",";
     page.append(page.empty() ? "" : ",")
         .append(R"({"labels":{"__meta_troupe_service":)")
         .append(json_text(service));

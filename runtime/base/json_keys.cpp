@@ -94,4 +94,8 @@ std::optional<repeated_key> find_repeated_key(std::string_view json) {
       formatted("the JSON has the key \"{}\" twice; remove one of the two", *finder.field)};
 }
 
+std::string json_string(std::string_view text) {
+  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
 }  // namespace troupe

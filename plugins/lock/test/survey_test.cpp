@@ -112,6 +112,17 @@ TEST_CASE("a page has what is at and below its path", "[survey]") {
   CHECK(w.page("/locks/none").starts_with("{\"locks\":[],"));
 }
 
+TEST_CASE("a page escapes texts, and replaces invalid UTF-8", "[survey]") {
+  survey seen;
+  seen.complete = false;
+  seen.locks[R"(/locks/"é\)"] = {
+      .is_semaphore = true, .permits = 2, .claims = {}, .problem = "\n\xff"};
+  const std::string expected = R"({"locks":[{"path":"/locks/\"é\\","permits":2,"problem":"\n)"
+                               "\xef\xbf\xbd"
+                               R"(","holders":[],"queue":[]}],"deadlocks":[],"truncated":true})";
+  CHECK(std::string{write_page(seen, "/locks").view()} == expected);
+}
+
 TEST_CASE("a survey begins with what is asked for, and says when it cannot see all", "[survey]") {
   seen_world w;
   const auto one = w.tree.open();

@@ -1,4 +1,5 @@
-/// Finds repeated keys in JSON. Parsers disagree about their value, so Troupe refuses them.
+/// Finds repeated keys in JSON, and writes JSON strings. Parsers disagree about the value of a
+/// repeated key, so Troupe refuses it.
 /// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
@@ -16,5 +17,9 @@ struct repeated_key {
 /// Returns the first key that an object of `json` has twice, before any syntax error. It parses the
 /// text, so call it only if a cheaper check has found a repetition, or off the hot path.
 std::optional<repeated_key> find_repeated_key(std::string_view json);
+
+/// Returns `text` in quotes and with escapes, and replaces invalid UTF-8. A module that needs no
+/// more of JSON than this does not have to compile nlohmann's header.
+std::string json_string(std::string_view text);
 
 }  // namespace troupe
