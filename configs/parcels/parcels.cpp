@@ -1,5 +1,4 @@
 // A depot submits parcels to the scheduler, and logistics centres deliver them.
-#include <charconv>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -11,6 +10,7 @@
 
 #include <caf/all.hpp>
 #include <troupe/adapter/actors.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/client/blocking_client.hpp>
 #include <troupe/patterns/task_pool.hpp>
 
@@ -102,11 +102,8 @@ int run_depot(const std::string& server, std::uint32_t parcels) {
 }
 
 std::uint32_t number(const std::string& text) {
-  std::uint32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size())
-    throw std::invalid_argument{"\"" + text + "\" is not a whole number"};
-  return value;
+  if (const auto value = troupe::parse_number<std::uint32_t>(text)) return *value;
+  throw std::invalid_argument{troupe::formatted("\"{}\" is not a whole number", text)};
 }
 
 }  // namespace

@@ -26,8 +26,9 @@ if(TARGET PkgConfig::RE2)
   set_property(TARGET PkgConfig::RE2 PROPERTY INTERFACE_COMPILE_OPTIONS)
 endif()
 
-set(validator_sources core/decimal.cpp core/exact_json.cpp core/json_schema.cpp
-                      core/schema_evaluator.cpp core/schema_pattern.cpp core/schema_references.cpp)
+set(validator_sources core/decimal.cpp core/exact_json.cpp core/json_equality.cpp
+                      core/json_schema.cpp core/schema_evaluator.cpp core/schema_pattern.cpp
+                      core/schema_references.cpp)
 set(validator_libraries nlohmann_json::nlohmann_json valijson PkgConfig::RE2)
 
 troupe_publish_schema(config.capnp schema)

@@ -1,7 +1,6 @@
 #include "key_store.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/client_info.hpp>
@@ -165,8 +164,7 @@ std::vector<std::int64_t> key_store::revisions_after(std::int64_t after, std::si
   std::vector<std::int64_t> numbers;
   for (const auto& name :
        txn_.children(private_node("revisions"), limit, sdk::sortable_name(start))) {
-    std::int64_t number = 0;
-    std::from_chars(name.data(), name.data() + name.size(), number);
+    const auto number = troupe::parse_number<std::int64_t>(name).value_or(0);
     if (name == sdk::sortable_name(static_cast<std::uint64_t>(number))) numbers.push_back(number);
   }
   return numbers;

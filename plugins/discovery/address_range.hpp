@@ -4,10 +4,11 @@
 #include <arpa/inet.h>
 
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
+
+#include <troupe/base/text.hpp>
 
 namespace services {
 
@@ -33,11 +34,10 @@ struct address_range {
     const auto slash = text.find('/');
     const auto address = parse_ip(text.substr(0, slash));
     if (!address || slash == std::string::npos) return std::nullopt;
-    std::uint8_t bits = 0;
-    const auto* end = text.data() + text.size();
-    const auto read = std::from_chars(text.data() + slash + 1, end, bits);
-    const unsigned total = bits + (text.find(':') == std::string::npos ? 96U : 0U);
-    if (read.ec != std::errc{} || read.ptr != end || total > 128) return std::nullopt;
+    const auto bits = troupe::parse_number<std::uint8_t>(text.substr(slash + 1));
+    if (!bits) return std::nullopt;
+    const unsigned total = *bits + (text.find(':') == std::string::npos ? 96U : 0U);
+    if (total > 128) return std::nullopt;
     return address_range{*address, total};
   }
 

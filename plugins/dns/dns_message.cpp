@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include <kj/encoding.h>
 #include <ldns/ldns.h>
 // ldns defines these keywords as macros, which would break the later sources of the module.
 #undef bool
@@ -18,6 +17,7 @@
 #undef true
 
 #include <troupe/base/prng.hpp>
+#include <troupe/base/text.hpp>
 
 namespace dns {
 namespace {
@@ -41,11 +41,10 @@ template <class T, auto release>
 using owned = std::unique_ptr<T, releaser<T, release>>;
 
 std::optional<endpoint> address_in(const std::string& hex) {
-  const auto bytes = kj::decodeHex(kj::arrayPtr(hex.data(), hex.size()));
-  if (bytes.hadErrors || (bytes.size() != ipv4_bytes && bytes.size() != ipv6_bytes))
-    return std::nullopt;
+  const auto bytes = troupe::from_hex(hex).value_or("");
+  if (bytes.size() != ipv4_bytes && bytes.size() != ipv6_bytes) return std::nullopt;
   std::array<char, INET6_ADDRSTRLEN> text{};
-  ::inet_ntop(bytes.size() == ipv4_bytes ? AF_INET : AF_INET6, bytes.begin(), text.data(),
+  ::inet_ntop(bytes.size() == ipv4_bytes ? AF_INET : AF_INET6, bytes.data(), text.data(),
               text.size());
   return endpoint{text.data()};
 }
@@ -57,10 +56,7 @@ using owned_name = owned<ldns_rdf, ldns_rdf_deep_free>;
 owned_name target_of(const endpoint& instance, const zone& served) {
   const auto ip = ip_bytes(instance.address);
   if (ip.empty() && instance.address.find(':') != std::string::npos) return nullptr;
-  const auto name = ip.empty()
-                        ? instance.address
-                        : kj::encodeHex(kj::arrayPtr(ip.data(), ip.size()).asBytes()).cStr() +
-                              (".addr." + served.domain);
+  const auto name = ip.empty() ? instance.address : troupe::to_hex(ip) + ".addr." + served.domain;
   return owned_name{ldns_dname_new_frm_str(name.c_str())};
 }
 

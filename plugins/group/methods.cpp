@@ -1,7 +1,6 @@
 #include "methods.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include <troupe/base/text.hpp>
@@ -415,9 +414,7 @@ bool is_holder(sdk::txn& txn, std::string_view path, std::uint64_t token) {
   const auto name = below.substr(0, below.find('/'));
   if (name.empty() || !is_usable_name(name)) return false;
   const group_reader group{txn, name};
-  const auto digits = troupe::base_name(path);
-  std::uint32_t partition = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), partition);
+  const auto partition = troupe::parse_number<std::uint32_t>(troupe::base_name(path)).value_or(0);
   return path == guard_prefix(group) + std::to_string(partition) &&
          group.is_owner(partition, token);
 }

@@ -1,11 +1,11 @@
 #include "state_store.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "core/key_hash.hpp"
 
@@ -38,9 +38,8 @@ std::string entry_name(const key_state& stored) {
 
 /// Zero for a stray znode, which `fire` then deletes.
 std::int64_t due_of(std::string_view entry) {
-  std::int64_t due_ms = 0;
-  std::from_chars(entry.data(), entry.data() + std::min(entry.size(), due_digits), due_ms);
-  return due_ms;
+  auto digits = entry.substr(0, due_digits);
+  return troupe::take_number<std::int64_t>(digits).value_or(0);
 }
 
 /// The clock omits the begun millisecond, so a delay gets one more, and never ends early.

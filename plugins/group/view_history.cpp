@@ -1,11 +1,12 @@
 #include "view_history.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include <troupe/base/text.hpp>
 
 namespace groups {
 namespace {
@@ -87,10 +88,8 @@ void write_lost_group(sdk::txn& txn, page_builder results) {
 std::int64_t restored_view_floor(sdk::txn& txn) {
   const auto stored = txn.find(restore_epoch_znode(txn));
   if (!stored) return 0;
-  const auto text = stored->data.view();
-  std::uint32_t epoch = 0;
-  if (std::from_chars(text.begin(), text.end(), epoch).ec != std::errc{}) return 0;
-  return epoch * views_per_epoch;
+  auto text = stored->data.view();
+  return troupe::take_number<std::uint32_t>(text).value_or(0) * views_per_epoch;
 }
 
 void raise_view_floor(sdk::txn& txn, std::uint32_t restore_epoch) {

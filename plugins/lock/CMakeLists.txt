@@ -66,6 +66,7 @@ troupe_add_plugin(
           core/wait_graph.cpp
           core/wait_graph_nesting.cpp
           core/wait_graph_permits.cpp
+          core/znode_creation.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::locks
   CONSOLE_PAGE console/page.ts

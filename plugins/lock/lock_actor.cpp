@@ -8,6 +8,7 @@
 
 #include "core/guard.hpp"
 #include "core/request_records.hpp"
+#include "core/znode_creation.hpp"
 #include "token_key.hpp"
 
 namespace locks {

@@ -1,12 +1,12 @@
 #include "inspection.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
 #include "lease.hpp"
@@ -59,7 +59,7 @@ delivery_cursor parse_cursor(std::string_view text) {
     return part;
   };
   delivery_cursor cursor{pop(), pop()};
-  std::from_chars(text.begin(), text.end(), cursor.position);
+  cursor.position = troupe::take_number<std::size_t>(text).value_or(0);
   return cursor;
 }
 

@@ -1,7 +1,6 @@
 #include "purge_marks.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <utility>
 
@@ -15,9 +14,10 @@ constexpr std::array marked_states{state::ready, state::delayed, state::blocked,
 
 /// Removes a number and the separator behind it from `text`. Returns false if they are missing.
 bool pop_number(std::string_view& text, char separator, std::uint64_t& number) {
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc{} || end == text.end() || *end != separator) return false;
-  text = {end + 1, text.end()};
+  const auto found = troupe::take_number<std::uint64_t>(text);
+  if (!found || !text.starts_with(separator)) return false;
+  number = *found;
+  text.remove_prefix(1);
   return true;
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include <troupe/base/text.hpp>
@@ -29,10 +28,8 @@ activity_log::moment moment_of(const sdk::txn& txn) { return {txn.id().epoch(), 
 
 /// Without leases the surplus is zero, whatever a corrupt one has left in the counter.
 std::uint32_t stored_surplus(const troupe::tree_view::node_facts& leases) {
-  std::uint32_t surplus = 0;
-  const auto text = leases.data.view();
-  if (leases.stat.num_children > 0) std::from_chars(text.begin(), text.end(), surplus);
-  return surplus;
+  auto text = leases.data.view();
+  return leases.stat.num_children > 0 ? troupe::take_number<std::uint32_t>(text).value_or(0) : 0;
 }
 
 }  // namespace

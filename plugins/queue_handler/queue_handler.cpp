@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace queue_handler {
@@ -51,8 +52,9 @@ caf::behavior queue_handler_actor::make_behavior() {
       [this](const role::coordinator::opened& m) { opened(m); },
       [this](const role::coordinator::session_ended& m) {
         if (!stopping_)
-          fail("the component's session has ended (cause: " + std::string{to_string(m.cause)} +
-               "); if this recurs, check the servers with `troupe doctor`");
+          fail(troupe::formatted("the component's session has ended (cause: {}); if this recurs, "
+                                 "check the servers with `troupe doctor`",
+                                 to_string(m.cause)));
       },
       [this](const component::start&) {
         coordinator_.send(role::coordinator::attach{self<role::coordinator::client>()});

@@ -1,7 +1,6 @@
 #include "methods.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include <troupe/base/text.hpp>
@@ -268,14 +267,13 @@ std::int64_t seek_target(topic_store& topic, std::string_view to, std::int64_t t
                      "give either `to` or a `time_ms` of 0 or more, not both");
   if (to == "earliest") return topic.first();
   if (to == "latest") return topic.next();
-  std::int64_t offset = 0;
-  const auto [end, error] = std::from_chars(to.begin(), to.end(), offset);
-  if (error != std::errc{} || end != to.end())
+  const auto offset = troupe::parse_number<std::int64_t>(to);
+  if (!offset)
     sdk::txn::refuse(error_code::bad_arguments,
                      "the position must be earliest, latest, an offset or a time; a method call "
                      "gives a time in `time_ms`");
-  check_offset(topic, offset);
-  return offset;
+  check_offset(topic, *offset);
+  return *offset;
 }
 
 void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader params,

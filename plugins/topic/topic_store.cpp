@@ -1,7 +1,6 @@
 #include "topic_store.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
@@ -24,10 +23,8 @@ constexpr std::int64_t trim_period_ms = 1000;
 constexpr std::size_t max_examined = 2000;
 
 std::optional<std::int64_t> parse_cursor(std::string_view text) {
-  std::int64_t offset = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), offset);
-  if (error != std::errc{} || end != text.end() || offset < 0) return std::nullopt;
-  return offset;
+  const auto offset = troupe::parse_number<std::int64_t>(text);
+  return offset && *offset >= 0 ? offset : std::nullopt;
 }
 
 /// The part of its quota that a topic keeps until a limit is full.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <kj/encoding.h>
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
@@ -126,7 +125,7 @@ private:
     if (troupe::is_utf8(data))
       larger["data"] = data;
     else
-      larger["data_base64"] = kj::encodeBase64(sdk::data_of(data)).cStr();
+      larger["data_base64"] = troupe::to_base64(data);
     if (text_of(larger).size() > max_event_bytes) return false;
     event = std::move(larger);
     return true;

@@ -131,8 +131,7 @@ troupe::result<http_proxy> http_proxy::parse(std::string text) {
   std::string header;
   if (const auto at = text.rfind('@'); at != std::string::npos) {
     const auto login = percent_decoded(text.substr(scheme.size(), at - scheme.size()));
-    header = troupe::formatted(
-        "Basic {}", kj::encodeBase64(kj::arrayPtr(login.data(), login.size()).asBytes()).cStr());
+    header = "Basic " + troupe::to_base64(login);
     text.erase(scheme.size(), at + 1 - scheme.size());
   }
   const auto url = http_url::parse(text);

@@ -5,7 +5,6 @@
 #include <sstream>
 #include <stdexcept>
 
-#include <kj/encoding.h>
 #include <openssl/hmac.h>
 
 #include <troupe/base/text.hpp>
@@ -24,13 +23,13 @@ troupe::result<webhook_signer> webhook_signer::parse(std::string_view text) {
   words.imbue(std::locale::classic());
   for (std::string word; words >> word;) {
     const auto encoded = word.starts_with(secret_prefix) ? word.substr(secret_prefix.size()) : "";
-    const auto key = kj::decodeBase64(kj::arrayPtr(encoded.data(), encoded.size()));
-    if (key.hadErrors || key.size() < min_key_bytes || key.size() > max_key_bytes) {
+    const auto key = troupe::from_base64(encoded).value_or("");
+    if (key.size() < min_key_bytes || key.size() > max_key_bytes) {
       return troupe::failure{
           troupe::formatted("secret {} is not whsec_ followed by the base64 of 24 to 64 bytes",
                             signer.keys_.size() + 1)};
     }
-    signer.keys_.emplace_back(key.begin(), key.end());
+    signer.keys_.push_back(key);
   }
   if (signer.keys_.empty() || signer.keys_.size() > max_secrets)
     return troupe::failure{"the file must have from 1 to 4 secrets"};
@@ -51,7 +50,7 @@ std::string webhook_signer::sign(const std::string& id, const std::string& times
       throw std::runtime_error{
           "OpenSSL cannot compute HMAC-SHA256, so check the providers in its configuration"};
     header.append(header.empty() ? "v1," : " v1,")
-        .append(kj::encodeBase64(kj::arrayPtr(mac.data(), size)).cStr());
+        .append(troupe::to_base64(troupe::as_chars(mac).substr(0, size)));
   }
   return header;
 }

@@ -1,7 +1,6 @@
 #include "decimal.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 
 #include <troupe/base/text.hpp>
@@ -15,13 +14,13 @@ constexpr std::size_t max_number_bytes = 512;
 
 std::int64_t parse_exponent(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  std::int32_t exponent = 0;
-  if (std::from_chars(text.data(), text.data() + text.size(), exponent).ec != std::errc{})
+  const auto exponent = troupe::take_number<std::int32_t>(text);
+  if (!exponent)
     throw validation_error{
         troupe::formatted("a number has the exponent {}; write an exponent of at most 9 digits",
                           excerpt(text)),
         true};
-  return exponent;
+  return *exponent;
 }
 
 /// Long division of two strings of digits.

@@ -8,10 +8,12 @@
 #include <map>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include <troupe/base/text.hpp>
 
 #include "exact_json.hpp"
+#include "json_equality.hpp"
 #include "schema_evaluator.hpp"
 #include "schema_keywords.hpp"
 #include "schema_pattern.hpp"
@@ -30,35 +32,6 @@ void expect(bool holds, const std::string& keyword, const char* form) {
   if (!holds)
     throw validation_error{
         troupe::formatted("{} in the schema must be {}", excerpt(keyword), form)};
-}
-
-/// Appends a text that is equal exactly for equal JSON values. Members come in order of their
-/// names.
-void write_canonical(const json_view& value, std::string& text, work_budget& budget) {
-  const auto write_string = [&](const std::string& bytes) {
-    budget.spend_on(bytes);
-    text.append(std::to_string(bytes.size())).append(":").append(bytes);
-  };
-  budget.spend(1);
-  if (value.isString()) {
-    write_string(value.getString());
-  } else if (value.isNumber()) {
-    text.append("#").append(std::to_string(static_cast<std::int64_t>(value.getNumber())) + ",");
-  } else if (value.isArray()) {
-    text += '[';
-    for (const auto& element : value.getArray())
-      write_canonical(element, text, budget);
-    text += ']';
-  } else if (value.isObject()) {
-    text += '{';
-    for (const auto& member : value.getObject()) {
-      write_string(member.first);
-      write_canonical(member.second, text, budget);
-    }
-    text += '}';
-  } else {
-    text += value.isNull() ? 'n' : value.getBool() ? 't' : 'f';
-  }
 }
 
 /// Turns each subschema that can apply into rules, once. A `$ref` shares the rules of its target.
@@ -166,17 +139,17 @@ private:
 
   void add_type(const json& argument, rule_list& rules) {
     constraints::TypeConstraint constraint;
-    std::string names;
+    std::vector<std::string> names;
     if (argument == "any") return;       // Of draft 3. Release 0.2.0 accepts it.
     for (const auto& name : argument) {  // A string is its own only element.
       const auto text = name.is_string() ? name.get<std::string>() : "";
       expect(is_among(text, {"array", "boolean", "integer", "null", "number", "object", "string"}),
              "type", "array, boolean, integer, null, number, object, string, or a list of those");
       constraint.addNamedType(constraints::TypeConstraint::jsonTypeFromString(text));
-      names += (names.empty() ? "" : " or ") + text;
+      names.push_back(text);
     }
     expect(!names.empty(), "type", "the name of a type, or a list of names");
-    rules.push_back(library_rule("the type is not " + names, constraint));
+    rules.push_back(library_rule("the type is not " + troupe::joined(names, " or "), constraint));
   }
 
   // ---------------------------------------------------------------- numbers, sizes and strings
@@ -257,44 +230,29 @@ private:
 
   // ---------------------------------------------------------------- equality
 
-  std::string canonical(const json_view& value) {
-    std::string text;
-    write_canonical(value, text, budget_);
-    return text;
-  }
-
-  bool has_unique_items(const json_view& value) {
-    if (!value.isArray()) return true;
-    std::set<std::string> seen;
-    for (const auto& element : value.getArray()) {
-      budget_.spend(2);
-      if (!seen.insert(canonical(element)).second) return false;
-    }
-    return true;
-  }
-
   bool add_equality_rule(const std::string& keyword, const json& argument, rule_list& rules) {
     if (keyword == "uniqueItems") {
       const auto is_wanted = unquoted(argument);
       expect(is_wanted.is_boolean(), keyword, "true or false");
       if (is_wanted.get<bool>())
-        rules.push_back({"two items are equal, which violates uniqueItems",
-                         [this](const json_view& value) { return has_unique_items(value); }});
+        rules.push_back(
+            {"two items are equal, which violates uniqueItems",
+             [this](const json_view& value) { return has_unique_items(value, budget_); }});
       return true;
     }
     std::set<std::string> allowed;
     if (keyword == "const") {
-      allowed.insert(canonical(json_view{argument}));
+      allowed.insert(canonical_text(json_view{argument}, budget_));
     } else if (keyword == "enum") {
       expect(argument.is_array(), keyword, "an array");
       for (const auto& element : argument)
-        allowed.insert(canonical(json_view{element}));
+        allowed.insert(canonical_text(json_view{element}, budget_));
     } else {
       return false;
     }
     rules.push_back({"the value is not allowed by " + keyword,
                      [this, allowed = std::move(allowed)](const json_view& value) {
-                       return allowed.contains(canonical(value));
+                       return allowed.contains(canonical_text(value, budget_));
                      }});
     return true;
   }

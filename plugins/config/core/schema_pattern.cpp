@@ -1,7 +1,6 @@
 #include "schema_pattern.hpp"
 
 #include <array>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -66,11 +65,8 @@ private:
 
   /// Returns the number of a `\uXXXX` at the start of `text`.
   static std::optional<std::uint32_t> code_unit(std::string_view text) {
-    std::uint32_t unit = 0;
-    if (text.size() < 6 || !text.starts_with(R"(\u)") ||
-        std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr != text.data() + 6)
-      return std::nullopt;
-    return unit;
+    if (text.size() < 6 || !text.starts_with(R"(\u)")) return std::nullopt;
+    return troupe::parse_number<std::uint32_t>(text.substr(2, 4), 16);
   }
 
   /// Handles `\u{X}`, `\cX`, `\uXXXX`, and a surrogate pair of those.
@@ -87,9 +83,7 @@ private:
   }
 
   bool write_code_point(std::uint32_t code_point, std::size_t consumed) {
-    std::array<char, 8> digits{};
-    auto* end = std::to_chars(digits.data(), digits.data() + digits.size(), code_point, 16).ptr;
-    result_.append(R"(\x{)").append(digits.data(), end).append("}");
+    result_.append(R"(\x{)").append(troupe::hex_number(code_point)).append("}");
     rest_.remove_prefix(consumed);
     return true;
   }

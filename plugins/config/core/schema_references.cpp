@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
+#include <troupe/base/text.hpp>
 
 namespace configuration {
 namespace {
@@ -34,12 +35,10 @@ std::string without_dot_segments(std::string_view path) {
 std::string percent_decoded(std::string_view text) {
   std::string result;
   while (!text.empty()) {
-    unsigned char byte = 0;
-    const bool is_escape =
-        text.size() > 2 && text.front() == '%' &&
-        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3;
-    result += is_escape ? static_cast<char>(byte) : text.front();
-    text.remove_prefix(is_escape ? 3 : 1);
+    const auto byte =
+        text.size() > 2 && text.front() == '%' ? troupe::from_hex(text.substr(1, 2)) : std::nullopt;
+    result += byte ? byte->front() : text.front();
+    text.remove_prefix(byte ? 3 : 1);
   }
   return result;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <mutex>
 #include <random>
 
@@ -43,10 +44,8 @@ milliseconds stop_limit(const entities_options& options) {
 
 std::string random_name() {
   std::random_device source;
-  std::string digits;
-  while (digits.size() < 32)
-    digits += "0123456789abcdef"[source() % 16];
-  return digits;
+  std::uniform_int_distribution<std::uint64_t> numbers;
+  return hex_number(numbers(source), 16) + hex_number(numbers(source), 16);
 }
 
 /// A key may have any bytes, and a report has text.

@@ -177,9 +177,9 @@ void linked_member::report_and_leave() {
               .incarnation = incarnation(),
               .mount = setup().mount};
   const auto stuck = core().stuck_keys();
-  std::string names;
   for (std::size_t i = 0; i < std::min(stuck.size(), max_named_keys); ++i)
-    names += (names.empty() ? "" : ", ") + last.stuck_keys.emplace_back(key_as_text(stuck[i]));
+    last.stuck_keys.push_back(key_as_text(stuck[i]));
+  auto names = joined(last.stuck_keys, ", ");
   if (stuck.size() > max_named_keys)
     names += formatted(" and {} more", stuck.size() - max_named_keys);
   if (!stuck.empty())

@@ -14,17 +14,11 @@
 #include "core/sharing.hpp"
 #include "core/token_floor.hpp"
 #include "core/unused_containers.hpp"
+#include "core/znode_creation.hpp"
 
 namespace locks {
 
 namespace {
-
-/// As the clients of the dialects make their nodes. A list that named the caller would keep out
-/// all others who may take the same lock; who may is said by a lock's node that is there before.
-const troupe::acl& open_to_all() {
-  static const troupe::acl all{{troupe::permission_all, {"world", "anyone"}}};
-  return all;
-}
 
 /// What the party has of one lock already, and what is to be made.
 struct plan {
@@ -280,21 +274,6 @@ void note_sharing(troupe::decision_tree& tree, const acquire_ask& ask, bool is_o
   lock.shared = lock.held && ask.locks.size() > 1 && is_shared(*tree.node(node));
 }
 
-/// A node on the way to claims.
-void make_folder(troupe::decision_tree& tree, std::string_view path, troupe::node_kind kind) {
-  troupe::create_op op;
-  op.path = path;
-  op.data = troupe::blob{std::string_view{}};
-  op.acl = open_to_all();
-  op.kind = kind;
-  const auto made = tree.create(std::move(op), {});
-  if (made.error != troupe::error_code::ok)
-    throw troupe::decision_refused(
-        made.error,
-        troupe::formatted("cannot create the znode {}: {}; check that the parent is not ephemeral",
-                          path, to_string(made.error)));
-}
-
 std::optional<refusal> check_size(std::string_view path) {
   if (path.size() <= most_path_bytes &&
       static_cast<std::size_t>(std::count(path.begin(), path.end(), '/')) <= most_path_components)
@@ -461,42 +440,6 @@ std::optional<std::vector<taken>> held_already(troupe::decision_tree& tree,
     all.push_back(std::move(next->now));
   }
   return all;
-}
-
-std::int32_t ensure_path(troupe::decision_tree& tree, std::string_view path,
-                         troupe::node_kind kind) {
-  if (const auto node = tree.node(path)) return node->stat.num_children;
-  std::vector<std::string_view> missing{path};
-  while ((path = troupe::parent_path(path)) != "/" && !tree.node(path))
-    missing.push_back(path);
-  for (auto one = missing.rbegin(); one != missing.rend(); ++one)
-    make_folder(tree, *one, kind);
-  return 0;
-}
-
-std::string make_claim(troupe::decision_tree& tree, std::string path, bool sequential,
-                       troupe::session_id owner, std::string_view data) {
-  troupe::create_op op;
-  op.path = path;
-  op.data = troupe::blob{data};
-  op.acl = open_to_all();
-  op.kind = troupe::node_kind::ephemeral;
-  op.sequential = sequential;
-  auto made = tree.create(std::move(op), owner);
-  if (made.error != troupe::error_code::ok)
-    throw troupe::decision_refused(
-        made.error,
-        troupe::formatted("cannot create {}: {}; check that the parent is not ephemeral, and that "
-                          "the session does not own too many ephemeral znodes",
-                          path, to_string(made.error)));
-  // Clients sort the numbers as texts, or as numbers: they disagree once these are negative.
-  if (sequential && made.path.size() > path.size() && made.path[path.size()] == '-')
-    throw troupe::decision_refused(
-        troupe::error_code::bad_arguments,
-        troupe::formatted(
-            "{} has exhausted its sequence numbers: delete that znode when it has no children",
-            troupe::parent_path(path)));
-  return std::move(made.path);
 }
 
 }  // namespace locks

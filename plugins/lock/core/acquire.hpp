@@ -92,14 +92,6 @@ bool all_held(const std::vector<taken>& locks) noexcept;
 std::optional<std::vector<taken>> held_already(troupe::decision_tree& tree,
                                                const mount_rules& rules, const acquire_ask& ask);
 
-/// Makes the node and its parents as containers, if they are missing. Throws `decision_refused`,
-/// which takes everything back, if the server does not let it. Returns its child count.
-std::int32_t ensure_path(troupe::decision_tree& tree, std::string_view path,
-                         troupe::node_kind kind);
-/// An ephemeral node of the party's session. Otherwise like `ensure_path`. Gives its final path.
-std::string make_claim(troupe::decision_tree& tree, std::string path, bool sequential,
-                       troupe::session_id owner, std::string_view data);
-
 /// Whether `path` is one of a node below the mount.
 bool is_below(const mount_rules& rules, std::string_view path);
 /// Refuses a path that is no node's, or not below the mount.

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstring>
+
+#include <troupe/base/text.hpp>
 
 #include "core/party.hpp"
 
@@ -45,10 +46,7 @@ bool is_hexadecimal(const id_digits& id) noexcept {
 std::optional<std::int32_t> parse_sequence(std::string_view text) {
   const auto digits = text.starts_with('-') ? text.substr(1) : text;
   if (digits.size() != 10) return std::nullopt;
-  std::int32_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || rest != text.data() + text.size()) return std::nullopt;
-  return number;
+  return troupe::parse_number<std::int32_t>(text);
 }
 
 /// Takes the id off the front of `name`, with or without dashes; nothing if there is none.

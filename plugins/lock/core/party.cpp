@@ -1,5 +1,7 @@
 #include "core/party.hpp"
 
+#include <troupe/base/text.hpp>
+
 namespace locks {
 
 namespace {
@@ -23,30 +25,23 @@ public:
     mixed = (mixed ^ (mixed >> 33)) * 0xc4ceb9fe1a85ec53ull;
     return mixed ^ (mixed >> 33);
   }
+  [[nodiscard]] std::string digits() const { return troupe::hex_number(value(), 16); }
 
 private:
   void byte(unsigned char c) noexcept { state_ = (state_ ^ c) * 0x100000001b3ull; }
   std::uint64_t state_ = 0xcbf29ce484222325ull;
 };
 
-std::string hexadecimal(std::uint64_t number) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text(16, '0');
-  for (auto c = text.rbegin(); c != text.rend(); ++c, number >>= 4)
-    *c = digits[number & 15];
-  return text;
-}
-
 }  // namespace
 
 std::string party_digits(const party& who) {
-  auto digits = hexadecimal(hash{}.add(who.session.value).add(who.owner).value());
+  auto digits = hash{}.add(who.session.value).add(who.owner).digits();
   digits[12] = '8';
   return digits;
 }
 
 std::string claim_id(const party& who, std::uint64_t request, std::uint32_t part) {
-  return party_digits(who) + hexadecimal(hash{}.add(request).add(part).value());
+  return party_digits(who) + hash{}.add(request).add(part).digits();
 }
 
 std::uint64_t stable_hash(std::string_view text) { return hash{}.add(text).value(); }
@@ -56,7 +51,7 @@ std::string owner_text(std::string_view id, troupe::session_id session) {
 }
 
 std::string ghost_id(std::string_view id) {
-  return std::string{ghost_digits} + hexadecimal(hash{}.add(id).value());
+  return std::string{ghost_digits} + hash{}.add(id).digits();
 }
 
 }  // namespace locks

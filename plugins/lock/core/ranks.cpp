@@ -8,6 +8,7 @@
 #include "core/folders.hpp"
 #include "core/release.hpp"
 #include "core/sharing.hpp"
+#include "core/znode_creation.hpp"
 
 namespace locks {
 

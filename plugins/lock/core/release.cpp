@@ -10,6 +10,7 @@
 #include "core/folders.hpp"
 #include "core/request_records.hpp"
 #include "core/sharing.hpp"
+#include "core/znode_creation.hpp"
 
 namespace locks {
 

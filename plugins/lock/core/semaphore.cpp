@@ -1,7 +1,6 @@
 #include "core/semaphore.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <troupe/base/check.hpp>
@@ -14,6 +13,7 @@
 #include "core/request_records.hpp"
 #include "core/token_floor.hpp"
 #include "core/unused_containers.hpp"
+#include "core/znode_creation.hpp"
 
 namespace locks {
 
@@ -233,9 +233,7 @@ std::int32_t permits_of(troupe::decision_tree& tree, const std::string& path) {
 }
 
 std::int32_t parse_permits(std::string_view text) {
-  std::int32_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && rest == text.data() + text.size() && number > 0 ? number : 0;
+  return std::max(troupe::parse_number<std::int32_t>(text).value_or(0), 0);
 }
 
 std::optional<refusal> check(const mount_rules& rules, const permits_ask& ask) {

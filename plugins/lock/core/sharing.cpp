@@ -3,6 +3,7 @@
 #include "core/acquire.hpp"
 #include "core/release.hpp"
 #include "core/token_floor.hpp"
+#include "core/znode_creation.hpp"
 
 namespace locks {
 

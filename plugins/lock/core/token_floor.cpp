@@ -1,7 +1,6 @@
 #include "core/token_floor.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include <troupe/base/check.hpp>
@@ -53,14 +52,6 @@ void make_anew(troupe::decision_tree& tree, const std::string& node) {
   recreate_claim(tree, node, *before);
 }
 
-template <class T>
-bool take_number(std::string_view& text, T& number, int base) {
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-  if (error != std::errc{}) return false;
-  text.remove_prefix(static_cast<std::size_t>(rest - text.data()));
-  return true;
-}
-
 bool somebody_waits(const claims& queue) {
   return std::any_of(queue.all().begin(), queue.all().end(),
                      [](const claim& one) { return !one.holds; });
@@ -78,11 +69,11 @@ std::optional<token_floor> parse_floor(std::string_view text) {
   text.remove_prefix(floor_mark.size());
   if (!text.starts_with(hexadecimal)) return std::nullopt;
   text.remove_prefix(hexadecimal.size());
-  token_floor what;
-  if (!take_number(text, what.token.value, 16) || !text.starts_with(behind)) return std::nullopt;
-  text.remove_prefix(behind.size());
-  if (!take_number(text, what.place, 10) || !text.empty()) return std::nullopt;
-  return what;
+  const auto token = troupe::take_number<std::uint64_t>(text, 16);
+  if (!token || !text.starts_with(behind)) return std::nullopt;
+  const auto place = troupe::parse_number<std::int32_t>(text.substr(behind.size()));
+  if (!place) return std::nullopt;
+  return token_floor{troupe::zxid{*token}, *place};
 }
 
 std::optional<token_floor> floor_of(troupe::tree_view& tree, const std::string& path) {

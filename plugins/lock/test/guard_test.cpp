@@ -2,6 +2,7 @@
 
 #include "core/guard.hpp"
 #include "core/listing.hpp"
+#include "core/znode_creation.hpp"
 #include "support/world.hpp"
 
 using namespace locks;

@@ -6,6 +6,7 @@
 
 #include "core/guard.hpp"
 #include "core/token_floor.hpp"
+#include "core/znode_creation.hpp"
 #include "support/world.hpp"
 
 using namespace locks;

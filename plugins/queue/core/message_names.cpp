@@ -1,31 +1,36 @@
 #include "message_names.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
+
+#include <troupe/base/text.hpp>
 
 namespace queues {
 namespace {
 
-constexpr std::string_view hex_digits = "0123456789ABCDEF";
 constexpr std::size_t time_digits = 11;
+constexpr std::uint64_t time_mask = (std::uint64_t{1} << (4 * time_digits)) - 1;
 
 }  // namespace
 
 std::optional<std::int64_t> pending_curator_delay(std::string_view name, std::int64_t now_ms) {
   if (!name.starts_with(curator_delay_prefix)) return std::nullopt;
   name.remove_prefix(curator_delay_prefix.size());
-  if (name.find_first_not_of(hex_digits) != time_digits || name[time_digits] != '|')
-    return std::nullopt;
-  std::int64_t due_ms = 0;
-  std::from_chars(name.data(), name.data() + time_digits, due_ms, 16);
+  if (name.size() <= time_digits || name[time_digits] != '|') return std::nullopt;
+  const auto digits = name.substr(0, time_digits);
+  const auto number = troupe::parse_number<std::uint64_t>(digits, 16);
+  if (!number || std::ranges::any_of(digits, troupe::ascii::is_lower)) return std::nullopt;
+  const auto due_ms = static_cast<std::int64_t>(*number);
   if (due_ms <= now_ms || due_ms - now_ms > max_curator_delay_ms) return std::nullopt;
   return due_ms;
 }
 
 std::string behind_curator_delays(std::int64_t now_ms) {
   std::string text{curator_delay_prefix};
-  for (auto digit = time_digits; digit-- > 0;)
-    text += hex_digits[(static_cast<std::uint64_t>(now_ms) >> (4 * digit)) & 0xFU];
+  for (const char digit :
+       troupe::hex_number(static_cast<std::uint64_t>(now_ms) & time_mask, time_digits))
+    text += troupe::ascii::to_upper(digit);
   return text + '}';  // It follows '|' in ASCII.
 }
 
@@ -52,10 +57,10 @@ void append_number(std::string& text, std::uint64_t number, std::size_t min_digi
 
 std::optional<std::uint64_t> zxid_in_id(std::string_view id) {
   for (auto dash = id.find('-'); dash != id.npos; dash = id.find('-', dash + 1)) {
-    const auto rest = id.substr(dash + 1);
-    std::uint64_t zxid = 0;
-    const auto digits = std::from_chars(rest.begin(), rest.end(), zxid).ptr - rest.begin();
-    if (static_cast<std::size_t>(digits) == zxid_digits) return zxid;
+    auto rest = id.substr(dash + 1);
+    const auto size = rest.size();
+    const auto zxid = troupe::take_number<std::uint64_t>(rest);
+    if (size - rest.size() == zxid_digits) return zxid;
   }
   return std::nullopt;
 }

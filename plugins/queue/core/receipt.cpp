@@ -1,7 +1,8 @@
 #include "core/receipt.hpp"
 
 #include <algorithm>
-#include <charconv>
+
+#include <troupe/base/text.hpp>
 
 #include "core/message_names.hpp"
 
@@ -26,12 +27,9 @@ std::string lease_receipt(std::string_view lease, std::size_t position) {
 std::optional<parsed_receipt> parse_receipt(std::string_view text) {
   if (std::ranges::all_of(text, [](char c) { return c == '-' || (c >= '0' && c <= '9'); })) {
     const auto dash = text.rfind('-');
-    std::size_t position = 0;
-    if (text.find('-') != zxid_digits || dash == zxid_digits ||
-        std::from_chars(text.data() + dash + 1, text.data() + text.size(), position).ec !=
-            std::errc{})
-      return std::nullopt;
-    return parsed_receipt{.name = text.substr(0, dash), .position = position};
+    const auto position = troupe::parse_number<std::size_t>(text.substr(dash + 1));
+    if (text.find('-') != zxid_digits || dash == zxid_digits || !position) return std::nullopt;
+    return parsed_receipt{.name = text.substr(0, dash), .position = *position};
   }
   const auto colon = text.rfind(':');
   if (colon == text.npos || colon == 0 || text.find('/') != text.npos) return std::nullopt;

@@ -10,29 +10,26 @@
 
 #include <catch2/catch.hpp>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::queues {
 namespace {
 
 using namespace std::chrono_literals;
 using lines = std::vector<std::string>;
 
-std::string joined(const lines& words) {
-  std::string text;
-  for (const auto& word : words)
-    text += " " + word;
-  return text;
-}
-
 std::string describe(const take& call) {
   return (call.wait > 0ms ? "wait " : "take ") + std::to_string(call.max) +
-         (call.acks.empty() ? "" : " acks" + joined(call.acks));
+         (call.acks.empty() ? "" : " acks " + joined(call.acks, " "));
 }
-std::string describe(const ack& call) { return "ack" + joined(call.receipts); }
+std::string describe(const ack& call) { return "ack " + joined(call.receipts, " "); }
 std::string describe(const nack& call) {
   return "nack " + call.receipt + " " + std::to_string(call.delay.count());
 }
-std::string describe(const release& call) { return "release" + joined(call.receipts); }
-std::string describe(const extend_many& call) { return "extend_many" + joined(call.receipts); }
+std::string describe(const release& call) { return "release " + joined(call.receipts, " "); }
+std::string describe(const extend_many& call) {
+  return "extend_many " + joined(call.receipts, " ");
+}
 
 /// A message's id, data and receipt are all one letter. `step` returns the effects as text, and a
 /// test names a call by that text.

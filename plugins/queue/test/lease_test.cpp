@@ -1,8 +1,7 @@
 /// What leases store, and what a call costs beside many of them.
 #include <catch2/catch.hpp>
 
-#include <kj/encoding.h>
-
+#include <troupe/base/text.hpp>
 #include <troupe/testing/memory_tree.hpp>
 
 #include "deliveries.hpp"
@@ -62,11 +61,6 @@ struct lease_rig {
   troupe::testing::memory_tree tree;
   queues::settings options;
 };
-
-std::string from_hex(const char* text) {
-  const auto bytes = kj::decodeHex(kj::StringPtr{text});
-  return {bytes.asChars().begin(), bytes.size()};
-}
 
 }  // namespace
 
@@ -142,8 +136,8 @@ TEST_CASE("a corrupt lease becomes one dead letter, and corrupt terms lose no me
 
 TEST_CASE("a lease of release 0.4.0 stays readable") {
   lease_rig rig;
-  rig.overwrite("/queues/lease", from_hex(frozen_lease));
-  rig.overwrite("/queues/lease/terms", from_hex(frozen_terms));
+  rig.overwrite("/queues/lease", troupe::from_hex(frozen_lease).value());
+  rig.overwrite("/queues/lease/terms", troupe::from_hex(frozen_terms).value());
   const auto stored = rig.tree.run([](auto& view) {
     txn in{view, "/queues"};
     return queues::lease::read(in, in.mount() / "lease").value();
@@ -162,19 +156,19 @@ TEST_CASE("a lease of release 0.4.0 stays readable") {
 
 TEST_CASE("the losses of release 0.5.0 stay readable") {
   lease_rig rig;
-  rig.overwrite("/queues/lease", from_hex(frozen_lost_lease));
+  rig.overwrite("/queues/lease", troupe::from_hex(frozen_lost_lease).value());
   const auto stored = rig.tree.run([](auto& view) {
     txn in{view, "/queues"};
     return queues::lease::read(in, in.mount() / "lease").value();
   });
   CHECK(stored.message_at(0, true).losses == 1);
-  const troupe::blob record{std::string_view{from_hex(frozen_lost_message)}};
+  const troupe::blob record{std::string_view{troupe::from_hex(frozen_lost_message).value()}};
   CHECK(queues::decode_message(record).value().losses == 2);
 }
 
 TEST_CASE("a delivery that has a record instead of a lease ends in every way") {
   lease_rig rig;
-  rig.overwrite("/queues/.sdk/data/queues/q/in_flight/m", from_hex(frozen_record));
+  rig.overwrite("/queues/.sdk/data/queues/q/in_flight/m", troupe::from_hex(frozen_record).value());
   rig.run([](auto&, auto& in_flight) { CHECK_FALSE(in_flight.is_current("m:8")); });
   if (GENERATE(false, true)) rig.extend("m:9");
   CHECK(rig.count(state::in_flight) == 1);

@@ -1,8 +1,9 @@
 #include "core/handlers.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
+
+#include <troupe/base/text.hpp>
 
 namespace queue_handler {
 
@@ -22,13 +23,12 @@ outcome sum(std::string_view item) {
   for (std::size_t begin = 0; begin < item.size();) {
     const auto end = std::min(item.find(' ', begin), item.size());
     const auto word = item.substr(begin, end - begin);
-    std::int64_t number = 0;
-    const auto [rest, error] = std::from_chars(word.data(), word.data() + word.size(), number);
-    if (error != std::errc{} || rest != word.data() + word.size()) {
-      return troupe::failure{"\"" + std::string{word} +
-                             "\" is not a 64-bit integer; write such integers, one space apart"};
+    const auto number = troupe::parse_number<std::int64_t>(word);
+    if (!number) {
+      return troupe::failure{troupe::formatted(
+          "\"{}\" is not a 64-bit integer; write such integers, one space apart", word)};
     }
-    if (__builtin_add_overflow(total, number, &total)) {
+    if (__builtin_add_overflow(total, *number, &total)) {
       return troupe::failure{"the sum does not fit in 64 bits; use smaller numbers"};
     }
     begin = end + 1;

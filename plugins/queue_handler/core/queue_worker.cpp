@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <exception>
 
+#include <troupe/base/text.hpp>
+
 namespace queue_handler {
 
 using troupe::error_code;
@@ -223,10 +225,10 @@ next_step queue_worker::refused(const std::vector<troupe::write_result>& results
 }
 
 next_step queue_worker::stopped_by(error_code error, const std::string& path) {
-  return troupe::failure{"the queue " + options_.path + " cannot be handled: " + path + ": " +
-                         std::string{to_string(error)} +
-                         "; check the option `path`, and the ACLs and quotas of that znode and "
-                         "its ancestors"};
+  return troupe::failure{
+      troupe::formatted("the queue {} cannot be handled: {}: {}; check the option `path`, and the "
+                        "ACLs and quotas of that znode and its ancestors",
+                        options_.path, path, to_string(error))};
 }
 
 }  // namespace queue_handler

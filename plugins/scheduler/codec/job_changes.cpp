@@ -46,10 +46,8 @@ std::optional<std::string> value_in_log(std::string_view field, dynamic_value::R
   if (std::ranges::count(fields_with_public_text, field) == 0) return std::nullopt;
   std::string text;
   if (type == dynamic_value::TEXT) text = value.as<capnp::Text>().cStr();
-  if (type == dynamic_value::LIST) {
-    for (const auto element : value.as<capnp::DynamicList>())
-      text.append(text.empty() ? "" : ", ").append(element.as<capnp::Text>().cStr());
-  }
+  if (type == dynamic_value::LIST)
+    text = troupe::joined(value.as<capnp::List<capnp::Text>>(), ", ");
   if (text.size() > max_bytes) return std::string{troupe::utf8_prefix(text, max_bytes)} + "...";
   return text.empty() ? "none" : text;
 }

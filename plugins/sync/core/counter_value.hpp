@@ -2,12 +2,13 @@
 #pragma once
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include <troupe/base/text.hpp>
 
 namespace synchronization {
 
@@ -38,12 +39,7 @@ inline std::string encode(std::int64_t value, encoding format) {
 /// Empty data is zero. Returns nothing if the data is not in this encoding.
 inline std::optional<std::int64_t> decode(std::string_view bytes, encoding format) {
   if (bytes.empty()) return 0;
-  if (format == encoding::ascii) {
-    std::int64_t value = 0;
-    const auto [end, error] = std::from_chars(bytes.begin(), bytes.end(), value);
-    if (error != std::errc{} || end != bytes.end()) return std::nullopt;
-    return value;
-  }
+  if (format == encoding::ascii) return troupe::parse_number<std::int64_t>(bytes);
   if (bytes.size() != (format == encoding::i32be ? 4U : 8U)) return std::nullopt;
   std::uint64_t bits = 0;
   for (const char byte : bytes)

@@ -7,8 +7,7 @@
 #include <string>
 #include <vector>
 
-#include <kj/encoding.h>
-
+#include <troupe/base/text.hpp>
 #include <troupe/testing/memory_tree.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
@@ -270,18 +269,18 @@ TEST_CASE("a frozen topic keeps its offset at a restore", "[simulation]") {
 }
 
 TEST_CASE("a topic's defaults of release 0.5.0 stay readable") {
-  const kj::StringPtr frozen =
+  const auto* const frozen =
       "00000000100000000000000005000400070000000000000000000000000000000000000000000000"
       "000000000000000000000000000000000c0000000300000000000000000000001000000003000000"
       "000000000000000000000000000000000000000000000000e8030000000000004000000000000000"
       "00400000000000000000000000000000";
-  const auto record = kj::decodeHex(frozen.asArray());
+  const auto record = troupe::from_hex(frozen).value();
   topics::settings options;
   options.limits = {100'000, 100'000, 100'000};
   troupe::testing::memory_tree tree;
   const auto limits = tree.run([&](troupe::decision_tree& view) {
     troupe::sdk::txn in{view, "/topics"};
-    in.put(in.private_data() / "topics" / "t", std::string(record.begin(), record.end()));
+    in.put(in.private_data() / "topics" / "t", record);
     return topics::topic_store{in, options, "t"}.consumed_limits();
   });
   CHECK((limits.max_messages == 64 && limits.max_bytes == 16384 && limits.max_age_ms == 1000));

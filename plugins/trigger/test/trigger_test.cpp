@@ -5,8 +5,8 @@
 #include <vector>
 
 #include <kj/compat/http.h>
-#include <kj/encoding.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/testing/memory_tree.hpp>
 #include <troupe/testing/recipe_fixture.hpp>
 
@@ -298,18 +298,18 @@ TEST_CASE("a loop that keeps filling its queue is paused", "[simulation]") {
 
 TEST_CASE("a rule's stored backlog keeps its format") {
   // This sample never changes.
-  const auto frozen = kj::decodeHex(kj::StringPtr{
+  const auto* const frozen =
       "000000001e0000000000000007000200000000000000000000000000000000000000000000000000"
       "00000000030000000000000000000000e803000000000000a8610000000000000400000004000400"
       "00000000000000000000000000000000000000000000000000000000000000000000000000000000"
       "0c000000010008000000000000000000000000000000000000000000000000000000000000000000"
       "1d000000120000001d0000001a000000000000000000000019000000120000000000000000000000"
       "00000000000000000000000000000000000000000000000072000000000000002f61000000000000"
-      "7100000000000000"});
+      "7100000000000000";
   troupe::testing::memory_tree tree;
   tree.run([&](auto& view) {
     troupe::sdk::txn in{view, "/triggers"};
-    in.put(triggers::rule_record(in, "r"), {frozen.asChars().begin(), frozen.size()});
+    in.put(triggers::rule_record(in, "r"), troupe::from_hex(frozen).value());
     const auto stored = triggers::find_rule(in, "r").value();
     CHECK((stored.actions_in_minute == 3 && stored.backlog == 25'000));
   });

@@ -2,9 +2,8 @@
 
 #include <array>
 
-#include <kj/encoding.h>
-
 #include <troupe/base/prng.hpp>
+#include <troupe/base/text.hpp>
 
 #include "test/secret_property.hpp"
 
@@ -12,10 +11,7 @@ namespace {
 
 using triggers::webhook_signer;
 
-std::string secret_of(const std::string& key) {
-  const auto encoded = kj::encodeBase64(kj::arrayPtr(key.data(), key.size()).asBytes());
-  return std::string{"whsec_"} + encoded.cStr();
-}
+std::string secret_of(const std::string& key) { return "whsec_" + troupe::to_base64(key); }
 
 }  // namespace
 

@@ -6,6 +6,8 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
+#include "core/znode_creation.hpp"
+
 namespace locks::test {
 
 namespace {

@@ -1,8 +1,9 @@
 #include "state_digest.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
+
+#include <troupe/base/text.hpp>
 
 namespace locks::test {
 
@@ -14,10 +15,9 @@ void state_digest::add_number(std::uint64_t value) noexcept {
 void state_digest::add_name(std::string_view name) {
   constexpr std::size_t sequence_digits = 10;
   if (name.size() > sequence_digits) {
-    std::uint64_t place = 0;
-    const auto* const end = name.data() + name.size();
-    if (std::from_chars(end - sequence_digits, end, place).ptr == end) {
-      places_.push_back(place);
+    const auto digits = name.substr(name.size() - sequence_digits);
+    if (const auto place = troupe::parse_number<std::uint64_t>(digits)) {
+      places_.push_back(*place);
       name.remove_suffix(sequence_digits);
     }
   }

@@ -1,7 +1,6 @@
 #include "core/cron/cron_field.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 
 #include <troupe/base/text.hpp>
@@ -11,11 +10,6 @@ namespace scheduler {
 namespace {
 
 char upper(char c) noexcept { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
-
-bool parse_number(std::string_view text, unsigned& to) noexcept {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), to);
-  return error == std::errc{} && end == text.data() + text.size();
-}
 
 troupe::failure bad(std::string_view text, const cron_field& field, const std::string& why) {
   auto message = troupe::formatted("\"{}\" in the field {} {}", text, field.name, why);
@@ -30,15 +24,19 @@ bool parse_value(std::string_view text, const cron_field& field, unsigned& to) n
     to = field.low + static_cast<unsigned>(i);
     return true;
   }
-  return parse_number(text, to) && to >= field.low && to <= field.high;
+  const auto number = troupe::parse_number<unsigned>(text);
+  if (!number || *number < field.low || *number > field.high) return false;
+  to = *number;
+  return true;
 }
 
 /// One element of the list.
 troupe::result<std::uint64_t> parse_element(std::string_view text, const cron_field& field) {
   const auto slash = text.find('/');
   const auto range = text.substr(0, slash);
-  unsigned step = 1;
-  if (slash != text.npos && (!parse_number(text.substr(slash + 1), step) || step == 0)) {
+  const unsigned step =
+      slash == text.npos ? 1 : troupe::parse_number<unsigned>(text.substr(slash + 1)).value_or(0);
+  if (step == 0) {
     return bad(text, field, "has a step that is not a positive number");
   }
   unsigned first = field.low, last = field.high;

@@ -1,7 +1,6 @@
 #include "core/cron/schedule.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 
 #include <troupe/base/prng.hpp>
@@ -124,11 +123,8 @@ troupe::result<schedule> parse_schedule(std::string_view text, const time_zone& 
     return schedule{interval_schedule{*period / std::chrono::milliseconds{1}}};
   }
   if (equal_ignoring_case(keyword, "@at")) {
-    instant when = 0;
-    const auto [end, error] =
-        std::from_chars(argument.data(), argument.data() + argument.size(), when);
-    if (error != std::errc{} || end != argument.data() + argument.size() || when <= 0 ||
-        when > farthest) {
+    const auto when = troupe::parse_number<instant>(argument).value_or(0);
+    if (when <= 0 || when > farthest) {
       return troupe::failure{
           troupe::formatted("\"{}\" is not a time; write one such as @at 2026-11-22T05:00:00Z, or "
                             "the milliseconds since 1970, such as @at 1766000000000",

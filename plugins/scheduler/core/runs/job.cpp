@@ -173,10 +173,9 @@ troupe::result<bool> check_job(const job_definition& job) {
   }
   if (auto problem = problem_of_inputs(job); !problem.empty()) return failure{name + problem};
   if (const auto cycle = find_cycle(job.tasks)) {
-    std::string text = name + "its dependencies form a cycle: ";
-    for (std::size_t i = 0; i < cycle->size(); ++i)
-      text += (i == 0 ? "" : " -> ") + (*cycle)[i];
-    return failure{text + "; remove one of these dependencies"};
+    return failure{
+        troupe::formatted("{}its dependencies form a cycle: {}; remove one of these dependencies",
+                          name, troupe::joined(*cycle, " -> "))};
   }
   return true;
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstdio>
 #include <utility>
@@ -17,7 +16,8 @@ namespace scheduler {
 
 namespace {
 
-std::string joined(std::initializer_list<std::string_view> parts) {
+/// Allocates once, unlike `troupe::joined`: the life of a task builds many paths.
+std::string znode_at(std::initializer_list<std::string_view> parts) {
   std::size_t size = parts.size();
   for (const auto part : parts)
     size += part.size();
@@ -79,8 +79,8 @@ std::optional<instant> due_of(std::string_view run) {
       {{0, 4}, {4, 2}, {6, 2}, {9, 2}, {11, 2}, {13, 2}, {16, 3}}};
   std::array<int, 7> numbers{};
   for (std::size_t i = 0; i < places.size() && places[i].first < run.size(); ++i) {
-    const auto text = run.substr(places[i].first, places[i].second);
-    std::from_chars(text.data(), text.data() + text.size(), numbers[i]);
+    numbers[i] =
+        troupe::parse_number<int>(run.substr(places[i].first, places[i].second)).value_or(0);
   }
   using namespace std::chrono;
   const year_month_day date{year{numbers[0]}, month{static_cast<unsigned>(numbers[1])},
@@ -116,60 +116,64 @@ bool is_run(std::string_view text) noexcept {
   return is_name(text.starts_with("k-") ? text.substr(2) : text);
 }
 
-std::string layout::folder(std::string_view name) const { return joined({root_, name}); }
+std::string layout::folder(std::string_view name) const { return znode_at({root_, name}); }
 
-std::string layout::job(std::string_view job) const { return joined({root_, "jobs", job}); }
+std::string layout::job(std::string_view job) const { return znode_at({root_, "jobs", job}); }
 
 std::string layout::definition(std::string_view job, std::uint32_t revision) const {
-  return joined({root_, "jobs", job, std::to_string(revision)});
+  return znode_at({root_, "jobs", job, std::to_string(revision)});
 }
 
-std::string layout::trigger(std::string_view job) const { return joined({root_, "triggers", job}); }
+std::string layout::trigger(std::string_view job) const {
+  return znode_at({root_, "triggers", job});
+}
 
 std::string layout::dropped(std::string_view job) const {
-  return joined({root_, "triggers", job, "dropped"});
+  return znode_at({root_, "triggers", job, "dropped"});
 }
 
-std::string layout::runs(std::string_view job) const { return joined({root_, "runs", job}); }
+std::string layout::runs(std::string_view job) const { return znode_at({root_, "runs", job}); }
 
 std::string layout::run(std::string_view job, std::string_view run) const {
-  return joined({root_, "runs", job, run});
+  return znode_at({root_, "runs", job, run});
 }
 
 std::string layout::bulk(std::string_view job, std::string_view run) const {
-  return joined({root_, "runs", job, run, bulk_znode});
+  return znode_at({root_, "runs", job, run, bulk_znode});
 }
 
 std::string layout::task(const task_name& task) const {
-  return joined({root_, "runs", task.job, task.run, task.task});
+  return znode_at({root_, "runs", task.job, task.run, task.task});
 }
 
 std::string layout::worker(std::string_view worker) const {
-  return joined({root_, "workers", worker});
+  return znode_at({root_, "workers", worker});
 }
 
 std::string layout::inbox(std::string_view worker) const {
-  return joined({root_, "inbox", worker});
+  return znode_at({root_, "inbox", worker});
 }
 
 std::string layout::assignment(std::string_view worker, const task_name& task) const {
-  return joined({root_, "inbox", worker, entry_of(task)});
+  return znode_at({root_, "inbox", worker, entry_of(task)});
 }
 
-std::string layout::pool(std::string_view pool) const { return joined({root_, "pools", pool}); }
+std::string layout::pool(std::string_view pool) const { return znode_at({root_, "pools", pool}); }
 
-std::string layout::events(std::string_view job) const { return joined({root_, "events", job}); }
+std::string layout::events(std::string_view job) const { return znode_at({root_, "events", job}); }
 
-std::string layout::once(std::string_view name) const { return joined({root_, "once", name}); }
+std::string layout::once(std::string_view name) const { return znode_at({root_, "once", name}); }
 
-std::string layout::history(std::string_view job) const { return joined({root_, "history", job}); }
+std::string layout::history(std::string_view job) const {
+  return znode_at({root_, "history", job});
+}
 
 std::string layout::backlog(std::string_view job) const {
-  return joined({troupe::private_znodes::data_child(root_, backlogs_znode), job});
+  return znode_at({troupe::private_znodes::data_child(root_, backlogs_znode), job});
 }
 
 std::string layout::backlog_run(std::string_view job, std::string_view run) const {
-  return joined({backlog(job), "runs", run});
+  return znode_at({backlog(job), "runs", run});
 }
 
 timer_owner owner_of(std::string_view entry) {

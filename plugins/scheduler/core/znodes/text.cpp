@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <concepts>
+#include <span>
 
 #include <troupe/base/text.hpp>
 
@@ -30,11 +31,10 @@ std::string optional_field(std::string_view key, std::string_view value) {
   return value.empty() ? std::string{} : field(key, value);
 }
 
+/// Omits empty words at the front, such as that of `--label ""`.
 std::string comma_separated(const std::vector<std::string>& words) {
-  std::string list;
-  for (const auto& word : words)
-    list += (list.empty() ? "" : ",") + word;
-  return list;
+  const auto first = std::ranges::find_if(words, [](const auto& word) { return !word.empty(); });
+  return troupe::joined(std::span{first, words.end()}, ",");
 }
 
 /// Reads entries of the form NAME=VALUE, each of which ends with a zero byte.
@@ -118,10 +118,8 @@ troupe::result<resources> read_resources(const text_fields& fields) {
   resources capacity;
   for (const auto& [key, value] : fields.all()) {
     if (!is_resource_key(key)) continue;
-    std::int64_t amount = 0;
-    const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), amount);
-    const bool is_number = error == std::errc{} && end == value.data() + value.size();
-    if ((!is_number && !value.empty()) || amount < 0 || amount > (std::int64_t{1} << 50)) {
+    const auto amount = value.empty() ? 0 : troupe::parse_number<std::int64_t>(value).value_or(-1);
+    if (amount < 0 || amount > (std::int64_t{1} << 50)) {
       return failure{troupe::formatted(
           "\"{}\" is not a valid amount of a resource; write a whole number from 0 to 2^50",
           value.substr(0, 40))};
@@ -212,18 +210,14 @@ troupe::result<assignment_text> read_assignment(std::string_view text) {
 }
 
 std::string write_report(const report_text& what) {
-  std::string items, bodies;
-  for (const auto& one : what.items) {
-    items += (items.empty() ? "" : ",") + std::to_string(one.size());
-    bodies += one;
-  }
+  const auto items = troupe::joined(what.items, ",", [](const auto& item) { return item.size(); });
   return field("state", report_states[static_cast<std::size_t>(what.state)]) +
          field("attempt", what.attempt) + field("fence", what.fence) +
          field("error-class", in_one_line(what.error_class)) + field("items", items) +
          (what.log.empty() ? "" : field("log", in_one_line(what.log))) +
          optional_field("note", in_one_line(what.note)) + (what.retry ? "" : field("retry", "no")) +
-         (what.retry_after < 0 ? "" : field("retry-after-ms", what.retry_after)) + "\n" + bodies +
-         what.body;
+         (what.retry_after < 0 ? "" : field("retry-after-ms", what.retry_after)) + "\n" +
+         troupe::joined(what.items, "") + what.body;
 }
 
 troupe::result<report_text> read_report(std::string_view text) {
@@ -252,10 +246,8 @@ troupe::result<report_text> read_report(std::string_view text) {
     return invalid_field(*fields, "retry-after-ms", "a number of milliseconds");
   auto body = fields->body();
   for (const auto length : split_list(fields->text("items"))) {
-    std::uint64_t bytes = 0;
-    const auto [end, error] = std::from_chars(length.data(), length.data() + length.size(), bytes);
-    if (error != std::errc{} || end != length.data() + length.size() ||
-        !take(body, bytes, what.items.emplace_back())) {
+    const auto bytes = troupe::parse_number<std::uint64_t>(length);
+    if (!bytes || !take(body, *bytes, what.items.emplace_back())) {
       return failure{
           "the report's `items` must list the lengths of the items in its body, such as 3,5,8"};
     }

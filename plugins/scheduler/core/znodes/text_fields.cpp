@@ -23,7 +23,7 @@ bool is_plain_key(std::string_view key) noexcept {
 
 troupe::result<text_fields> text_fields::parse(std::string_view text) {
   text_fields result;
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  text = troupe::without_byte_order_mark(text);
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   while (!text.empty()) {
     const auto end = std::min(text.find('\n'), text.size());

@@ -1,7 +1,6 @@
 /// Lines of `key: value` and then bytes.
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include <troupe/base/result.hpp>
+#include <troupe/base/text.hpp>
 
 namespace scheduler {
 
@@ -31,8 +31,9 @@ public:
   bool number(std::string_view key, Number& to) const noexcept {
     const auto value = text(key);
     if (value.empty()) return true;
-    const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), to);
-    return error == std::errc{} && end == value.data() + value.size();
+    const auto parsed = troupe::parse_number<Number>(value);
+    if (parsed) to = *parsed;
+    return parsed.has_value();
   }
 
   /// Like `number`, for true, yes, on, 1 and their opposites, in any letter case.

@@ -1,15 +1,13 @@
 #include "decisions/archive/archive.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <cstdio>
 #include <ranges>
 #include <vector>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/txn.hpp>
 
 #include "decisions/archive/key_index.hpp"
 #include "decisions/nodes/backlog_store.hpp"
@@ -86,12 +84,9 @@ std::string next_archive_folder(const std::string& name) {
   const auto last_short_name = day + "-9999";
   const bool is_long = name.starts_with(last_short_name);
   const auto& stem = is_long ? last_short_name : day;
-  unsigned number = 0;
-  if (name.size() > stem.size())
-    std::from_chars(name.data() + stem.size() + 1, name.data() + name.size(), number);
-  std::array<char, 16> suffix{};
-  std::snprintf(suffix.data(), suffix.size(), "-%0*u", is_long ? 6 : 4, number + 1);
-  return stem + suffix.data();
+  auto digits = std::string_view{name}.substr(std::min(stem.size() + 1, name.size()));
+  const auto number = troupe::take_number<unsigned>(digits).value_or(0);
+  return stem + "-" + troupe::sdk::sortable_name(number + 1, is_long ? 6 : 4);
 }
 
 /// Returns the day's last folder, or a new one after it. A later run of a key is therefore never in

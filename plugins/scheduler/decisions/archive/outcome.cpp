@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include <troupe/base/text.hpp>
 
@@ -26,17 +25,17 @@ enum class outcome_form : std::uint8_t { shown, stored };
 /// KEY_blanks, with the original byte of every blank in hexadecimal.
 std::string quoted_field(const std::string& key, const std::string& value, outcome_form form) {
   if (value.empty()) return {};
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string shown = value, blanks;
   for (auto& c : shown) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte > ' ' && c != '"' && c != '\\' && c != '\x7f') continue;
-    blanks += {digits[byte / 16U], digits[byte % 16U]};
+    blanks += c;
     c = ' ';
   }
   const bool adds_blanks = form == outcome_form::stored && shown != value;
-  return troupe::formatted(" {}=\"{}\"{}", key, shown,
-                           adds_blanks ? troupe::formatted(" {}_blanks={}", key, blanks) : "");
+  return troupe::formatted(
+      " {}=\"{}\"{}", key, shown,
+      adds_blanks ? troupe::formatted(" {}_blanks={}", key, troupe::to_hex(blanks)) : "");
 }
 
 std::string task_lines(const task_outcome& task, outcome_form form) {
@@ -100,9 +99,7 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
 
 template <class Number>
 Number stored_number(std::string_view text, int base = 10) {
-  Number number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number, base);
-  return number;
+  return troupe::take_number<Number>(text, base).value_or(0);
 }
 
 template <class Number = instant>

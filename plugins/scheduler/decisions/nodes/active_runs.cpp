@@ -1,8 +1,6 @@
 #include "decisions/nodes/active_runs.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <tuple>
 #include <utility>
 
@@ -67,10 +65,7 @@ private:
 
 /// Tickets sort in the order of their issue, and end with a dot and the run's name.
 std::string line_ticket(troupe::zxid issued, std::uint32_t position, const std::string& run) {
-  std::array<char, 32> order{};
-  std::snprintf(order.data(), order.size(), "%016llx%04x.",
-                static_cast<unsigned long long>(issued.value), position);
-  return order.data() + run;
+  return troupe::hex_number(issued.value, 16) + troupe::hex_number(position, 4) + "." + run;
 }
 
 /// The data of a deferred run's entry among the executing ones.

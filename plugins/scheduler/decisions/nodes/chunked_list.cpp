@@ -1,11 +1,10 @@
 #include "decisions/nodes/chunked_list.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <cstdio>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/txn.hpp>
 
 #include "decisions/nodes/table.hpp"
 
@@ -14,17 +13,13 @@ namespace scheduler {
 namespace {
 
 std::string chunk_path(const std::string& list, std::uint64_t number) {
-  std::array<char, 24> name{};
-  std::snprintf(name.data(), name.size(), "/%012llu", static_cast<unsigned long long>(number));
-  return list + name.data();
+  return list + "/" + troupe::sdk::sortable_name(number, 12);
 }
 
 /// The list's data is the number of its last chunk.
 std::uint64_t last_chunk(const troupe::decision_tree::node_facts& list) {
-  const auto text = list.data.view();
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  auto text = list.data.view();
+  return troupe::take_number<std::uint64_t>(text).value_or(0);
 }
 
 }  // namespace

@@ -1,13 +1,14 @@
 #include "decisions/nodes/log_store.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/object_owners.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/txn.hpp>
 
 namespace scheduler {
 
@@ -34,20 +35,18 @@ std::string log_name_part(std::string_view name, std::size_t index) {
   return std::string{name.substr(0, name.find('.'))};
 }
 
-std::string with_leading_zeros(std::uint64_t number) {
-  const auto text = std::to_string(number);
-  return std::string(log_number_digits - std::min(log_number_digits, text.size()), '0') + text;
+std::string log_segment_name(const std::string& log, std::uint64_t offset) {
+  return log + "." + troupe::sdk::sortable_name(offset, log_number_digits);
 }
 
 std::uint64_t segment_offset(std::string_view name) {
   name.remove_prefix(name.rfind('.') + 1);
-  std::uint64_t offset = 0;
-  std::from_chars(name.data(), name.data() + name.size(), offset);
-  return offset;
+  return troupe::take_number<std::uint64_t>(name).value_or(0);
 }
 
 std::string log_index_entry(std::int64_t created_ms, const std::string& segment) {
-  return with_leading_zeros(static_cast<std::uint64_t>(created_ms)) + "." + segment;
+  return troupe::sdk::sortable_name(static_cast<std::uint64_t>(created_ms), log_number_digits) +
+         "." + segment;
 }
 
 /// A super user may have deleted either of a segment's znodes.
@@ -134,7 +133,7 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
       remove_segment(names.back());
       names.pop_back();
     }
-    add_segment(names.emplace_back(log + "." + with_leading_zeros(offset + data.size())), {});
+    add_segment(names.emplace_back(log_segment_name(log, offset + data.size())), {});
     keep_tail();
     return data.size();
   }
@@ -147,7 +146,7 @@ std::size_t log_store::append(const std::string& log, std::uint64_t offset, std:
     skip(part.size());
   }
   for (; !data.empty(); skip(log_segment_bytes))
-    add_segment(names.emplace_back(log + "." + with_leading_zeros(offset)),
+    add_segment(names.emplace_back(log_segment_name(log, offset)),
                 data.substr(0, log_segment_bytes));
   keep_tail();
   return 0;

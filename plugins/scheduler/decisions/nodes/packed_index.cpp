@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <troupe/base/text.hpp>
+
 #include "codec/backlog_codec.hpp"
 #include "decisions/nodes/table.hpp"
 
@@ -11,16 +13,7 @@ namespace {
 constexpr const char* unbounded_chunk = "z";
 
 /// Keeps the order of the keys.
-std::string chunk_name_of(std::string_view key) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string name(2 * key.size(), '0');
-  auto* next = name.data();
-  for (const char c : key) {
-    *next++ = digits[static_cast<unsigned char>(c) / 16U];
-    *next++ = digits[static_cast<unsigned char>(c) % 16U];
-  }
-  return name;
-}
+std::string chunk_name_of(std::string_view key) { return troupe::to_hex(key); }
 
 /// The key and the value each have a byte for their length.
 std::size_t bytes_of_entry(const index_entries::value_type& entry) {

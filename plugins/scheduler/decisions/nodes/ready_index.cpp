@@ -1,10 +1,8 @@
 #include "decisions/nodes/ready_index.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <cstdio>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
@@ -26,9 +24,7 @@ constexpr duration slow_class_ms = 60'000;
 constexpr std::size_t max_ready_listed = 6'000;
 
 std::string class_name(const std::string& job, std::uint64_t hash) {
-  std::array<char, 24> text{};
-  std::snprintf(text.data(), text.size(), ".%016llx", static_cast<unsigned long long>(hash));
-  return job + text.data();
+  return job + "." + troupe::hex_number(hash, 16);
 }
 
 /// The path of a class that is there afterwards; empty if there is no room for it.
@@ -57,9 +53,7 @@ std::string class_for(book& with, const class_record& what) {
 }
 
 std::string entry_name(instant since, const task_name& name) {
-  std::array<char, 24> text{};
-  std::snprintf(text.data(), text.size(), "%015lld.", static_cast<long long>(since));
-  return text.data() + entry_of(name);
+  return troupe::formatted("{:015}.", since) + entry_of(name);
 }
 
 }  // namespace
@@ -137,14 +131,13 @@ void list_first(book& with, waiting_class& which, std::size_t most) {
     if (!entries.empty() && !task_of_ready_entry(entries.front()))
       entries = with.ready_lists.first_of(list, most + max_strays, which.listed);
     for (const auto& entry : entries) {
-      const auto name = troupe::base_name(entry);
-      const auto dot = name.find('.');
       auto task = task_of_ready_entry(entry);
       if (!task) continue;
-      waiting_class::one one{std::move(*task), 0, 0, entry};
-      std::from_chars(priority.data(), priority.data() + priority.size(), one.priority);
-      std::from_chars(name.data(), name.data() + dot, one.since);
-      which.first.push_back(std::move(one));
+      std::string_view priority_text = priority;
+      auto name = troupe::base_name(entry);
+      which.first.push_back({std::move(*task),
+                             troupe::take_number<std::int32_t>(priority_text).value_or(0),
+                             troupe::take_number<instant>(name).value_or(0), entry});
     }
   }
 }

@@ -1,9 +1,8 @@
 #include "decisions/nodes/run_order.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <cstdio>
+
+#include <troupe/base/text.hpp>
 
 #include "decisions/nodes/table.hpp"
 
@@ -14,9 +13,8 @@ constexpr std::size_t entry_zxid_digits = 16;
 constexpr std::size_t backward_page = 32;
 
 std::uint64_t zxid_in_entry(std::string_view entry) {
-  std::uint64_t zxid = 0;
-  std::from_chars(entry.data(), entry.data() + std::min(entry.size(), entry_zxid_digits), zxid, 16);
-  return zxid;
+  auto digits = entry.substr(0, entry_zxid_digits);
+  return troupe::take_number<std::uint64_t>(digits, 16).value_or(0);
 }
 
 /// The tree lists children only in ascending order. So this searches ever wider ranges of zxids
@@ -91,10 +89,7 @@ private:
 }  // namespace
 
 std::string order_entry(troupe::zxid created, std::string_view run) {
-  std::array<char, entry_zxid_digits + 2> start{};
-  std::snprintf(start.data(), start.size(), "%016llx.",
-                static_cast<unsigned long long>(created.value));
-  return std::string{start.data()}.append(run);
+  return troupe::hex_number(created.value, entry_zxid_digits).append(".").append(run);
 }
 
 std::string run_in_entry(std::string_view entry) {

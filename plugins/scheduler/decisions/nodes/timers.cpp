@@ -1,9 +1,6 @@
 #include "decisions/nodes/timers.hpp"
 
-#include <array>
-#include <charconv>
-#include <cstdio>
-
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "decisions/nodes/chunked_list.hpp"
@@ -23,17 +20,9 @@ instant bucket_of(instant at, instant now) {
   return down(100'000'000);
 }
 
-std::string bucket_name(instant when) {
-  std::array<char, 24> name{};
-  std::snprintf(name.data(), name.size(), "%015lld", static_cast<long long>(when));
-  return name.data();
-}
+std::string bucket_name(instant when) { return troupe::formatted("{:015}", when); }
 
-instant number_of(std::string_view name) {
-  instant when = 0;
-  std::from_chars(name.data(), name.data() + name.size(), when);
-  return when;
-}
+instant number_of(std::string_view name) { return troupe::take_number<instant>(name).value_or(0); }
 
 /// The bucket in timers/<bucket>/<chunk>/<entry>.
 instant bucket_in(std::string_view path) {

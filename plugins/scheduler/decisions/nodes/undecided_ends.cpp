@@ -1,7 +1,8 @@
 #include "decisions/nodes/undecided_ends.hpp"
 
-#include <charconv>
 #include <utility>
+
+#include <troupe/base/text.hpp>
 
 #include "decisions/nodes/run_order.hpp"
 #include "decisions/nodes/timers.hpp"
@@ -23,7 +24,7 @@ std::string text_of_end(const run_end& end) {
 
 run_end parse_end(const std::string& entry, std::string_view text) {
   run_end end{.run = run_in_entry(entry), .entry = entry};
-  std::from_chars(text.data(), text.data() + text.size(), end.since);
+  end.since = troupe::take_number<instant>(text).value_or(0);
   end.is_repaired = text.find(" repaired") != std::string_view::npos;
   end.is_backfill = text.find(" backfill") != std::string_view::npos;
   return end;

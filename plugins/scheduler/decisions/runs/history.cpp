@@ -1,9 +1,10 @@
 #include "decisions/runs/history.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <limits>
+
+#include <troupe/base/text.hpp>
 
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/key_index.hpp"
@@ -253,8 +254,7 @@ void forget_days(book& with, const std::string& job, std::size_t most, compact_r
 std::vector<std::uint32_t> definitions_of(book& with, const std::string& job) {
   std::vector<std::uint32_t> found;
   for (const auto& name : with.tree().children(with.paths().job(job))) {
-    std::uint32_t revision = 0;
-    std::from_chars(name.data(), name.data() + name.size(), revision);
+    const auto revision = troupe::parse_number<std::uint32_t>(name).value_or(0);
     if (std::to_string(revision) == name) found.push_back(revision);
   }
   std::sort(found.begin(), found.end(), std::greater<>{});

@@ -21,12 +21,9 @@
 namespace troupe::tasks::detail {
 
 inline std::string random_name() {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::random_device source;
-  std::string name(32, '0');
-  for (auto& digit : name)
-    digit = digits[source() % digits.size()];
-  return name;
+  std::uniform_int_distribution<std::uint64_t> numbers;
+  return hex_number(numbers(source), 16) + hex_number(numbers(source), 16);
 }
 
 inline std::uint64_t random_number() {
