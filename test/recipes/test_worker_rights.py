@@ -40,7 +40,8 @@ class TeamCase(unittest.TestCase):
         server.start()
         cls.home = server.home
         # With this file, the directory is like the administrator's of `troupe init`.
-        (server.keys / "servers").write_text(server.address("native") + "\n")
+        # An editor on Windows has saved it.
+        (server.keys / "servers").write_text(server.address("native") + "\r\n", "utf-8-sig")
         cls.alice = server.issue("alice")
         (cls.home / "teams.yaml").write_text("teams: {billing: {identities: ['x509:CN=alice']}}")
         cls.admin("auth", "apply", "teams.yaml")

@@ -240,7 +240,7 @@ int manage_schema(recipe_client& client, const arguments& given) {
     const auto schema = client.call("status", {{"key", given.key}}).at("schema");
     return client.print_data({{"data", schema}});
   }
-  const auto schema = given.remove ? "" : read_value_file(given.path);
+  const auto schema = given.remove ? "" : read_schema_file(given.path);
   if (schema.empty() && !given.remove)
     throw cli::usage_error{given.path, "the file is empty; write a schema into it, or remove the "
                                        "key's schema with `config schema KEY --remove`"};

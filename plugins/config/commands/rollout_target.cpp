@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ostream>
+#include <vector>
 
 #include <troupe/base/text.hpp>
 
@@ -53,13 +54,12 @@ int retarget_key(cli::recipe_client& client, const std::string& key, std::int64_
 
 std::string unconfirmed_leavers(cli::recipe_client& client, const std::string& key) try {
   constexpr std::size_t max_named = 5;
-  const auto left =
-      client.call("status", {{"key", key}}).value("left_unconfirmed", cli::json_value::array());
-  std::string names;
-  for (std::size_t i = 0; i < std::min(left.size(), max_named); ++i)
-    names += (i == 0 ? "" : ", ") + left[i].get<std::string>();
-  if (left.size() > max_named) names += troupe::formatted(" and {} more", left.size() - max_named);
-  return names;
+  auto names =
+      client.call("status", {{"key", key}}).value("left_unconfirmed", std::vector<std::string>{});
+  const auto count = names.size();
+  names.resize(std::min(count, max_named));
+  const auto text = troupe::joined(names, ", ");
+  return count > max_named ? troupe::formatted("{} and {} more", text, count - max_named) : text;
 } catch (const cli::recipe_refusal& refusal) {
   if (refusal.error != troupe::error_code::no_auth) throw;
   return {};  // A promotion needs no permission to read.

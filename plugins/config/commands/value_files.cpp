@@ -1,12 +1,14 @@
 #include "value_files.hpp"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/command_spec.hpp>
 
 #include "../core/release_limits.hpp"
@@ -21,6 +23,7 @@ using troupe::cli::usage_error;
 constexpr int max_depth = 16;
 /// The highest value of the option `max_keys`. Links can multiply the entries of a directory.
 constexpr std::size_t max_entries = 1'000'000;
+constexpr std::size_t max_key_list_bytes = 256 * max_entries;
 
 /// A Kubernetes ConfigMap consists of such links, to files and to directories.
 bool leads_into(const fs::path& link, const fs::path& directory) {
@@ -35,14 +38,16 @@ std::set<fs::path> read_dot_keys(const fs::path& directory) {
   std::set<fs::path> paths;
   const auto list = directory / dot_key_list;
   if (!fs::is_regular_file(list)) return paths;
-  std::ifstream file{list};
-  for (std::string line; std::getline(file, line);) {
-    if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
-    if (line.ends_with('\r')) line.pop_back();
-    for (fs::path path{line}; path.has_relative_path(); path = path.parent_path())
+  if (::access(list.c_str(), R_OK) != 0)
+    throw usage_error{list, "cannot read this file; check its permissions"};
+  const auto text = troupe::read_text_file(list, max_key_list_bytes);
+  if (!text) throw usage_error{text.error().message};
+  for (const auto line : troupe::split(*text, "\r\n")) {
+    // Joined files have a byte order mark on later lines too.
+    for (fs::path path{troupe::without_byte_order_mark(line)}; path.has_relative_path();
+         path = path.parent_path())
       paths.insert(path);
   }
-  if (!file.eof()) throw usage_error{list, "cannot read this file; check its permissions"};
   return paths;
 }
 
@@ -81,6 +86,15 @@ std::string read_value_file(const std::string& path) {
     throw usage_error{path, "the file has more than 1 MiB, which is too large for a value or a "
                             "schema; make it smaller"};
   return bytes.substr(0, static_cast<std::size_t>(file.gcount()));
+}
+
+std::string read_schema_file(const std::string& path) {
+  const auto bytes = read_value_file(path);
+  const auto text = troupe::decode_text(bytes);
+  if (!text)
+    throw usage_error{
+        troupe::formatted("{}:{}: {}", path, text.error().line, troupe::encoding_error::message)};
+  return std::string{*text};
 }
 
 std::vector<value_file> find_value_files(const std::string& directory, std::size_t& skipped) try {

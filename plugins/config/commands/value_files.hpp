@@ -20,7 +20,10 @@ struct value_file {
   std::uintmax_t bytes = 0;
 };
 
+/// Returns the exact bytes.
 std::string read_value_file(const std::string& path);
+/// Returns the text without a byte order mark. It must be UTF-8.
+std::string read_schema_file(const std::string& path);
 /// Returns the files below a directory, sorted by name. It follows the symbolic links that stay
 /// inside the directory, and refuses other links and special files. It skips names that start with
 /// a dot, unless `dot_key_list` has them, and adds their number to `skipped`.

@@ -36,13 +36,10 @@ struct arguments {
 
 /// Returns one field of each object, with spaces between them.
 std::string words_of(const json_value& objects, const char* field) {
-  std::string text;
-  for (const auto& object : objects) {
+  return troupe::joined(objects, " ", [field](const json_value& object) {
     const auto& value = object.at(field);
-    text +=
-        (text.empty() ? "" : " ") + (value.is_string() ? value.get<std::string>() : value.dump());
-  }
-  return text;
+    return value.is_string() ? value.get<std::string>() : value.dump();
+  });
 }
 
 /// Runs the command until it ends, and returns its exit code. Returns nothing if it had to be
@@ -216,7 +213,7 @@ int describe_group(recipe_client& client, const arguments& given) {
 
 std::string key_in(const json_value& state) {
   if (!state.contains("key_base64")) return state.value("key", "");
-  return cli::data_in({{"data_base64", state.at("key_base64")}});
+  return troupe::from_base64(state.at("key_base64").get<std::string>()).value_or("");
 }
 
 int list_states(recipe_client& client, const arguments& given) {
@@ -244,13 +241,12 @@ int list_states(recipe_client& client, const arguments& given) {
                       cli::table_text(rows, {"bytes", "wake_in_ms", "firings", "key"}));
 }
 
-json_value key_params(const recipe_client& client, const arguments& given) {
-  return {{"group", given.group},
-          {"key_base64", cli::data_field(given.key, client.at).at("data_base64")}};
+json_value key_params(const arguments& given) {
+  return {{"group", given.group}, {"key_base64", troupe::to_base64(given.key)}};
 }
 
 int show_state(recipe_client& client, const arguments& given) {
-  const auto results = client.call("load_state", key_params(client, given));
+  const auto results = client.call("load_state", key_params(given));
   if (results.at("version") == "0")
     throw cli::recipe_refusal{
         troupe::error_code::no_node,
@@ -263,7 +259,7 @@ int show_state(recipe_client& client, const arguments& given) {
 }
 
 int delete_state(recipe_client& client, const arguments& given) {
-  return client.print(client.call("delete_state", key_params(client, given)), "");
+  return client.print(client.call("delete_state", key_params(given)), "");
 }
 
 int configure_group(recipe_client& client, const arguments& given) {

@@ -66,14 +66,14 @@ std::optional<std::vector<std::string>> cycle_of_starts(const definitions_by_nam
 void flatten_job_keys(const json_value& value, const std::string& path,
                       std::map<std::string, std::string>& into) {
   if (path == "tasks") {
-    std::string names;
+    std::vector<std::string> names;
     for (auto task : value) {
       const auto name = task.value("name", "");
-      names += (names.empty() ? "" : ", ") + name;
+      names.push_back(name);
       task.erase("name");
       flatten_job_keys(task, "tasks." + name, into);
     }
-    into[path] = names;
+    into[path] = joined(names, ", ");
   } else if (value.is_object()) {
     for (const auto& entry : value.items())
       flatten_job_keys(entry.value(), (path.empty() ? "" : path + ".") + entry.key(), into);
@@ -202,13 +202,10 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
   }
   apply_plan plan;
   if (const auto cycle = cycle_of_starts(unordered)) {
-    std::string path;
-    for (const auto& name : *cycle)
-      path += (path.empty() ? "" : " -> ") + name;
     plan.errors = sources.at(cycle->front())
                       ->error(formatted("jobs would start each other in a cycle: {}; remove one "
                                         "entry of `follows` or `on_failure`",
-                                        path));
+                                        joined(*cycle, " -> ")));
     return plan;
   }
   foreign_jobs foreign;

@@ -1,7 +1,6 @@
 #include "commands/crontab.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <set>
@@ -26,8 +25,7 @@ std::vector<std::string_view> crontab_lines(std::string_view text) {
     text.remove_prefix(line.size());
     text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, text.size()));
     // Joined files have a byte order mark in the middle.
-    if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);
-    line = trim_blanks(line);
+    line = trim_blanks(without_byte_order_mark(line));
     lines.push_back(line.starts_with('#') ? std::string_view{} : line);
   }
   return lines;
@@ -149,10 +147,7 @@ std::string crontab_job_name(std::string_view command) {
   std::uint32_t hash = 2166136261U;  // FNV-1a
   for (const char c : command)
     hash = (hash ^ static_cast<unsigned char>(c)) * 16777619U;
-  auto name = program_label(command) + "-";
-  for (int shift = 28; shift >= 0; shift -= 4)
-    name += "0123456789abcdef"[(hash >> shift) & 0xfU];
-  return name;
+  return program_label(command) + "-" + hex_number(hash, 8);
 }
 
 /// Returns the shortest time between two fire times, or 0 if there is only one. It does not depend
@@ -181,8 +176,6 @@ public:
   void read_line(std::string_view line) {
     ++line_;
     if (line.empty()) return;
-    if (!is_utf8(line) || line.find('\0') != line.npos)
-      return fail("the line is not UTF-8 text; save the file as UTF-8");
     if (line.find("\xC2\xA0") != line.npos)
       warn("the line has a no-break space (U+00A0), which separates no words; type a space");
     if (starts_with_schedule(line)) return read_entry(line);
@@ -213,11 +206,9 @@ private:
                     "put a comment on a line of its own");
       pattern_.zone = value;
     } else if (name == "RANDOM_DELAY") {
-      std::uint16_t minutes = 0;
-      const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), minutes);
-      if (error != std::errc{} || end != value.data() + value.size())
-        return fail("RANDOM_DELAY is not a number of minutes; write one such as 30");
-      pattern_.spread = scheduler::duration{minutes} * 60'000;
+      const auto minutes = parse_number<std::uint16_t>(value);
+      if (!minutes) return fail("RANDOM_DELAY is not a number of minutes; write one such as 30");
+      pattern_.spread = scheduler::duration{*minutes} * 60'000;
     } else if (name == "MAILTO") {
       if (!value.empty())
         warn_once("MAILTO is ignored: `troupe tasks logs` shows the output, and a line "
@@ -317,9 +308,10 @@ private:
 
 crontab parse_crontab(std::string_view text, bool has_user_column,
                       bool (*is_program)(const std::string& name)) {
-  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF"))
-    return {{}, {{1, "the file is UTF-16; save it as UTF-8"}}, {}};
   const auto lines = crontab_lines(text);
+  // Only a comment may have other bytes than UTF-8, because jobs are stored as text.
+  for (std::uint32_t i = 0; i < lines.size(); ++i)
+    if (!decode_text(lines[i])) return {{}, {{i + 1, std::string{encoding_error::message}}}, {}};
   crontab_reader reader{has_user_column || std::ranges::any_of(lines, runs_as_system_account),
                         is_program};
   for (const auto line : lines)

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 
 #include <troupe/base/text.hpp>
@@ -24,16 +23,9 @@ bool is_among(const auto& keys, std::string_view key) {
   return std::find(keys.begin(), keys.end(), key) != keys.end();
 }
 
-std::optional<std::int64_t> integer_in(const std::string& text) {
-  std::int64_t number = 0;
-  const auto* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, number);
-  return error == std::errc{} && end == last ? std::optional{number} : std::nullopt;
-}
-
 /// Returns nothing if the field is no time, and zero for an event that has not happened.
 std::optional<std::int64_t> time_in(const token& field) {
-  if (is_among(millisecond_keys, field.key)) return integer_in(field.value);
+  if (is_among(millisecond_keys, field.key)) return parse_number<std::int64_t>(field.value);
   if (!is_among(fire_time_keys, field.key)) return std::nullopt;
   return field.value == "-" ? 0 : read_utc(field.value);
 }
@@ -51,7 +43,7 @@ json_value with_fields(json_value object, const explanation_line& line) {
       object[field.key] = *time == 0 ? json_value{} : json_value(utc_text(*time));
       object[field.key + "_ms"] = *time == 0 ? json_value{} : json_value(*time);
     } else if (is_among(count_keys, field.key)) {
-      object[field.key] = integer_in(field.value).value_or(0);
+      object[field.key] = parse_number<std::int64_t>(field.value).value_or(0);
     } else {
       object[field.key] = field.key == "overdue" ? json_value(true) : json_value(field.value);
     }
@@ -59,17 +51,14 @@ json_value with_fields(json_value object, const explanation_line& line) {
   return object;
 }
 
+std::string readable_token(const token& field) {
+  const auto key = field.key.empty() ? "" : field.key + "=";
+  if (const auto time = time_in(field)) return key + (*time == 0 ? "-" : utc_text(*time));
+  return key + (field.quoted ? '"' + field.value + '"' : field.value);
+}
+
 std::string readable_line(const explanation_line& line) {
-  std::string text;
-  for (const auto& each : line.tokens) {
-    if (!text.empty()) text += ' ';
-    if (!each.key.empty()) text += each.key + "=";
-    if (const auto time = time_in(each))
-      text += *time == 0 ? "-" : utc_text(*time);
-    else
-      text += each.quoted ? '"' + each.value + '"' : each.value;
-  }
-  return text;
+  return joined(line.tokens, " ", readable_token);
 }
 
 /// Reads `no run FIRST: REASON` and `no run FIRST to LAST: REASON`.
@@ -110,7 +99,8 @@ json_value explanation_fields(const explanation& lines) {
       task["attempts"] = json_value::array();
       all["tasks"].push_back(std::move(task));
     } else if (kind == "attempt" && all.contains("tasks")) {
-      auto attempt = with_fields({{"number", integer_in(line.word(2)).value_or(0)}}, line);
+      auto attempt =
+          with_fields({{"number", parse_number<std::int64_t>(line.word(2)).value_or(0)}}, line);
       const bool has_ended = !attempt.value("ended", json_value{}).is_null();
       attempt["reason"] = has_ended ? json_value(line.word(3)) : json_value{};
       all["tasks"].back()["attempts"].push_back(std::move(attempt));

@@ -71,16 +71,12 @@ public:
 
   [[nodiscard]] std::string error(const std::string& name, const std::string& format,
                                   std::span<const foreign_key> keys) const {
-    std::size_t width = 0;
-    for (const auto& entry : keys)
-      if (has_word(entry.key)) width = std::max(width, entry.key.size());
-    auto text =
-        formatted("{}: error: this is {}, not a job file; {}", harmless(name), format,
-                  width == 0 ? "write a job file\n" : "for its settings, a job file has:\n");
+    table_rows rows;
     for (const auto& [key, advice] : keys)
-      if (has_word(key))
-        text.append("  ").append(key).append(width - key.size() + 2, ' ').append(advice) += '\n';
-    return text;
+      if (has_word(key)) rows.push_back({"", std::string{key}, std::string{advice}});
+    return formatted("{}: error: this is {}, not a job file; {}{}", harmless(name), format,
+                     rows.empty() ? "write a job file\n" : "for its settings, a job file has:\n",
+                     aligned_table({}, rows));
   }
 
 private:

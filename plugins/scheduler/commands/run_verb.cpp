@@ -3,6 +3,7 @@
 #include <ostream>
 #include <random>
 #include <string>
+#include <vector>
 
 #include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -53,15 +54,15 @@ std::string ending_of_run(const tasks::describe_run& request, task_door& door) t
 
 void report_existing_run(const tasks::start_run& request, const std::string& ending,
                          const task_wish& wish, workplace& at) {
-  std::string ignored;
+  std::vector<std::string> ignored;
   for (const auto& [option, is_given] : {std::pair{"--priority", request.priority.has_value()},
                                          {"--in", request.delay.count() > 0},
                                          {"--at", request.start_at.has_value()},
                                          {"--tenant", !request.tenant.empty()}})
-    if (is_given) ignored += (ignored.empty() ? "" : ", ") + std::string{option};
+    if (is_given) ignored.emplace_back(option);
   at.err << "troupe: a run with this key exists, so no new run was started";
   if (!ignored.empty())
-    at.err << " and " << ignored << (ignored.find(',') == std::string::npos ? " has" : " have")
+    at.err << " and " << joined(ignored, ", ") << (ignored.size() == 1 ? " has" : " have")
            << " no effect";
   at.err << (wish.now && ending.empty() ? "; if it had not begun, it executes now" : ending)
          << '\n';

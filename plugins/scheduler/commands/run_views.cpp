@@ -107,13 +107,13 @@ std::string task_status(const task_record& task) {
 
 /// Returns JOB.RUN.TASK if this process is part of a task's command, or else an empty text.
 std::string own_assignment() {
-  std::string assignment;
+  std::vector<std::string> parts;
   for (const char* variable : {"TROUPE_JOB", "TROUPE_RUN", "TROUPE_TASK"}) {
     const char* const value = std::getenv(variable);
     if (value == nullptr) return "";
-    assignment.append(assignment.empty() ? "" : ".").append(value);
+    parts.emplace_back(value);
   }
-  return assignment;
+  return joined(parts, ".");
 }
 
 /// Waits up to `time` for the run's end, and returns false if it is still active then.

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
 
 #include <troupe/base/text.hpp>
 #include <troupe/client/token.hpp>
@@ -13,6 +12,8 @@
 
 namespace troupe::cli {
 namespace {
+
+constexpr std::size_t max_servers_file_bytes = std::size_t{1} << 20U;
 
 /// Returns "" for an unset variable.
 std::string inherited_value(const char* name) {
@@ -71,10 +72,11 @@ void task_environment::check_security_directory(const client::settings& connecti
   if (!connection.tls) return;
   if (inherited_value("TROUPE_TLS_CA").empty())
     replacements_["TROUPE_TLS_CA"] = std::filesystem::absolute(directory / "ca.pem");
-  std::string servers;
-  std::getline(std::ifstream{directory / "servers"}, servers);
-  servers.erase(std::min(servers.find('\r'), servers.size()));
-  if (inherited_value("TROUPE_SERVER").empty() && !servers.empty())
+  const auto file = directory / "servers";
+  if (!inherited_value("TROUPE_SERVER").empty() || ::access(file.c_str(), R_OK) != 0) return;
+  const auto text = read_text_file(file, max_servers_file_bytes);
+  if (!text) return warnings_.push_back(text.error().message);
+  if (const auto servers = text->substr(0, text->find_first_of("\r\n")); !servers.empty())
     replacements_["TROUPE_SERVER"] = servers;
 }
 

@@ -62,8 +62,8 @@ std::string run_of_date(const std::string& date, const scheduler::job_definition
 /// Whether the word has the form k-KEY, h-HASH or that of a fire time.
 bool is_spelled_like_run(const std::string& word) {
   constexpr std::size_t hashed_name_size = 34;
-  const bool is_hashed = word.starts_with("h-") && word.size() == hashed_name_size &&
-                         word.find_first_not_of("0123456789abcdef", 2) == std::string::npos;
+  const bool is_hashed =
+      word.starts_with("h-") && word.size() == hashed_name_size && is_lower_hex(word.substr(2));
   return is_hashed || word.starts_with("k-") || scheduler::due_of(word);
 }
 

@@ -67,13 +67,13 @@ std::vector<read_result> read_named(workplace& at, const std::string& parent,
 }
 
 /// Returns the entries in `field` of all pages of one of the scheduler's lists.
-nlohmann::json readable_entries(const task_wish& wish, workplace& at, const std::string& method,
-                                const std::string& field) {
-  auto entries = nlohmann::json::array();
+json_value readable_entries(const task_wish& wish, workplace& at, const std::string& method,
+                            const std::string& field) {
+  auto entries = json_value::array();
   std::string after;
   do {
-    const auto page = nlohmann::json::parse(
-        at.with.call(wish.mount, method, nlohmann::json{{"after", after}}.dump()));
+    const auto page =
+        json_value::parse(at.with.call(wish.mount, method, json_value{{"after", after}}.dump()));
     for (const auto& entry : page.at(field))
       entries.push_back(entry);
     after = page.at("next");
@@ -137,21 +137,14 @@ int show_folder(const task_wish& wish, workplace& at, const std::string& folder,
 
 /// "cpu=2/8": the used amount and the capacity of each resource that is in use.
 std::string used_of(const holding_state& has, const scheduler::resources& capacity) {
-  std::string words;
+  std::vector<std::string> words;
   for (const auto& [name, amount] : has.used) {
     if (name.starts_with('~')) continue;  // The scheduler's own resource.
     const auto found = capacity.find(name);
-    words += (words.empty() ? "" : " ") + name + "=" + std::to_string(amount) + "/" +
-             std::to_string(found == capacity.end() ? 0 : found->second);
+    const auto limit = found == capacity.end() ? 0 : found->second;
+    words.push_back(formatted("{}={}/{}", name, amount, limit));
   }
-  return words;
-}
-
-std::string joined_by_commas(const std::vector<std::string>& words) {
-  std::string text;
-  for (const auto& word : words)
-    text += (text.empty() ? "" : ",") + word;
-  return text;
+  return joined(words, " ");
 }
 
 /// The cell is empty for a record without the field, because scripts read it from `--json`.
@@ -171,7 +164,7 @@ std::string worker_problem(const std::string& name, const read_result& node, boo
   if (!record) return "gets no tasks: " + record.error().message;
   if (auto hang = scheduler::hang_problem(*record, is_stalled); !hang.empty()) return hang;
   const auto unknown = scheduler::unknown_worker_keys(node.data.view());
-  return unknown.empty() ? "" : "ignored keys: " + joined_by_commas(unknown);
+  return unknown.empty() ? "" : "ignored keys: " + joined(unknown, ",");
 }
 
 /// Returns the newest fire time that has a run, or zero. A run with a key counts from its start,
@@ -224,8 +217,7 @@ void print_waiting(const task_wish& wish, workplace& at, const table_line& colum
     if (missing.empty()) continue;
     rows[i]["why"] =
         std::string{offered->is_complete ? "no worker" : "no worker that you may list"} +
-        (missing.size() == 1 ? " has the label " : " has the labels ") +
-        joined_by_commas(missing);
+        (missing.size() == 1 ? " has the label " : " has the labels ") + joined(missing, ",");
   }
   at.show.record(stored, table_text(rows, columns));
   add_missing_kinds(at, all);
@@ -401,7 +393,7 @@ int show_workers(const task_wish& wish, task_door&, workplace& at) {
                           std::to_string(tasks),
                           std::to_string(has.load),
                           used_of(has, record.capacity),
-                          joined_by_commas(record.labels),
+                          joined(record.labels, ","),
                           draining_cell(record, node),
                           worker_problem(name, node, has.is_stalled)};
       },
@@ -426,7 +418,7 @@ int show_waiting(const task_wish& wish, task_door&, workplace& at) {
   std::vector<table_line> rows;
   for (const auto& kind : readable_entries(wish, at, "list_waiting", "kinds")) {
     rows.push_back({kind.at("kind"), kind.at("job"), kind.at("pool"),
-                    joined_by_commas(kind.at("labels").get<std::vector<std::string>>()),
+                    joined(kind.at("labels").get<std::vector<std::string>>(), ","),
                     utc_text(kind.at("since_ms").get<std::int64_t>()), kind.at("reason")});
   }
   print_waiting(wish, at, columns, rows);

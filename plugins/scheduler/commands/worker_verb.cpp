@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -96,10 +95,9 @@ scheduler::worker_record record_of(const worker_options& options) {
   for (const auto& list : options.resources)
     for (const auto& resource : split_at(',', list)) {
       const auto equals = std::min(resource.find('='), resource.size());
-      const auto* const last = resource.data() + resource.size();
-      std::int64_t amount = -1;
-      const auto end = std::from_chars(std::min(resource.data() + equals + 1, last), last, amount);
-      if (end.ptr != last || amount < 0)
+      const auto digits = resource.substr(std::min(equals + 1, resource.size()));
+      const auto amount = parse_number<std::int64_t>(digits).value_or(-1);
+      if (amount < 0)
         throw usage_error(
             "--resource",
             config::quoted(resource) +

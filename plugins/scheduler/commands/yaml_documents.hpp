@@ -18,7 +18,7 @@ struct yaml_document {
 /// Returns the documents that have more than comments. YAML reserves `---` at the start of a line
 /// even inside a scalar, so this needs no parser.
 inline std::vector<yaml_document> yaml_documents(std::string_view text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  text = without_byte_order_mark(text);
   std::vector<yaml_document> documents;
   std::size_t begin = 0, end = 0, first_line = 0, lines = 0;
   bool has_content = false;

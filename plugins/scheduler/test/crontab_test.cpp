@@ -82,6 +82,9 @@ TEST_CASE("crontab: errors and differences from cron are named with their line",
   for (const auto& mistake : mistakes)
     CHECK_THAT(loaded_crontab("# caf\xE9\r\n" + mistake.first).errors,
                Catch::StartsWith("tab:2: error: ") && Catch::Contains(mistake.second));
+  const std::string utf16{"\xFF\xFE#\0\r\0\n\0#\0\r\0\n\0", 14};
+  CHECK(loaded_crontab(utf16).errors ==
+        "tab:1: error: the text is not UTF-8; save the file as UTF-8\n");
   CHECK_THAT(loaded_crontab("CRON_TZ=Mars/Base\n@daily a").errors, Catch::Contains("Mars/Base"));
   const auto loaded = loaded_crontab("MAILTO=ops\n@reboot a\n@daily date +%F\n");
   CHECK(loaded.jobs.size() == 1);

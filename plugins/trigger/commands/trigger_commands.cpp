@@ -44,10 +44,7 @@ int define_rule(recipe_client& client, const arguments& given) {
 
 /// Joins the fields of the action, and the changes, into one text each.
 json_value readable(json_value rule) {
-  std::string changes;
-  for (const auto& change : rule.at("on"))
-    changes += (changes.empty() ? "" : ",") + change.get<std::string>();
-  rule["on"] = changes;
+  rule["on"] = troupe::joined(rule.at("on").get<std::vector<std::string>>(), ",");
   for (const std::string kind : {"queue", "topic", "job", "webhook", "receiver"}) {
     if (const auto target = rule.value(kind, ""); !target.empty())
       rule["action"] = troupe::formatted("{} {}", kind, target);

@@ -150,11 +150,9 @@ int check(const deployment_request& request, const std::optional<compose::plan>&
   }
   for (const auto& component : deployment->components) {
     around.out << "  " << component.name << " (" << component.type->name << ')';
-    const char* separator = " uses ";
-    for (const auto& [wire, target] : component.wires) {
-      around.out << separator << target;
-      separator = ", ";
-    }
+    const auto target_of = [](const auto& wire) { return wire.second; };
+    if (!component.wires.empty())
+      around.out << " uses " << joined(component.wires, ", ", target_of);
     around.out << '\n';
   }
   return exit_ok;

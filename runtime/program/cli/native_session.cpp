@@ -75,13 +75,6 @@ private:
   bool ended_ = false;
 };
 
-std::string all_of(const std::vector<std::string>& servers) {
-  std::string words;
-  for (const auto& one : servers)
-    words += (words.empty() ? "" : ", ") + one;
-  return words;
-}
-
 /// Returns what the server that sent `facts` waits for. Empty if it serves, or none has answered.
 std::string waiting_for(const not_serving::facts& facts) {
   const auto found =
@@ -116,11 +109,11 @@ public:
     if (wants_status && is_trial(facts) && awaited.empty()) return;
     if (client_.state() == client::session_state::lost)
       throw not_admitted(rejection_text(wish, why));
-    const auto failure = formatted("no session at {}: {}", all_of(wish.servers), why);
+    const auto failure = formatted("no session at {}: {}", joined(wish.servers, ", "), why);
     if (health::awaits_timely_answer(awaited)) {
       throw not_serving(
           formatted("no session at {}: the server waits for {}. Use another member, or {}",
-                    all_of(wish.servers), awaited, health::slow_links_advice),
+                    joined(wish.servers, ", "), awaited, health::slow_links_advice),
           std::move(facts));
     }
     if (!awaited.empty()) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <fstream>
 #include <string_view>
+#include <vector>
 
 #include <troupe/base/text.hpp>
 
@@ -24,12 +25,12 @@ bool may_introduce_secret(std::string word) {
 /// The error can reach a log, so the line ends with `...` in front of a possible secret.
 std::string repeatable_command_line() {
   std::ifstream words{"/proc/self/cmdline"};
-  std::string line;
+  std::vector<std::string> line;
   for (std::string word; std::getline(words, word, '\0');) {
-    if (may_introduce_secret(word)) return line + " ...";
-    line += (line.empty() ? "" : " ") + shell_quote(word);
+    if (may_introduce_secret(word)) return joined(line, " ") + " ...";
+    line.push_back(shell_quote(word));
   }
-  return line.empty() ? "troupe ..." : line;
+  return line.empty() ? "troupe ..." : joined(line, " ");
 }
 
 }  // namespace

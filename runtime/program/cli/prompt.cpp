@@ -22,13 +22,17 @@
 namespace troupe::cli {
 namespace {
 
-/// LF and CR both end a line. CRLF thus gives an extra blank line, which the shell ignores.
+/// LF, CR and CRLF end a line. The LF of a CRLF is skipped by the next call, which may wait for it.
 std::optional<std::string> read_script_line() {
+  static bool follows_cr = false;
+  int c = std::getchar();
+  if (follows_cr && c == '\n') c = std::getchar();
   std::string line;
-  for (int c = std::getchar(); c != '\n' && c != '\r'; c = std::getchar()) {
+  for (; c != '\n' && c != '\r'; c = std::getchar()) {
     if (c == EOF) return line.empty() ? std::nullopt : std::optional{line};
     line += static_cast<char>(c);
   }
+  follows_cr = c == '\r';
   return line;
 }
 

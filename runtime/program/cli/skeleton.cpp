@@ -45,10 +45,7 @@ std::string camel_case(std::string_view name) {
 }
 
 std::string fill_in(std::string_view text, std::string_view name, std::uint64_t schema_id) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string id;
-  for (int shift = 60; shift >= 0; shift -= 4)
-    id += digits[(schema_id >> shift) & 15];
+  const auto id = hex_number(schema_id, 16);
   const std::array<std::pair<std::string_view, std::string>, 3> values{
       {{"@name@", std::string{name}}, {"@Name@", camel_case(name)}, {"@id@", id}}};
   std::string filled{text};

@@ -73,17 +73,10 @@ bool answers_handshake(const std::vector<std::string>& servers) {
          reason.starts_with("TLS: the peer rejected");
 }
 
-std::string server_list(const client::settings& connection) {
-  std::string servers;
-  for (const auto& server : connection.servers)
-    servers += (servers.empty() ? "" : ", ") + server;
-  return servers;
-}
-
 void print_connection_notice(const client::settings& connection, const std::string& reason) {
   if (this_invocation().has_connected || !this_invocation().explains_waits()) return;
-  std::cerr << "troupe: waiting for a server at " << harmless(server_list(connection)) << " ("
-            << harmless(reason.substr(0, reason.find("; ")))
+  std::cerr << "troupe: waiting for a server at " << harmless(joined(connection.servers, ", "))
+            << " (" << harmless(reason.substr(0, reason.find("; ")))
             << "); --timeout DURATION limits the wait\n";
 }
 
@@ -138,7 +131,8 @@ bool wait_for_connection(client::blocking_session& session, const client::settin
   if (remedy != nullptr) reason = reason.substr(0, reason.rfind("; "));
   if (remedy == nullptr && reason.find("; ") == std::string::npos)
     reason += "; check the port and the TLS settings of both sides";
-  throw not_connected(formatted("no session at {}: {}{}", server_list(connection), harmless(reason),
+  throw not_connected(formatted("no session at {}: {}{}", joined(connection.servers, ", "),
+                                harmless(reason),
                                 remedy != nullptr ? formatted(". {}", remedy) : ""));
 }
 

@@ -107,11 +107,12 @@ std::deque<known_process> own_descendants() {
 
 std::string describe_descendants() {
   constexpr std::size_t max_named = 3;
-  std::string text;
+  std::vector<std::string> names;
   std::size_t count = 0;
   for (const auto& process : own_descendants())
     if (const auto name = process.description(); !name.empty() && ++count <= max_named)
-      text += (text.empty() ? "" : ", ") + name;
+      names.push_back(name);
+  const auto text = joined(names, ", ");
   return count > max_named ? formatted("{} and {} more", text, count - max_named) : text;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/commands/values.hpp>
 
 namespace troupe::cli {
@@ -42,12 +43,11 @@ public:
 
 private:
   void clean_partial() {
-    constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
-    const bool has_mark = partial_.starts_with(byte_order_mark);
-    if (count_ == 0 && has_mark) is_from_windows_ = true;
+    const auto mark_bytes = partial_.size() - without_byte_order_mark(partial_).size();
+    if (count_ == 0 && mark_bytes > 0) is_from_windows_ = true;
     if (!is_from_windows_) return;
     // Joined files have a mark on later lines too.
-    if (has_mark) partial_.erase(0, byte_order_mark.size());
+    partial_.erase(0, mark_bytes);
     if (partial_.ends_with('\r')) partial_.pop_back();
   }
 

@@ -1,7 +1,6 @@
 #include <algorithm>
 
-#include <kj/encoding.h>
-
+#include <troupe/base/text.hpp>
 #include <troupe/commands/printer.hpp>
 
 namespace troupe::cli {
@@ -17,22 +16,40 @@ std::size_t control_bytes(std::string_view text) {
 }  // namespace
 
 std::string harmless(std::string_view text) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string shown;
   while (!text.empty()) {
     const auto length = control_bytes(text);
     if (length == 0) shown += text.front();
-    for (const char byte : text.substr(0, length))
-      shown += {'\\', 'x', digits[(byte >> 4) & 0xf], digits[byte & 0xf]};
+    for (std::size_t i = 0; i < length; ++i)
+      shown += "\\x" + to_hex(text.substr(i, 1));
     text.remove_prefix(std::max<std::size_t>(length, 1));
   }
   return shown;
 }
 
+std::string aligned_table(const std::vector<std::string>& columns, const table_rows& rows) {
+  table_rows lines{columns};
+  lines.insert(lines.end(), rows.begin(), rows.end());
+  std::vector<std::size_t> widths;
+  for (auto& cells : lines) {
+    widths.resize(std::max(widths.size(), cells.size()));
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      cells[i] = harmless(cells[i]);
+      widths[i] = std::max(widths[i], cells[i].size());
+    }
+  }
+  std::string text;
+  for (const auto& cells : lines) {
+    for (std::size_t i = 0; i + 1 < cells.size(); ++i)
+      text.append(cells[i]).append(widths[i] - cells[i].size() + 2, ' ');
+    if (!cells.empty()) text.append(cells.back()).append("\n");
+  }
+  return text;
+}
+
 std::optional<std::string> base64_if_binary(std::string_view bytes) {
-  const kj::ArrayPtr<const char> chars(bytes.data(), bytes.size());
-  if (!kj::encodeUtf32(chars).hadErrors) return std::nullopt;
-  return kj::encodeBase64(chars.asBytes()).cStr();
+  if (is_utf8(bytes)) return std::nullopt;
+  return to_base64(bytes);
 }
 
 }  // namespace troupe::cli

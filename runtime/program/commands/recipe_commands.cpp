@@ -7,10 +7,9 @@
 #include <cstdlib>
 #include <ostream>
 
-#include <kj/encoding.h>
-
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 #include <troupe/commands/values.hpp>
 #include <troupe/commands/waiting.hpp>
 
@@ -29,21 +28,7 @@ bool has_max_wait(command_spec& command) {
 }
 
 std::string cell_of(const json_value& value) {
-  return harmless(value.is_string() ? value.get<std::string>() : value.dump());
-}
-
-std::string aligned(const std::vector<std::vector<std::string>>& rows) {
-  std::vector<std::size_t> widths(rows.empty() ? 0 : rows.front().size());
-  for (const auto& row : rows)
-    for (std::size_t i = 0; i < row.size(); ++i)
-      widths[i] = std::max(widths[i], row[i].size());
-  std::string text;
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i)
-      text +=
-          row[i] + (i + 1 < row.size() ? std::string(widths[i] - row[i].size() + 2, ' ') : "\n");
-  }
-  return text;
+  return value.is_string() ? value.get<std::string>() : value.dump();
 }
 
 }  // namespace
@@ -98,21 +83,20 @@ int recipe_client::print(const json_value& results, const std::string& text) {
 }
 
 std::string fields_text(const json_value& object) {
-  std::vector<std::vector<std::string>> rows;
+  table_rows rows;
   for (const auto& field : object.items())
     rows.push_back({field.key(), cell_of(field.value())});
-  return aligned(rows);
+  return aligned_table({}, rows);
 }
 
 std::string table_text(const json_value& rows, const std::vector<std::string>& columns) {
-  std::vector<std::vector<std::string>> cells{columns};
+  table_rows cells;
   for (const auto& row : rows) {
     auto& line = cells.emplace_back();
     for (const auto& column : columns)
-      line.push_back(column == "data" ? harmless(data_in(row))
-                                      : cell_of(row.value(column, json_value(""))));
+      line.push_back(column == "data" ? data_in(row) : cell_of(row.value(column, json_value(""))));
   }
-  return aligned(cells);
+  return aligned_table(columns, cells);
 }
 
 int recipe_client::print_fields(const json_value& results) {
@@ -186,15 +170,12 @@ json_value data_field(const std::optional<std::string>& argument, const workplac
     throw usage_error{"the shell reads its commands from stdin; give the data as an argument"};
   const auto bytes = argument ? *argument : read_value({}, at.err);
   // Base64 has a fixed size, whereas JSON's escapes can take six bytes for one.
-  return {
-      {"data_base64", kj::encodeBase64(kj::arrayPtr(bytes.data(), bytes.size()).asBytes()).cStr()}};
+  return {{"data_base64", to_base64(bytes)}};
 }
 
 std::string data_in(const json_value& message) {
   if (!message.contains("data_base64")) return message.value("data", "");
-  const auto& text = message.at("data_base64").get_ref<const std::string&>();
-  const auto bytes = kj::decodeBase64(kj::arrayPtr(text.data(), text.size()));
-  return {bytes.asChars().begin(), bytes.size()};
+  return from_base64(message.at("data_base64").get_ref<const std::string&>()).value_or("");
 }
 
 }  // namespace troupe::cli

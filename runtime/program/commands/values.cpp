@@ -109,9 +109,9 @@ public:
 private:
   void check(const input_message& line) const {
     check_value_size(line.data.size(), "a line of " + input_name_);
+    // Lines may be binary, so only its byte order mark shows that the input is UTF-16.
     if (line.line == 1 && (line.data.starts_with("\xFF\xFE") || line.data.starts_with("\xFE\xFF")))
-      throw usage_error{input_name_ + " begins with the byte order mark of UTF-16; save it as "
-                                      "UTF-8, or convert it with iconv -f UTF-16 -t UTF-8"};
+      throw usage_error{formatted("{}:1: {}", input_name_, encoding_error::message)};
   }
 
   [[nodiscard]] std::size_t batch_size(std::span<const input_message> lines) const {

@@ -199,7 +199,7 @@ class Reading(FileCase):
                                  expected)
 
     def test_unreadable_spellings_name_the_cause(self):
-        for text, cause in ((TEAMS.encode("utf-16"), "UTF-16"),
+        for text, cause in ((TEAMS.encode("utf-16"), "not UTF-8"),
                             (b"# caf\xe9\n" + TEAMS.encode(), "not UTF-8"),
                             (TEAMS.replace("    quota", "\tquota"), "tab"),
                             (TEAMS.replace("quota: ", "quota:\u00a0"), "no-break space"),

@@ -45,7 +45,7 @@ class TypedShell(CommandCase):
     def test_ambiguous_lines_are_refused_with_their_cause(self):
         for line, cause in (('create /csv "a","b"', "text follows the closing quote"),
                             ("create /pasted\u00a0data", "no-break space"),
-                            ("\0".join("ls /"), "UTF-16")):
+                            ("#\r\n" + "\0".join("ls /"), "stdin:2: the text is not UTF-8")):
             self.assertIn(cause, self.shell(line, code=2).stderr)
 
     def test_a_script_may_have_any_line_end_and_a_byte_order_mark(self):

@@ -132,7 +132,7 @@ class Values(CommandCase):
 
     def test_a_list_in_utf_16_is_refused(self) -> None:
         done = self.send_list(["queue", "put", "wide"], "ann\r\n".encode("utf-16"), code=2)
-        self.assertIn("save it as UTF-8", done.stderr)
+        self.assertIn("list:1: the text is not UTF-8", done.stderr)
         self.assertEqual(done.stdout, "")
 
     def test_a_long_list_takes_few_transactions(self) -> None:
@@ -174,6 +174,18 @@ class Values(CommandCase):
         (self.home / "keys" / ".troupe-keys").write_bytes(b"\xef\xbb\xbf.env\r\n")
         self.troupe("config", "import", "keys", "--prefix", "dotted")
         self.assertEqual(self.troupe("config", "get", "dotted/.env").stdout, "kept\n")
+        (self.home / "keys" / ".troupe-keys").write_bytes(".env\r\n".encode("utf-16"))
+        self.assertIn(".troupe-keys:1: the text is not UTF-8",
+                      self.troupe("config", "import", "keys", "--prefix", "wide", code=2).stderr)
+
+    def test_a_schema_is_a_text_file(self) -> None:
+        file = self.home / "schema.json"
+        file.write_bytes(b'{\n"title": "caf\xe9"}')
+        self.assertIn("schema.json:2: the text is not UTF-8",
+                      self.troupe("config", "schema", "typed", "schema.json", code=2).stderr)
+        file.write_bytes(b'\xef\xbb\xbf{"type": "integer"}')
+        self.troupe("config", "schema", "typed", "schema.json")
+        self.assertEqual(self.troupe("config", "schema", "typed").stdout, '{"type": "integer"}\n')
 
     def test_a_local_path_may_have_a_colon(self) -> None:
         self.assertIn("is a URL", self.troupe("backup", "rotate", "s3://daily", code=2).stderr)

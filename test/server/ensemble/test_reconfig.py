@@ -88,6 +88,11 @@ class Reconfig(unittest.TestCase):
         # Member 2 misses the change that removes the leader.
         self.troupe("member", "transfer-leader", 1)
         self.ensemble.end(2)
+        file = self.ensemble.files[1].with_name("members.txt")
+        lines = "".join(f"{self.line(number)}\r\n" for number in (4, 5, 2))
+        file.write_bytes(lines.encode("utf-16"))
+        self.assertIn("members.txt:1: the text is not UTF-8",
+                      self.troupe("reconfig", "-file", file, code=2))
         self.troupe("reconfig", "-members", f"{self.line(4)},{self.line(5)},{self.line(2)}")
         self.assertIn(self.ensemble.wait(4, 5), (4, 5))
         writer.advance()

@@ -15,3 +15,10 @@ TEST_CASE("shell: what others wrote forges no lines, and steers no terminal", "[
   text.lines("claims", {"data"}, {{data}});
   CHECK(out.str() == "created /a " + shown + "\ndata\n" + shown + "\n");
 }
+
+TEST_CASE("a table aligns the escaped cells, and does not pad the last column", "[cli]") {
+  CHECK(cli::aligned_table({"key", "value"}, {{"a\tb", "1"}, {"", "long value"}}) ==
+        "key     value\na\\x09b  1\n        long value\n");
+  CHECK(cli::aligned_table({}, {{"", "a", "1"}, {"", "bcd", "2"}}) == "  a    1\n  bcd  2\n");
+  CHECK(cli::aligned_table({}, {}).empty());
+}

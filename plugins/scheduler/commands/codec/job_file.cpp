@@ -9,7 +9,6 @@
 #include <vector>
 
 #include <capnp/dynamic.h>
-#include <kj/encoding.h>
 #include <schemas/scheduler.capnp.h>
 #include <yaml-cpp/yaml.h>
 
@@ -184,10 +183,10 @@ private:
 
   void put_base64(capnp::DynamicStruct::Builder into, capnp::StructSchema::Field field,
                   const located_value& value) {
-    const auto bytes = kj::decodeBase64(bytes_of(value.text).asChars());
-    if (bytes.hadErrors)
+    const auto bytes = from_base64(value.text);
+    if (!bytes)
       errors_.error(value.where, "this is not base64", "for text, remove _base64 from the key");
-    into.set(field, capnp::Data::Reader{bytes.begin(), bytes.size()});
+    into.set(field, bytes_of(bytes.value_or("")));
   }
 
   /// A bare number is milliseconds only under a key that says so, such as `backoffMs`.
@@ -311,8 +310,8 @@ nlohmann::ordered_json variables_json(capnp::List<scheduler::wire::Variable>::Re
 }
 
 void put_bytes(nlohmann::ordered_json& into, const std::string& name, capnp::Data::Reader bytes) {
-  if (kj::encodeUtf32(bytes.asChars()).hadErrors)
-    into[name + "_base64"] = kj::encodeBase64(bytes).cStr();
+  if (!is_utf8(as_chars(bytes)))
+    into[name + "_base64"] = to_base64(as_chars(bytes));
   else
     into[name] = text_of(bytes);
 }

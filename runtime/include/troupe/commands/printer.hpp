@@ -54,6 +54,13 @@ public:
 /// terminal.
 std::string harmless(std::string_view text);
 
+using table_rows = std::vector<std::vector<std::string>>;
+
+/// Returns one line for each row, with aligned columns that are two spaces apart. Each cell passes
+/// through `harmless`. Without `columns`, the table has no header.
+[[nodiscard]] std::string aligned_table(const std::vector<std::string>& columns,
+                                        const table_rows& rows);
+
 /// Returns the bytes in base64 if they are not valid UTF-8. JSON output puts such data under the
 /// key `NAME_base64` instead of `NAME`.
 std::optional<std::string> base64_if_binary(std::string_view bytes);

@@ -452,7 +452,7 @@ void declare_auth(const access_group& group) {
   group.add("disable", "Apply only ACLs, and keep the users and roles", "auth disable",
             changing(action::set_mode));
   group.add("status", "Show the mode, and count users, roles, grants and tokens", "auth status",
-            showing(action::status, backup::summary_text));
+            showing(action::status, fields_text));
   group
       .add("explain", "Show why a user's request is allowed or denied",
            "auth explain ann write /apps/shop/cart", showing(action::explain, explanation_text))

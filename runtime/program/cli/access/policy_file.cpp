@@ -194,20 +194,20 @@ private:
     const std::vector<std::string> keys{"hard_bytes", "hard_nodes", "bytes", "nodes", "group"};
     const auto errors_before = errors_.size();
     if (!is_target(quota.key) || !has_keys("quota", quota, keys)) return;
-    std::string fields;
+    std::vector<std::string> fields;
     for (const auto& key : keys)
       if (const auto limit = key == "group" ? -1 : limit_in(quota, key); limit >= 0)
-        fields.append(fields.empty() ? "" : ",").append(key + '=' + std::to_string(limit));
+        fields.push_back(formatted("{}={}", key, limit));
     if (fields.empty() && errors_.size() == errors_before)
       errors_.error(quota.key.where, "the quota has no limit", "write { hard_bytes: 64MiB }");
     if (const auto* const group = quota.value.find("group");
         group != nullptr &&
         config::expect_shape(group->value, value_shape::scalar, "group", errors_) &&
         is_name({group->value.text, group->value.where})) {
-      fields += ",group=" + group->value.text;
+      fields.push_back("group=" + group->value.text);
       add("group " + group->value.text, group->value.where);
     }
-    add(formatted("quota {} {}", fields, quota.key.text), quota.key.where);
+    add(formatted("quota {} {}", joined(fields, ","), quota.key.text), quota.key.where);
   }
 
   void read_team(const located_entry& team) {
@@ -354,11 +354,10 @@ std::string statement_text(std::string_view statement) {
   if (kind != "quota")
     return formatted("{} {}{}", kind, name,
                      field.empty() ? "" : formatted(": {} {}", field, value));
-  auto text = "quota " + value;
-  const char* separator = ": ";
-  for (const auto& [key, limit] : quota_fields(name))
-    text.append(std::exchange(separator, ", ")).append(key).append(" ").append(limit);
-  return text;
+  const auto limits = joined(quota_fields(name), ", ", [](const auto& entry) {
+    return formatted("{} {}", entry.first, entry.second);
+  });
+  return formatted("quota {}{}{}", value, limits.empty() ? "" : ": ", limits);
 }
 
 }  // namespace troupe::cli::access_control

@@ -1,30 +1,18 @@
 #include "runtime/program/cli/access/views.hpp"
 
-#include <sstream>
 #include <vector>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 #include <troupe/commands/times.hpp>
-
-#include "runtime/program/cli/shell/printer.hpp"
 
 namespace troupe::cli::access_control {
 namespace {
 
-using table_rows = std::vector<std::vector<std::string>>;
-
-std::string aligned_table(const std::vector<std::string>& columns, const table_rows& rows) {
-  std::ostringstream text;
-  text_printer{text}.lines("", columns, rows);
-  return text.str();
-}
-
 /// Joins a list of strings. An empty list shows as a dash.
 std::string list_text(const json& words, const char* separator = ",") {
   if (words.is_string()) return words.get<std::string>();
-  std::string text;
-  for (const auto& word : words)
-    text.append(text.empty() ? "" : separator).append(word.get<std::string>());
+  const auto text = joined(words.get<std::vector<std::string>>(), separator);
   return text.empty() ? "-" : text;
 }
 
@@ -77,10 +65,10 @@ std::string tokens_text(const json& answer) {
 }
 
 std::string user_text(const json& user) {
-  auto text = backup::summary_text({{"name", user.at("name")},
-                                    {"admin", yes_or_no(user.at("admin"))},
-                                    {"roles", list_text(user.at("roles"))},
-                                    {"identities", identities_text(user)}});
+  auto text = fields_text({{"name", user.at("name")},
+                           {"admin", yes_or_no(user.at("admin"))},
+                           {"roles", list_text(user.at("roles"))},
+                           {"identities", identities_text(user)}});
   if (!user.at("tokens").empty())
     text += '\n' + tokens_text(tokens_in({{"users", json::array({user})}}));
   return text;
@@ -90,8 +78,8 @@ std::string role_text(const json& role) {
   table_rows rows;
   for (const auto& grant : role.at("grants"))
     rows.push_back({list_text(grant.at("permissions")), grant.at("path")});
-  return backup::summary_text({{"name", role.at("name")}, {"users", list_text(role.at("users"))}}) +
-         '\n' + aligned_table({"permissions", "path"}, rows);
+  return fields_text({{"name", role.at("name")}, {"users", list_text(role.at("users"))}}) + '\n' +
+         aligned_table({"permissions", "path"}, rows);
 }
 
 std::string explanation_text(const json& answer) {

@@ -9,7 +9,6 @@
 #include <troupe/base/text.hpp>
 #include <troupe/commands/times.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/history/transaction_text.hpp"
@@ -76,9 +75,8 @@ void add_survivor_fields(json& object, const offline::stored_history& history,
   const auto time = offline::last_write_time(stored);
   object["ensemble"] = ensemble != 0 ? json(ensemble_id_text(ensemble)) : json(nullptr);
   object["last_time"] = time.ms > 0 ? json(utc_text(time.ms)) : json(nullptr);
-  object["rank"] =
-      internal::hex_number(std::max(history.epochs().current, stored.last().epoch()), 8) + "-" +
-      internal::hex_number(stored.last().value, 16);
+  object["rank"] = hex_number(std::max(history.epochs().current, stored.last().epoch()), 8) + "-" +
+                   hex_number(stored.last().value, 16);
 }
 
 int print_directory(const offline::stored_history& history, const inspect_options& options,
@@ -113,7 +111,7 @@ int print_directory(const offline::stored_history& history, const inspect_option
     subtrees.push_back(
         {{"path", subtree.path}, {"znodes", subtree.znodes}, {"data_bytes", subtree.data_bytes}});
   }
-  const auto text = summary_text(summary) + table_text("Snapshots", snapshots) +
+  const auto text = fields_text(summary) + table_text("Snapshots", snapshots) +
                     table_text("Largest subtrees", subtrees);
   summary["snapshots"] = std::move(snapshots);
   summary["largest_subtrees"] = std::move(subtrees);
@@ -168,7 +166,7 @@ int compare_directories(const inspect_options& options, standalone_workplace& at
   }
   auto summary = json::object();
   summary["newest"] = newest->at("data_dir");
-  const auto text = summary_text(summary) + table_text("Directories", rows);
+  const auto text = fields_text(summary) + table_text("Directories", rows);
   summary["directories"] = rows;
   at.show.record(json_line(summary), text);
   if (!is_one_ensemble)

@@ -21,7 +21,6 @@
 #include <troupe/commands/printer.hpp>
 #include <troupe/commands/times.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
 #include "runtime/program/cli/backup/download.hpp"
 
 namespace troupe::cli::backup {
@@ -37,8 +36,8 @@ std::string copy_name(const offline::backup_info& info) {
   const auto source = ensemble != 0 && ensemble != trial_ensemble ? ensemble : info.source.instance;
   // An old backup has no time.
   return "troupe-" + file_name_time(std::max<std::int64_t>(time.ms, 1)) + '-' +
-         internal::hex_number(source, copy_id_digits) + '-' +
-         internal::hex_number(info.last.value, copy_id_digits) + ".backup";
+         hex_number(source, copy_id_digits) + '-' + hex_number(info.last.value, copy_id_digits) +
+         ".backup";
 }
 
 /// Whether `name` is a result of `copy_name`, followed by the pattern `suffix`.
@@ -65,7 +64,7 @@ std::string upload_name(const offline::backup_info& info, const std::string& own
                         std::chrono::milliseconds time_left) {
   const auto now_ms = std::max(wall_clock_ms(), info.source.stamp.time.ms);
   const auto deadline_s = static_cast<std::uint64_t>(now_ms / 1000 + time_left.count() / 1000);
-  return copy_name(info) + '.' + owner + '-' + internal::hex_number(deadline_s) + ".partial";
+  return copy_name(info) + '.' + owner + '-' + hex_number(deadline_s) + ".partial";
 }
 
 /// Whether the process that began the upload `name` can no longer finish it. `oldest_kept` is the
@@ -85,7 +84,7 @@ bool is_abandoned_upload(const std::string& name, const offline::backup_info& ne
            (zxid_in_copy_name(name) < zxid_in_copy_name(copy_name(newest)) &&
             name < "troupe-" + file_name_time(now_ms - day_ms));
   }
-  const auto deadline_s = internal::parse_number<std::int64_t>(tag.substr(dash + 1), 16);
+  const auto deadline_s = parse_number<std::int64_t>(tag.substr(dash + 1), 16);
   return tag.substr(0, dash) == owner ||
          (deadline_s && *deadline_s < now_ms / 1000 - max_clock_skew_s);
 }
@@ -186,7 +185,7 @@ std::string upload_owner(int descriptor) {
   const auto identity = is_exclusive
                             ? formatted("{} {} {}", boot_id, directory.st_dev, directory.st_ino)
                             : std::to_string(std::random_device{}());
-  return internal::hex_number(std::hash<std::string>{}(identity), copy_id_digits);
+  return hex_number(std::hash<std::string>{}(identity), copy_id_digits);
 }
 
 result<std::string> store_copy(const rclone_directory& remote, const std::filesystem::path& file,

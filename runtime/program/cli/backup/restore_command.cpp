@@ -74,7 +74,7 @@ void print_restore(const offline::restore_report& report, const offline::restore
   summary["znodes"] = report.source.znodes;
   summary["epoch"] = report.record.epoch;
   summary["encrypted"] = !options.directory_key_file.value_or(options.key_file).empty();
-  const auto text = summary_text(summary);
+  const auto text = fields_text(summary);
   summary["lost_from"] = utc_text(report.record.source_time.ms);
   summary["lost_until"] = utc_text(report.record.time.ms);
   summary["next_min_epoch"] = internal::epoch_after_gap(report.record.epoch);

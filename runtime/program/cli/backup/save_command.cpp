@@ -174,7 +174,7 @@ int save_to_stdout(const save_request& request, workplace& at) {
                              decoded.problem)});
   auto summary = save_summary("-", offline::info_of_header(*decoded.header), size);
   summary["server"] = connected_server(at);
-  at.err << summary_text(summary);
+  at.err << fields_text(summary);
   return exit_ok;
 }
 

@@ -15,27 +15,6 @@
 #include "runtime/server/offline/backup_file.hpp"
 
 namespace troupe::cli::backup {
-namespace {
-
-using text_cells = std::vector<std::vector<std::string>>;
-
-/// There is at least one row, and all rows have the same length.
-std::string align_cells(const text_cells& rows) {
-  std::vector<std::size_t> widths(rows.front().size());
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i)
-      widths[i] = std::max(widths[i], row[i].size());
-  }
-  std::string text;
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i + 1 < row.size(); ++i)
-      text.append(row[i]).append(widths[i] - row[i].size() + 2, ' ');
-    text.append(row.back()).append("\n");
-  }
-  return text;
-}
-
-}  // namespace
 
 argument_spec* add_file_name(command_spec& command, const std::string& name, std::string& into,
                              const std::string& help) {
@@ -96,28 +75,22 @@ std::string value_text(const json& value) {
   return harmless(value.is_string() ? value.get<std::string>() : value.dump());
 }
 
-std::string summary_text(const json& object) {
-  text_cells cells;
-  for (const auto& member : object.items())
-    cells.push_back({member.key(), value_text(member.value())});
-  return align_cells(cells);
-}
-
 std::string table_text(const std::string& title, const json& rows) {
   if (rows.empty()) return {};
-  text_cells cells(1);
+  std::vector<std::string> columns;
   for (const auto& member : rows.front().items())
-    cells.front().push_back(member.key());
+    columns.push_back(member.key());
+  table_rows cells;
   for (const auto& row : rows) {
     cells.emplace_back();
     for (const auto& value : row)
       cells.back().push_back(value_text(value));
   }
-  return '\n' + title + ":\n" + align_cells(cells);
+  return '\n' + title + ":\n" + aligned_table(columns, cells);
 }
 
 void print_summary(printer& show, const json& object) {
-  show.record(json_line(object), summary_text(object));
+  show.record(json_line(object), fields_text(object));
 }
 
 void add_backup_source(json& object, const offline::backup_info& info) {

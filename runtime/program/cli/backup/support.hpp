@@ -9,6 +9,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/commands/command_spec.hpp>
+#include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/workplace.hpp>
 
 namespace troupe::offline {
@@ -44,8 +45,6 @@ void warn_of_recipe_data(workplace& at, const std::vector<std::string>& paths);
 std::string json_line(const json& value);
 /// A string without quotes, or another value as JSON. Safe for a terminal.
 std::string value_text(const json& value);
-/// One aligned line per member of `object`.
-std::string summary_text(const json& object);
 /// An empty line, the title and a table of `rows`, which are objects with the same members.
 /// Empty without rows.
 std::string table_text(const std::string& title, const json& rows);

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include <absl/strings/escaping.h>
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
@@ -33,10 +32,8 @@ void check_members(const json& object, std::initializer_list<std::string_view> k
   if (!object.is_object()) reject_line("expected a JSON object, as 'troupe tree-export' writes it");
   for (const auto& member : object.items()) {
     if (std::ranges::find(known, member.key()) != known.end()) continue;
-    std::string names;
-    for (const auto name : known)
-      names.append(names.empty() ? "" : ", ").append(name);
-    reject_line(formatted("unknown member \"{}\"; use {}", member.key().substr(0, 80), names));
+    reject_line(formatted("unknown member \"{}\"; use {}", member.key().substr(0, 80),
+                          joined(known, ", ")));
   }
 }
 
@@ -53,11 +50,11 @@ std::string bytes_member(const json& object, const std::string& name) {
   if (!object.contains(encoded)) return string_member(object, name);
   if (object.contains(name))
     reject_line(formatted("both \"{}\" and \"{}\" are present; remove one of them", name, encoded));
-  std::string bytes;
-  if (!absl::Base64Unescape(string_member(object, encoded), &bytes))
+  auto bytes = from_base64(string_member(object, encoded));
+  if (!bytes)
     reject_line(
         formatted("\"{}\" is not valid base64; correct it, or export the subtree again", encoded));
-  return bytes;
+  return std::move(*bytes);
 }
 
 acl acl_member(const json& object) {
@@ -94,7 +91,7 @@ void read_kind_members(const json& object, create_op& znode) {
   znode.ttl_ms = ttl->get<std::int64_t>();
 }
 
-create_op parse_tree_line(const std::string& line) {
+create_op parse_tree_line(std::string_view line) {
   std::vector<std::unordered_set<std::string>> keys;  // One set for each open object.
   const auto check_structure = [&keys](int depth, json::parse_event_t event, json& parsed) {
     if (depth > max_tree_line_depth)
@@ -129,11 +126,11 @@ bool read_bounded_line(std::istream& input, std::string& line) {
   auto& buffer = *input.rdbuf();
   for (auto next = buffer.sbumpc(); next != std::char_traits<char>::eof(); next = buffer.sbumpc()) {
     if (next == '\n') return true;
-    if (next == 0) reject_line("it has a zero byte; the input must be JSON lines in UTF-8");
     if (line.size() == max_tree_line_bytes)
       reject_line(formatted("it is longer than {} bytes; put each znode on its own line",
                             max_tree_line_bytes));
     line += static_cast<char>(next);
+    if (next == 0) return true;  // This is no text, and a binary file may have no line end.
   }
   return !line.empty();
 }
@@ -148,10 +145,11 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
     return failure{formatted("line {}: {}", number, reason)};
   };
   try {
-    for (std::string line; read_bounded_line(input, line); ++number) {
-      if (line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);
-      if (line.find_first_not_of(" \t\r") == std::string::npos) continue;
-      auto znode = parse_tree_line(line);
+    for (std::string bytes; read_bounded_line(input, bytes); ++number) {
+      const auto line = decode_text(bytes);
+      if (!line) return error(std::string{encoding_error::message});
+      if (trim_blanks(*line).empty()) continue;
+      auto znode = parse_tree_line(*line);
       if (!index_of.emplace(znode.path, lines.size()).second)
         return error(znode.path + " occurs twice; remove one of the two lines");
       if (!lines.empty()) {

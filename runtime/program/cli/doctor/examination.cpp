@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <troupe/base/text.hpp>
 #include <troupe/client/blocking_session.hpp>
@@ -124,17 +125,18 @@ auto knowledge_of(const ensemble_state& state) {
 
 examination examine(client::settings connection) {
   examination best;
-  std::string reasons;
+  std::vector<std::string> reasons;
   for (const auto& server : std::exchange(connection.servers, {})) {
     connection.servers = {server};
     auto result = examine_server(connection);
     if (!result.state.session_gap) return result;
-    reasons += (reasons.empty() ? "" : "; ") + result.state.session_gap->reason;
+    reasons.push_back(result.state.session_gap->reason);
     if (!best.state.session_gap || knowledge_of(result.state) > knowledge_of(best.state))
       best = std::move(result);
   }
   if (!best.state.asked)
-    best.state.session_gap = {gap::cause::failed, reasons.empty() ? "--server is empty" : reasons};
+    best.state.session_gap = {gap::cause::failed,
+                              reasons.empty() ? "--server is empty" : joined(reasons, "; ")};
   return best;
 }
 

@@ -3,14 +3,13 @@
 #include <cstdlib>
 #include <memory>
 #include <ostream>
-#include <sstream>
 #include <utility>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/doctor/core/wording.hpp"
-#include "runtime/program/cli/shell/printer.hpp"
 
 namespace troupe::cli::doctor {
 namespace {
@@ -50,9 +49,7 @@ std::string timer_table(const json& handlers) {
                      due_in_ms < 0 ? period + " ago" : "in " + period,
                      row.at("first_key").get<std::string>()});
   }
-  std::ostringstream text;
-  text_printer{text}.lines("", {"handler", "timers", "overdue", "first due", "first key"}, cells);
-  return text.str();
+  return aligned_table({"handler", "timers", "overdue", "first due", "first key"}, cells);
 }
 
 struct timer_totals {

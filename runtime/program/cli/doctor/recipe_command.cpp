@@ -2,9 +2,9 @@
 
 #include <memory>
 #include <ostream>
-#include <sstream>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/doctor/core/recipe_table.hpp"
@@ -12,7 +12,6 @@
 #include "runtime/program/cli/doctor/documents.hpp"
 #include "runtime/program/cli/doctor/examination.hpp"
 #include "runtime/program/cli/doctor/mount_commands.hpp"
-#include "runtime/program/cli/shell/printer.hpp"
 
 namespace troupe::cli::doctor {
 namespace {
@@ -91,10 +90,9 @@ int list_member_recipes(standalone_workplace& at) {
     if (const auto line = data_version_line(row); !line.empty())
       data_versions += harmless(line) + "\n";
   }
-  std::ostringstream text;
-  text_printer{text}.lines("", {"mount", "name", "type", "plugin", "stored", "quarantines"}, cells);
-  if (!data_versions.empty()) text << "\n" << data_versions;
-  at.show.record(backup::json_line({{"recipes", recipes}}), text.str());
+  auto text = aligned_table({"mount", "name", "type", "plugin", "stored", "quarantines"}, cells);
+  if (!data_versions.empty()) text += "\n" + data_versions;
+  at.show.record(backup::json_line({{"recipes", recipes}}), text);
   return exit_ok;
 }
 

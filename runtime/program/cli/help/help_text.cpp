@@ -62,7 +62,7 @@ std::string argument_rows(const std::vector<argument_info>& arguments) {
 std::string summary_row(const command_info& command) {
   auto names = command.aliases;
   names.insert(names.begin(), command.name);
-  return help_row(comma_separated(names), command.summary);
+  return help_row(joined(names, ", "), command.summary);
 }
 
 std::string group_rows(const command_info& root) {
@@ -71,7 +71,7 @@ std::string group_rows(const command_info& root) {
     std::vector<std::string> names;
     for (const auto* command : group.commands)
       names.push_back(command->name);
-    rows += help_row(group.heading, comma_separated(names), group_column);
+    rows += help_row(group.heading, joined(names, ", "), group_column);
   }
   return rows;
 }
@@ -100,7 +100,7 @@ std::string command_help(const command_path& path) {
   const auto& command = *path.back();
   if (path.size() == 1) return root_help(command);
   auto text = formatted("{}\nUsage: {}\n", wrap_help(command.summary, 0), command_synopsis(path));
-  if (!command.aliases.empty()) text += formatted("Alias: {}\n", comma_separated(command.aliases));
+  if (!command.aliases.empty()) text += formatted("Alias: {}\n", joined(command.aliases, ", "));
   text += subcommand_list(path) + help_section("Arguments", argument_rows(command.positionals)) +
           help_section("Options", argument_rows(command_options(path)));
   if (!command.footer.empty()) text += '\n' + wrap_help(command.footer, 0);

@@ -97,10 +97,7 @@ std::vector<command_path> with_subcommands(const command_path& path) {
 }
 
 std::string command_name(const command_path& path) {
-  std::string name;
-  for (const auto* command : path)
-    name += (name.empty() ? "" : " ") + command->name;
-  return name;
+  return joined(path, " ", [](const command_info* command) { return command->name; });
 }
 
 std::string command_synopsis(const command_path& path) {
@@ -154,16 +151,9 @@ std::string argument_description(const argument_info& argument) {
     return argument.help.find(choice) != std::string::npos;
   };
   if (!std::ranges::all_of(argument.choices, is_named))
-    add_note("one of: " + comma_separated(argument.choices));
+    add_note("one of: " + joined(argument.choices, ", "));
   if (!argument.default_value.empty()) add_note("default: " + argument.default_value);
   if (argument.is_required && argument.name.starts_with('-')) add_note("required");
-  return text;
-}
-
-std::string comma_separated(const std::vector<std::string>& words) {
-  std::string text;
-  for (const auto& word : words)
-    text += (text.empty() ? "" : ", ") + word;
   return text;
 }
 

@@ -40,6 +40,4 @@ std::string argument_label(const argument_info& argument);
 /// Returns the argument's help, with its choices and its default.
 std::string argument_description(const argument_info& argument);
 
-std::string comma_separated(const std::vector<std::string>& words);
-
 }  // namespace troupe::cli

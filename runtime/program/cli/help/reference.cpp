@@ -74,8 +74,7 @@ std::string roff_footer(const std::string& footer) {
 std::string roff_command(const command_path& path) {
   const auto& command = *path.back();
   auto summary = command.summary;
-  if (!command.aliases.empty())
-    summary += formatted(" (alias: {})", comma_separated(command.aliases));
+  if (!command.aliases.empty()) summary += formatted(" (alias: {})", joined(command.aliases, ", "));
   auto text = roff_item(command_synopsis(path), summary) + ".RS\n" +
               roff_arguments(command.positionals) + roff_arguments(command.options);
   if (!command.footer.empty()) text += ".PP\n" + roff_footer(command.footer);
@@ -101,7 +100,7 @@ std::string markdown_reference(const command_info& root) {
       for (const auto& path : with_subcommands({&root, command}))
         sections += formatted("\n### {}\n{}", command_name(path), fenced_help(path));
     }
-    index += formatted("| {} | {} |\n", group.heading, comma_separated(links));
+    index += formatted("| {} | {} |\n", group.heading, joined(links, ", "));
   }
   return formatted("# Command reference\n\n`troupe help --format markdown` generates this page. "
                    "[The shell](../use/shell.md) explains the output and the exit codes.\n\n| task "

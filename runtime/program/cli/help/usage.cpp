@@ -66,7 +66,7 @@ usage_report explain_unknown_option(const typed_line& line) {
   for (const auto& option : command_options(line.path))
     for (const auto spelling : split(option.name, ","))
       if (spelling.starts_with("--") || spelling == option.name) options.emplace_back(spelling);
-  if (!options.empty()) message += "; the command has " + comma_separated(options);
+  if (!options.empty()) message += "; the command has " + joined(options, ", ");
   return {message, usage_guidance(line.path)};
 }
 

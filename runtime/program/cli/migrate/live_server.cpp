@@ -1,7 +1,6 @@
 #include "runtime/program/cli/migrate/live_server.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string_view>
 
@@ -59,12 +58,12 @@ result<live_server> query_server(sdk::address listen) {
   live_server server{std::string{srvr_field(reply, "Mode: ")},
                      {},
                      std::string{version.substr(0, version.find_first_not_of("0123456789."))}};
-  const auto digits = srvr_field(reply, "Zxid: 0x");
-  const auto* const end = digits.data() + digits.size();
-  if (server.mode.empty() ||
-      std::from_chars(digits.data(), end, server.last.value, 16).ec != std::errc{})
+  auto digits = srvr_field(reply, "Zxid: 0x");
+  const auto last = take_number<std::uint64_t>(digits, 16);
+  if (server.mode.empty() || !last)
     return failure{address +
                    " answers the command srvr without a zxid, as a server without a quorum does"};
+  server.last.value = *last;
   return server;
 }
 
@@ -74,7 +73,8 @@ result<trial_result> query_trial(const sdk::address& http) {
     const auto reply = fetch_reply(
         address, "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
     const auto body = std::string_view{reply}.substr(std::min(reply.find('{'), reply.size()));
-    const nlohmann::json trial = nlohmann::json::parse(body).at("trial");
+    const auto document = nlohmann::ordered_json::parse(body);
+    const auto& trial = document.at("trial");
     const auto duration = [&](const char* key) {
       return milliseconds{trial.at(key).get<std::int64_t>()};
     };
@@ -86,7 +86,7 @@ result<trial_result> query_trial(const sdk::address& http) {
                         trial.at("mismatches").get<std::uint64_t>()};
   } catch (const kj::Exception& problem) {
     return failure{formatted("{} does not answer ({})", address, problem.getDescription().cStr())};
-  } catch (const nlohmann::json::exception&) {
+  } catch (const nlohmann::ordered_json::exception&) {
     return failure{address + " is not the HTTP port of `troupe follow`"};
   }
 }

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 #include <troupe/config/scalars.hpp>
 
 #include "runtime/server/compose/health/wording.hpp"
@@ -16,9 +17,8 @@ using report_json = nlohmann::ordered_json;
 
 const char* severity_name(severity level) { return level == severity::error ? "error" : "warning"; }
 
-std::string report_row(const std::string& name, const std::string& value, std::size_t width = 8) {
-  return formatted("  {}{}{}\n", harmless(name), std::string(width + 2 - name.size(), ' '),
-                   harmless(value));
+std::string report_row(const std::string& name, const std::string& value) {
+  return formatted("  {:10}{}\n", name, harmless(value));
 }
 
 std::string summary_text(const migration_report& report) {
@@ -87,12 +87,10 @@ std::string report_text(const migration_report& report) {
                       harmless(found.advice));
   }
   if (report.files.empty()) return text;
-  std::size_t width = 0;
+  table_rows files;
   for (const auto& file : report.files)
-    width = std::max(width, file.name.size());
-  text += formatted("\nFiles in {}:\n", harmless(report.directory));
-  for (const auto& file : report.files)
-    text += report_row(file.name, file.purpose, width);
+    files.push_back({"", file.name, file.purpose});
+  text += formatted("\nFiles in {}:\n{}", harmless(report.directory), aligned_table({}, files));
   return text + steps_text("To switch to Troupe, do this as root:", report.steps) +
          steps_text("To go back to ZooKeeper, do this as root:", report.way_back);
 }

@@ -13,10 +13,7 @@ namespace troupe::cli::migrate {
 namespace {
 
 std::string command_line(std::initializer_list<std::string> words) {
-  std::string line;
-  for (const auto& word : words)
-    line += (line.empty() ? "" : " ") + shell_quote(word);
-  return line;
+  return joined(words, " ", shell_quote);
 }
 
 bool has_members(const step_context& context) {
@@ -42,13 +39,13 @@ std::string move_aside(const std::string& directory) {
 }
 
 step review_step(const step_context& context) {
-  std::string recipes;
+  std::vector<std::string> recipes;
   for (const auto& component : context.deployment.components)
-    if (component.type->gives.name == "recipe")
-      recipes += (recipes.empty() ? "" : ", ") + component.name;
+    if (component.type->gives.name == "recipe") recipes.push_back(component.name);
   const auto port = [&](const char* name) {
     return sdk::to_string(context.deployment.find(name)->options.address("listen"));
   };
+  const auto names = joined(recipes, ", ");
   return {formatted("Review {}/{}. Beyond ZooKeeper's settings, it has the native port {}{}{}. "
                     "Remove the recipes that you do not want, and `api: true` to close the API.",
                     context.unit.directory, deployment_file, port("native"),
@@ -56,7 +53,7 @@ step review_step(const step_context& context) {
                         ? formatted(" and the HTTP API on {}, through which clients can write",
                                     port("http"))
                         : "",
-                    recipes.empty() ? "" : ", and these recipes below /troupe: " + recipes),
+                    names.empty() ? "" : ", and these recipes below /troupe: " + names),
           {}};
 }
 

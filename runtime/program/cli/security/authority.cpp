@@ -9,7 +9,6 @@
 #include <stdexcept>
 #include <string_view>
 
-#include <absl/strings/escaping.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
@@ -135,15 +134,13 @@ const char* authority_problem(X509* certificate, EVP_PKEY* key) {
 }
 
 std::string alternative_names(const std::vector<std::string>& hosts) {
-  std::string names;
-  for (const auto& host : hosts) {
+  return joined(hosts, ",", [](const std::string& host) {
     if (!is_certificate_host(host))
       throw std::logic_error(formatted(
           "internal error: the invalid host name {} was not rejected earlier; report this as a bug",
           host));
-    names += std::string{names.empty() ? "" : ","} + (is_ip_address(host) ? "IP:" : "DNS:") + host;
-  }
-  return names;
+    return (is_ip_address(host) ? "IP:" : "DNS:") + host;
+  });
 }
 
 }  // namespace
@@ -219,11 +216,7 @@ std::string random_hex_key() {
   std::array<unsigned char, 32> bytes{};
   require_openssl(RAND_priv_bytes(bytes.data(), static_cast<int>(bytes.size())) == 1,
                   "generate a secret");
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const auto byte : bytes)
-    text += {digits[byte / 16U], digits[byte % 16U]};
-  return text;
+  return to_hex(as_chars(bytes));
 }
 
 std::string sha256_hex(const std::string& text) {
@@ -231,7 +224,7 @@ std::string sha256_hex(const std::string& text) {
   require_openssl(
       EVP_Digest(text.data(), text.size(), hash.data(), nullptr, EVP_sha256(), nullptr) == 1,
       "hash a file");
-  return absl::BytesToHexString(std::string(hash.begin(), hash.end()));
+  return to_hex(as_chars(hash));
 }
 
 }  // namespace troupe::cli::security

@@ -1,6 +1,7 @@
 #include "runtime/program/cli/security/client_options.hpp"
 
 #include <filesystem>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -107,8 +108,12 @@ std::string site_servers(const config::environment& variables) {
   const auto file = site_file("servers", variables);
   // Without TLS, the caller means another server.
   if (file.empty() || !tls_switch(variables).value_or(true)) return {};
-  const auto text = read_if_present(file).value_or("");
-  return text.substr(0, text.find_first_of("\r\n"));
+  const auto bytes = read_if_present(file).value_or("");
+  const auto text = decode_text(bytes);
+  if (!text)
+    throw std::runtime_error(
+        formatted("{}:{}: {}", file, text.error().line, encoding_error::message));
+  return std::string{text->substr(0, text->find_first_of("\r\n"))};
 }
 
 void declare_token_file(command_spec& program, std::string& file) {

@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 #include <troupe/config/diagnostic.hpp>
 
 #include "runtime/program/cli/security/authority.hpp"
@@ -50,13 +51,6 @@ std::string own_host_name() {
   return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
-std::string joined(const std::vector<std::string>& words) {
-  std::string text;
-  for (const auto& word : words)
-    text += (text.empty() ? "" : ", ") + word;
-  return text;
-}
-
 void add_pair(output& created, const std::string& name, const std::string& purpose,
               const key_pair& pair) {
   created.files.push_back({name + ".pem", purpose, pair.certificate, false});
@@ -69,7 +63,7 @@ output new_deployment(const init_request& request, const std::filesystem::path& 
   created.identity = "x509:CN=admin";
   const auto authority = new_authority();
   add_pair(created, "ca", "the certificate authority (CA)", authority);
-  add_pair(created, "server", "the server certificate for " + joined(created.hosts),
+  add_pair(created, "server", "the server certificate for " + joined(created.hosts, ", "),
            issue(authority, "server", created.hosts));
   add_pair(created, "admin", "the client certificate of x509:CN=admin", issue(authority, "admin"));
   created.files.push_back({"disk.key",
@@ -104,7 +98,7 @@ output further_certificate(const init_request& request, const std::filesystem::p
   if (request.server) created.hosts = server_hosts(name, request.hosts);
   try {
     add_pair(created, name,
-             request.server ? "the server certificate for " + joined(created.hosts)
+             request.server ? "the server certificate for " + joined(created.hosts, ", ")
                             : "the client certificate of " + created.identity,
              issue(authority, name, created.hosts));
   } catch (const std::invalid_argument& problem) {
@@ -125,17 +119,13 @@ output further_certificate(const init_request& request, const std::filesystem::p
 }
 
 void print_output(const output& created, const std::filesystem::path& directory, printer& show) {
-  std::size_t width = 0;
-  for (const auto& file : created.files)
-    width = std::max(width, file.name.size());
   std::vector<std::string> names;
-  std::string text = formatted("Created in {}:\n", directory.string());
+  table_rows rows;
   for (const auto& file : created.files) {
     names.push_back(file.name);
-    text += formatted("  {}{}{}\n", file.name, std::string(width - file.name.size() + 2, ' '),
-                      file.purpose);
+    rows.push_back({"", file.name, file.purpose});
   }
-  text += "Next:\n";
+  auto text = formatted("Created in {}:\n{}Next:\n", directory.string(), aligned_table({}, rows));
   for (const auto& command : created.next_commands)
     text += formatted("  {}\n", command);
   const nlohmann::ordered_json object{{"directory", directory.string()},

@@ -111,16 +111,16 @@ public:
     add_deployments();
     add_installers();
 
-    std::string servers;
+    std::vector<std::string> servers;
     for (const auto& [id, host] : layout.members) {
       // The subject is never a host's name, which could be that of a user's certificate.
       certify(host, "server", formatted("member {}", id), server_hosts(host, layout.aliases));
       copy_secret(host, "disk.key", disk_key);
-      servers += (servers.empty() ? "" : ",") + endpoint_text(host, "2190");
+      servers.push_back(endpoint_text(host, "2190"));
     }
     certify("admin", "admin", "admin", {});
     copy_secret("admin", "disk.key", disk_key);
-    add("admin/servers", servers + '\n');
+    add("admin/servers", joined(servers, ",") + '\n');
     add_record();
     return std::move(plan_);
   }
@@ -145,7 +145,7 @@ private:
     if (!text) return;
     auto& earlier = plan_.earlier;
     try {
-      const auto record = nlohmann::json::parse(*text);
+      const auto record = nlohmann::ordered_json::parse(*text);
       record.at("members").get_to(earlier.members);
       record.at("last_id").get_to(last_id_);
       record.at("hosts").get_to(earlier.aliases);
@@ -155,7 +155,7 @@ private:
       applied_options_ = record.value("options", std::string{});
       was_restoring_ = record.value("restoring", false);
       next_min_epoch_ = record.value("next_min_epoch", 0U);
-    } catch (const nlohmann::json::exception&) {
+    } catch (const nlohmann::ordered_json::exception&) {
       earlier.members.clear();  // Reported below.
     }
     const auto is_valid = [&](const auto& member) {
@@ -169,14 +169,14 @@ private:
 
   void add_record() {
     const auto& layout = plan_.layout;
-    const nlohmann::json record{{"members", layout.members},
-                                {"last_id", last_id_},
-                                {"hosts", layout.aliases},
-                                {"observers", layout.observers},
-                                {"rotating", layout.has_next_secret},
-                                {"options", applied_options_},
-                                {"next_min_epoch", next_min_epoch_},
-                                {"restoring", change_.restore.has_value()}};
+    const nlohmann::ordered_json record{{"hosts", layout.aliases},
+                                        {"last_id", last_id_},
+                                        {"members", layout.members},
+                                        {"next_min_epoch", next_min_epoch_},
+                                        {"observers", layout.observers},
+                                        {"options", applied_options_},
+                                        {"restoring", change_.restore.has_value()},
+                                        {"rotating", layout.has_next_secret}};
     add(site_record, record.dump() + '\n');
   }
 
@@ -242,9 +242,8 @@ private:
     if (voters >= 3) return;
     std::string warning = "the ensemble stops when one voter fails; three voters survive that";
     if (!layout.observers.empty()) {
-      std::string hosts;
-      for (const int id : layout.observers)
-        hosts += (hosts.empty() ? "" : ", ") + layout.members.at(id);
+      const auto hosts =
+          joined(layout.observers, ", ", [&](int id) { return layout.members.at(id); });
       warning +=
           formatted(". Only {} of {} members will vote, and not {}; to make all members voters, "
                     "repeat this command with `--observers none` before you install them",
@@ -382,11 +381,9 @@ private:
       else
         warn_of_absent_file(path, name);
     }
-    auto& listed = extra_files_[host];
-    for (const auto& name : names) {
+    for (const auto& name : names)
       add(host + '/' + name, read(name).value_or(""), true);
-      listed += (listed.empty() ? "" : " ") + name;
-    }
+    extra_files_[host] = joined(names, " ");
   }
 
   void warn_of_absent_file(const std::string& path, const std::string& name) {

@@ -28,10 +28,10 @@ std::string listen_value(const std::string& line, const std::string& host) {
 }
 
 managed_values member_values(const site_layout& layout, int id) {
-  std::string members, allowed = '"' + layout.members.at(id) + '"';
-  for (const auto& [number, name] : layout.members)
-    members +=
-        formatted("{}{}: \"{}\"", members.empty() ? "" : ", ", number, endpoint_text(name, "2888"));
+  const auto members = joined(layout.members, ", ", [](const auto& member) {
+    return formatted("{}: \"{}\"", member.first, endpoint_text(member.second, "2888"));
+  });
+  auto allowed = '"' + layout.members.at(id) + '"';
   // The option takes no patterns. TLS and the login protect the API whatever the name is.
   for (const auto& alias : layout.aliases)
     allowed += formatted(", \"{}\"", alias.starts_with('*') ? "*" : alias);
@@ -42,9 +42,7 @@ managed_values member_values(const site_layout& layout, int id) {
 
 /// These options follow the line `members`, unless their value is empty.
 managed_values optional_peer_values(const site_layout& layout) {
-  std::string observers;
-  for (const int id : layout.observers)
-    observers += (observers.empty() ? "" : ", ") + std::to_string(id);
+  const auto observers = joined(layout.observers, ", ");
   return {{"observers", observers.empty() ? "" : formatted("[ {} ]", observers)},
           {"next_secret_file", layout.has_next_secret ? "\"${file.dir}/peer-next.secret\"" : ""}};
 }

@@ -2,17 +2,17 @@
 
 #include <cstdint>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <troupe/base/subtree_usage.hpp>
+#include <troupe/base/text.hpp>
+#include <troupe/commands/printer.hpp>
 
 #include "runtime/client/cpp/usage_calls.hpp"
 #include "runtime/program/cli/backup/support.hpp"
 #include "runtime/program/cli/doctor/core/wording.hpp"
-#include "runtime/program/cli/shell/printer.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -39,10 +39,8 @@ std::string du_table(const backup::json& report, const std::string& path) {
                                       (count == 1 ? " more child)" : " more children)")));
   }
   rows.push_back(du_row(report, path + " (total)"));
-  std::ostringstream text;
-  text_printer{text}.lines("", {"size", "znodes", "watches", "path"}, rows);
-  text << "Watches are those of member " << report.value("member", 0) << " only\n";
-  return text.str();
+  return aligned_table({"size", "znodes", "watches", "path"}, rows) +
+         formatted("Watches are those of member {} only\n", report.value("member", 0));
 }
 
 int run_du(const du_options& options, workplace& at) {

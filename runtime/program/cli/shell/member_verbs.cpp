@@ -1,7 +1,8 @@
 // The commands `member` and `reconfig`.
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
-#include <fstream>
 #include <map>
 #include <memory>
 #include <ostream>
@@ -198,6 +199,9 @@ void transfer_leader(workplace& at, const member_arguments& arguments) {
   at.show.record("{\"leader\":" + heir + "}", formatted("server {} is the leader\n", heir));
 }
 
+/// More than the server accepts, so that the server names its own limit.
+constexpr std::size_t max_member_file_bytes = std::size_t{1} << 20U;
+
 /// Takes the arguments of zkCli's command of this name.
 member_request reconfig_request(const std::vector<std::string>& words) {
   member_request request{member_request::kind::update};
@@ -213,11 +217,12 @@ member_request reconfig_request(const std::vector<std::string>& words) {
     } else if (flag == "-remove") {
       request.leaving = *word;
     } else if (flag == "-file") {
-      std::ifstream file{*word};
-      if (!file)
+      if (::access(word->c_str(), R_OK) != 0)
         throw usage_error{"reconfig",
                           formatted("cannot read {}; check its path and permissions", *word)};
-      request.members.assign(std::istreambuf_iterator<char>{file}, {});
+      const auto text = read_text_file(*word, max_member_file_bytes);
+      if (!text) throw usage_error{"reconfig", text.error().message};
+      request.members = *text;
     } else if (flag == "-v" && parse_members("version=" + *word)) {
       request.version = static_cast<std::int64_t>(parse_members("version=" + *word)->version.value);
     } else {

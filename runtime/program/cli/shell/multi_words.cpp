@@ -34,10 +34,7 @@ std::vector<std::string> operation_names() {
 }
 
 std::string no_such_operation() {
-  std::string names;
-  for (const auto& name : operation_names())
-    names += (names.empty() ? "" : ", ") + name;
-  return "there is no such operation; write one of " + names;
+  return "there is no such operation; write one of " + joined(operation_names(), ", ");
 }
 
 /// Takes the words from the first to the last, and counts the commas to say where a mistake is.

@@ -1,6 +1,5 @@
 #include "runtime/program/cli/shell/operation_words.hpp"
 
-#include <charconv>
 #include <iostream>
 #include <memory>
 #include <optional>
@@ -95,10 +94,7 @@ void add_guard(command_spec& app, const take_script_step& take) {
 
 /// The parser would read 010 as eight, and too large a number as the largest that there is.
 std::int64_t amount_of(const std::string& text) {
-  std::int64_t amount = 0;
-  const auto* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, amount);
-  if (error == std::errc{} && end == last) return amount;
+  if (const auto amount = parse_number<std::int64_t>(text)) return *amount;
   throw usage_error(config::quoted(text) +
                     " is not an amount; write a signed 64-bit integer, such as 5 or -1");
 }

@@ -1,17 +1,17 @@
 // Quotas are nodes below /zookeeper/quota; these commands know their names and texts.
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
+#include <troupe/commands/printer.hpp>
 
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/program/cli/shell/verbs.hpp"
@@ -47,10 +47,10 @@ struct limits {
 
 /// The number behind `name` in a text such as `limits::text` makes.
 std::int64_t limit_in(std::string_view words, std::string_view name) {
-  std::int64_t number = -1;
-  if (const auto found = words.find(name); found != std::string_view::npos)
-    std::from_chars(words.data() + found + name.size(), words.data() + words.size(), number);
-  return number;
+  const auto found = words.find(name);
+  if (found == std::string_view::npos) return -1;
+  words.remove_prefix(found + name.size());
+  return take_number<std::int64_t>(words).value_or(-1);
 }
 
 limits limits_in(std::string_view words) {
@@ -123,9 +123,8 @@ int print_quotas(const quota_list& list, workplace& at) {
                                        : cell.dump());
     }
   }
-  std::ostringstream text;
-  text_printer{text, true}.lines("quotas", columns, lines);
-  at.show.record(nlohmann::ordered_json{{"quotas", list.rows}}.dump(), text.str());
+  at.show.record(nlohmann::ordered_json{{"quotas", list.rows}}.dump(),
+                 aligned_table(columns, lines));
   warn_of_quotas(list, at);
   return exit_ok;
 }

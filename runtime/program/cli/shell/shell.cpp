@@ -5,6 +5,8 @@
 #include <ostream>
 #include <sstream>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/program/cli/access/commands.hpp"
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/program/cli/help/completion.hpp"
@@ -31,6 +33,12 @@ bool is_quit(const std::string& word) {
 bool has_no_command(const std::string& line) {
   const auto first = line.find_first_not_of(" \t\n\r");
   return first == std::string::npos || line[first] == '#';
+}
+
+/// Only the command's name must be text, because its arguments may be binary data.
+bool has_unreadable_command(const std::string& line) {
+  const auto text = trim_blanks(line);
+  return !has_no_command(line) && !decode_text(text.substr(0, text.find_first_of(" \t")));
 }
 
 /// Adds the names that begin so, and can stand behind `before` if that is the beginning of a multi.
@@ -62,14 +70,19 @@ shell::shell(begin_session begin, printer& show, std::ostream& out, std::ostream
 
 int shell::run(const ask_line& ask) {
   line_outcome last;
-  while (!last.quit && !show_.failed()) {
-    auto line = ask();
-    if (!line) break;
+  for (std::size_t number = 1; !last.quit && !show_.failed(); ++number) {
+    const auto typed = ask();
+    if (!typed) break;
     // Concatenated scripts have byte order marks on later lines too.
-    if (line->starts_with("\xEF\xBB\xBF")) line->erase(0, 3);
+    const std::string line{without_byte_order_mark(*typed)};
+    if (has_unreadable_command(line)) {
+      err_ << formatted("troupe: stdin:{}: {}\n", number, encoding_error::message);
+      last.code = exit_usage;
+      continue;
+    }
     const auto before = last.code;
-    last = run_line(*line);
-    if (last.quit || has_no_command(*line)) last.code = before;
+    last = run_line(line);
+    if (last.quit || has_no_command(line)) last.code = before;
     say_changes();
     out_.flush();
   }

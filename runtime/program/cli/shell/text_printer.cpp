@@ -56,13 +56,10 @@ const char* word_for(event_kind kind) noexcept {
 }
 
 void text_printer::table(const rows& all) {
-  std::size_t width = 0;
+  table_rows cells;
   for (const auto& [name, value] : all)
-    width = std::max(width, harmless(name).size());
-  for (const auto& [name, value] : all) {
-    const auto shown = harmless(name);
-    out_ << shown << std::string(width - shown.size() + 2, ' ') << harmless(value) << '\n';
-  }
+    cells.push_back({name, value});
+  out_ << aligned_table({}, cells);
 }
 
 void text_printer::write(std::string_view text) {
@@ -151,23 +148,7 @@ void text_printer::pairs(const rows& facts) {
 void text_printer::lines(const std::string&, const std::vector<std::string>& columns,
                          const std::vector<std::vector<std::string>>& all) {
   if (has_colour_) return in_colour([&](text_printer& plain) { plain.lines({}, columns, all); });
-  std::vector<std::size_t> widths(columns.size());
-  const auto measure = [&](const std::vector<std::string>& line) {
-    for (std::size_t i = 0; i < line.size(); ++i)
-      widths[i] = std::max(widths[i], harmless(line[i]).size());
-  };
-  const auto show = [&](const std::vector<std::string>& line) {
-    for (std::size_t i = 0; i < line.size(); ++i) {
-      const auto cell = harmless(line[i]);
-      out_ << cell << (i + 1 < line.size() ? std::string(widths[i] - cell.size() + 2, ' ') : "\n");
-    }
-  };
-  measure(columns);
-  for (const auto& line : all)
-    measure(line);
-  show(columns);
-  for (const auto& line : all)
-    show(line);
+  out_ << aligned_table(columns, all);
 }
 
 bool text_printer::failed() const { return out_.fail(); }

@@ -112,7 +112,7 @@ void print_top_table(std::ostream& text, const backup::json& reports, const top_
   }
   if (options.all) columns.insert(columns.begin(), "member");
   if (has_mounts) text << '\n';
-  text_printer{text}.lines("", columns, table);
+  text << aligned_table(columns, table);
 }
 
 const char* absence_text(const std::string& reason) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include <troupe/base/text.hpp>
@@ -59,8 +58,6 @@ std::string take_quoted(std::string_view& rest) {
 
 /// Refuses invisible characters that would silently become part of a command or a path.
 void check_characters(std::string_view word, bool is_command) {
-  if (is_command && word.find('\0') != word.npos)
-    throw bad_line("the input is UTF-16 or binary; save the script as UTF-8");
   if ((is_command || word.starts_with('/')) && word.find("\xC2\xA0") != word.npos)
     throw bad_line("the line has a no-break space (U+00A0); type an ordinary space, or quote the "
                    "word if the character belongs to it");
@@ -86,11 +83,9 @@ std::vector<std::string> words_of(std::string_view line) {
 std::optional<zxid> read_zxid(std::string_view text) {
   const bool hex = text.starts_with("0x");
   if (hex) text.remove_prefix(2);
-  zxid made;
-  const auto* const last = text.data() + text.size();
-  const auto [end, error] = std::from_chars(text.data(), last, made.value, hex ? 16 : 10);
-  if (error != std::errc{} || end != last) return std::nullopt;
-  return made;
+  const auto value = parse_number<std::uint64_t>(text, hex ? 16 : 10);
+  if (!value) return std::nullopt;
+  return zxid{*value};
 }
 
 }  // namespace troupe::cli

@@ -33,7 +33,7 @@ std::string yaml_scalar(const std::string& text) {
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte < ' ' || byte == 0x7F) {
-      escaped += {'\\', 'x', "0123456789abcdef"[byte >> 4U], "0123456789abcdef"[byte & 15U]};
+      escaped += "\\x" + hex_number(byte, 2);
       continue;
     }
     if (c == '"' || c == '\\') escaped += '\\';
@@ -44,13 +44,12 @@ std::string yaml_scalar(const std::string& text) {
 
 std::string flow_yaml(const located_value& value) {
   if (value.is_scalar()) return yaml_scalar(value.text);
-  std::string inner;
+  std::vector<std::string> parts;
   for (const auto& item : value.items)
-    inner += (inner.empty() ? " " : ", ") + flow_yaml(item);
+    parts.push_back(flow_yaml(item));
   for (const auto& entry : value.entries)
-    inner += formatted("{}{}: {}", inner.empty() ? " " : ", ", yaml_scalar(entry.key.text),
-                       flow_yaml(entry.value));
-  if (!inner.empty()) inner += ' ';
+    parts.push_back(formatted("{}: {}", yaml_scalar(entry.key.text), flow_yaml(entry.value)));
+  const auto inner = parts.empty() ? "" : formatted(" {} ", joined(parts, ", "));
   return value.is_sequence() ? '[' + inner + ']' : '{' + inner + '}';
 }
 
@@ -114,10 +113,7 @@ void put_all(located_value& to, const located_value& from) {
 }
 
 std::string to_yaml(const located_value& root) {
-  std::string text;
-  for (const auto& entry : root.entries)
-    text += (text.empty() ? "" : "\n") + block_yaml(entry, "");
-  return text;
+  return joined(root.entries, "\n", [](const auto& entry) { return block_yaml(entry, ""); });
 }
 
 }  // namespace troupe::cli::zoo_cfg

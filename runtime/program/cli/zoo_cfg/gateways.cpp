@@ -173,11 +173,12 @@ private:
     const auto* setting = from_.find("jute.maxbuffer");
     if (setting == nullptr) return;
     const auto text = lower_case(setting->value);
-    const bool is_hex = text.starts_with("0x") && text.size() > 2 && text.size() <= 10 &&
-                        text.find_first_not_of("0123456789abcdef", 2) == std::string::npos;
+    const auto hex = text.starts_with("0x") && text.size() <= 10
+                         ? parse_number<std::uint32_t>(text.substr(2), 16)
+                         : std::nullopt;
     std::optional<located<std::int64_t>> limit;
-    if (is_hex) limit = {std::stoll(text, nullptr, 16), setting->where};
-    if (!is_hex) limit = from_.number(setting->key, 1, max_java_int);
+    if (hex) limit = {std::int64_t{*hex}, setting->where};
+    if (!hex) limit = from_.number(setting->key, 1, max_java_int);
     if (!limit) return;
     constexpr std::int64_t max_packet_bytes = 64 << 20;
     if (limit->value > max_packet_bytes)

@@ -1,8 +1,9 @@
 #include "runtime/program/cli/zoo_cfg/properties.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/program/cli/zoo_cfg/text.hpp"
 
@@ -28,11 +29,9 @@ void append_utf8(std::string& text, std::uint32_t code) {
 
 /// Removes `\uXXXX` from the front of `text` and returns its UTF-16 code unit.
 std::optional<std::uint32_t> take_code_unit(std::string_view& text) {
-  std::uint32_t unit = 0;
-  if (text.size() < 6 || !text.starts_with("\\u") ||
-      std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr != text.data() + 6)
-    return std::nullopt;
-  text.remove_prefix(6);
+  if (text.size() < 6 || !text.starts_with("\\u")) return std::nullopt;
+  const auto unit = parse_number<std::uint32_t>(text.substr(2, 4), 16);
+  if (unit) text.remove_prefix(6);
   return unit;
 }
 

@@ -1,7 +1,6 @@
 #include "runtime/program/cli/zoo_cfg/text.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace troupe::cli::zoo_cfg {
 
@@ -10,7 +9,7 @@ result<std::string> normalise_text(std::string_view bytes) {
     return failure{"the file is larger than 1 MiB; check that this is the right file"};
   if (bytes.find('\0') != std::string_view::npos)
     return failure{"the file is UTF-16 or binary; save it as plain ASCII text"};
-  if (bytes.starts_with("\xEF\xBB\xBF")) bytes.remove_prefix(3);
+  bytes = without_byte_order_mark(bytes);
   std::string text;
   for (std::size_t i = 0; i < bytes.size(); ++i) {
     if (bytes.substr(i, 2) == "\r\n") continue;
@@ -37,11 +36,7 @@ std::string lower_case(std::string_view text) {
 
 std::optional<std::int64_t> to_integer(std::string_view text) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  std::int64_t value = 0;
-  const auto* const end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, value);
-  if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-  return value;
+  return parse_number<std::int64_t>(text);
 }
 
 bool is_ascii(std::string_view text) {

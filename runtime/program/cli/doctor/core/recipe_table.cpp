@@ -42,17 +42,14 @@ void add_member(recipe_row& row, const member_state& member, bool leads) {
 }
 
 std::string versions_by_member(const std::map<server_id, std::string>& versions) {
-  std::map<std::string, std::string> members_by_version;
-  for (const auto& [member, version] : versions) {
-    auto& members = members_by_version[version];
-    members += (members.empty() ? "" : ", ") + std::to_string(member.value);
-  }
+  std::map<std::string, std::vector<server_id>> members_by_version;
+  for (const auto& [member, version] : versions)
+    members_by_version[version].push_back(member);
   if (members_by_version.empty()) return "unknown";
   if (members_by_version.size() == 1) return members_by_version.begin()->first;
-  std::string text;
-  for (const auto& [version, members] : members_by_version)
-    text += formatted("{}{} ({})", text.empty() ? "" : ", ", version, members);
-  return text;
+  return joined(members_by_version, ", ", [](const auto& entry) {
+    return formatted("{} ({})", entry.first, joined(entry.second, ", ", &server_id::value));
+  });
 }
 
 }  // namespace
@@ -104,10 +101,7 @@ std::string quarantines_text(const recipe_row& row) {
     const auto version = is_mixed && !entry.version.empty() ? " in " + entry.version : "";
     entries.push_back(formatted("{} ({}{})", entry.handler, entry.state, version));
   }
-  std::string text;
-  for (const auto& entry : count_repeats(entries))
-    text += (text.empty() ? "" : ", ") + entry;
-  return text;
+  return joined(count_repeats(entries), ", ");
 }
 
 }  // namespace troupe::cli::doctor

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,9 +35,8 @@ finding finding_about(server_id reporter, health::finding found) {
 std::string object_sentences(const health::ensemble_finding& found) {
   constexpr std::size_t max_sentences = 5;
   const auto shown = std::min(found.objects.size(), max_sentences);
-  std::string text;
-  for (std::size_t i = 0; i < shown; ++i)
-    text += (i == 0 ? "" : " ") + found.objects[i].sentence;
+  const auto text = joined(std::span{found.objects}.first(shown), " ",
+                           [](const auto& object) { return object.sentence; });
   const auto rest = found.objects.size() - shown + found.more_objects;
   return shown == 0 || rest == 0 ? text : formatted("{} And {} more.", text, rest);
 }

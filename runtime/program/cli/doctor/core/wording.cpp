@@ -7,10 +7,7 @@
 namespace troupe::cli::doctor {
 
 std::string members_text(const std::vector<server_id>& members) {
-  std::string ids;
-  for (const auto member : members)
-    ids += (ids.empty() ? "" : ", ") + std::to_string(member.value);
-  return (members.size() == 1 ? "member " : "members ") + ids;
+  return (members.size() == 1 ? "member " : "members ") + joined(members, ", ", &server_id::value);
 }
 
 std::string handler_text(const quarantine& entry) {
