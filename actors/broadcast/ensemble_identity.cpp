@@ -103,4 +103,11 @@ bool ensemble_identity::store(const zab::ensemble_tag& next) {
 
 std::uint64_t ensemble_identity::new_id() { return std::max(entropy_.number(), std::uint64_t{1}); }
 
+std::string divergence_error(const std::string& reason) {
+  return formatted(
+      "this server's history contradicts that of its ensemble: {}. Keep its data directory "
+      "as evidence, and start it with an empty one; the leader then sends it the whole state",
+      reason);
+}
+
 }  // namespace troupe::broadcast

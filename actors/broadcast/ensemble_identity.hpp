@@ -47,4 +47,7 @@ private:
   std::string error_;
 };
 
+/// Returns the error that stops a member whose history contradicts that of its ensemble.
+[[nodiscard]] std::string divergence_error(const std::string& reason);
+
 }  // namespace troupe::broadcast

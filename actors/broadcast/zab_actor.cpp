@@ -6,7 +6,6 @@
 
 #include <caf/system_messages.hpp>
 
-#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "actors/broadcast/core/empty_write.hpp"
@@ -303,12 +302,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
       [this](effect::proven& e) {
         if (deadline_.prove(e.until, ports_.clock)) listeners_.renew();
       },
-      [this](effect::diverged& e) {
-        fail(formatted(
-            "this server's history contradicts that of its ensemble: {}. Keep its data directory "
-            "as evidence, and start it with an empty one; the leader then sends it the whole state",
-            e.reason));
-      },
+      [this](effect::diverged& e) { fail(divergence_error(e.reason)); },
       [](effect::note& e) { log::info(e.event, {{"reason", e.reason}}); },
       [](effect::alarm& e) { log::error(e.event, {{"reason", e.reason}}); }};
   std::visit(dispatch, any);

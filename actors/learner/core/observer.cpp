@@ -31,9 +31,8 @@ void observer::start(std::uint32_t number, zxid stored) {
 }
 
 void observer::continue_backoff(nanoseconds age, nanoseconds wait) {
-  snapshot_wait_ = std::clamp(wait, settings_.snapshot_backoff, 64 * settings_.snapshot_backoff);
-  snapshot_at_ = now_ - age;
-  retry_at_ = snapshot_at_ + snapshot_wait_;
+  pacer_.resume(now_ - age, wait);
+  retry_at_ = pacer_.next_at();
   if (retry_at_ <= now_) return;
   obstacle_ = formatted(
       "an earlier start has just taken a snapshot, so snapshot_backoff delays this one by {} s",
@@ -115,7 +114,7 @@ void observer::close_link(const std::string& reason, bool was_accepted) {
     obstacle_ = "no member accepts a connection to its quorum port; " + reason;
   if (state_ == state::copying) discard_copy();
   // A leader that had to send a snapshot unasked may have to do so again.
-  if (snapshot_was_unasked_) retry_at_ = std::max(retry_at_, snapshot_at_ + snapshot_wait_);
+  if (snapshot_was_unasked_) retry_at_ = std::max(retry_at_, pacer_.next_at());
   state_ = state::backing_off;
   out_.link.emplace_back(to_leader::disconnect{});
   requests_.abandon(out_.deliveries);
@@ -134,10 +133,9 @@ void observer::detach_tree(copy_state next) {
   tree_digests_.clear();
 }
 
-/// Each snapshot makes the leader serialise its whole tree, so the next one has to wait.
 void observer::discard_copy() {
   detach_tree(copy_state::none);
-  retry_at_ = std::max(retry_at_, now_ + snapshot_wait_);
+  retry_at_ = std::max(retry_at_, now_ + pacer_.wait());
 }
 
 void observer::mismatch(zxid where, const std::string& problem) {
@@ -198,10 +196,7 @@ void observer::begin_sync(const packet& from_leader) {
     discard_copy();
   } else if (from_leader.type == packet_type::snap) {
     TROUPE_CHECK(!is_frozen_, "no link opens while the replica is frozen");
-    const auto longest = 64 * settings_.snapshot_backoff;
-    const bool is_recent = snapshot_wait_ > nanoseconds{0} && now_ - snapshot_at_ < 2 * longest;
-    snapshot_wait_ = is_recent ? std::min(2 * snapshot_wait_, longest) : settings_.snapshot_backoff;
-    snapshot_at_ = now_;
+    pacer_.begin(now_);
     snapshot_was_unasked_ = copy_ != copy_state::none;
     ++counters_.snapshots;
     discard_copy();

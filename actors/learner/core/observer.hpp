@@ -15,6 +15,7 @@
 #include "actors/learner/core/messages.hpp"
 #include "actors/learner/core/replica.hpp"
 #include "actors/learner/core/request_queue.hpp"
+#include "actors/learner/core/snapshot_pacer.hpp"
 
 namespace troupe::zk_learner {
 
@@ -125,7 +126,7 @@ public:
   [[nodiscard]] nanoseconds lag_time() const;
   [[nodiscard]] nanoseconds silence() const { return now_ - heard_at_; }
   /// The pause between the newest snapshot and a further one.
-  [[nodiscard]] nanoseconds snapshot_wait() const noexcept { return snapshot_wait_; }
+  [[nodiscard]] nanoseconds snapshot_wait() const noexcept { return pacer_.wait(); }
   [[nodiscard]] std::size_t unresolved() const noexcept { return requests_.size(); }
   [[nodiscard]] const observer_counters& counters() const noexcept { return counters_; }
 
@@ -184,8 +185,7 @@ private:
   std::size_t held_bytes_ = 0, unconfirmed_bytes_ = 0;
   std::deque<std::pair<zxid, std::uint64_t>> tree_digests_;  ///< What the tree must report.
 
-  nanoseconds snapshot_wait_{0};  ///< Zero before the first snapshot.
-  monotonic_time snapshot_at_;
+  snapshot_pacer pacer_{settings_.snapshot_backoff};
   bool snapshot_was_unasked_ = false;
 
   bool is_probing_ = false;
