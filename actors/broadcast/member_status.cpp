@@ -26,12 +26,10 @@ milliseconds whole_ms(nanoseconds time) { return std::chrono::duration_cast<mill
 
 /// For example `2 synced, lag 0; 3 catching_up, lag 1200`.
 std::string learners_text(const role::broadcast::inspection& view) {
-  std::string text;
-  for (const auto& learner : view.learners) {
-    text += formatted("{}{} {}{}, lag {}", text.empty() ? "" : "; ", learner.server.value,
-                      learner.stage, learner.votes ? "" : " observer", learner.lag);
-  }
-  return text;
+  return joined(view.learners, "; ", [](const auto& learner) {
+    return formatted("{} {}{}, lag {}", learner.server.value, learner.stage,
+                     learner.votes ? "" : " observer", learner.lag);
+  });
 }
 
 }  // namespace
@@ -59,10 +57,8 @@ bool member_status::show_committed(const zab::roster& members) {
 
 std::string member_status::waiting_for(const zab::overview& overview) const {
   if (!overview.founding_awaits.empty()) {
-    std::string servers;
-    for (const auto voter : overview.founding_awaits)
-      servers += (servers.empty() ? "server " : " and server ") + std::to_string(voter.value);
-    return "all voters, because the founding of the ensemble was interrupted: start " + servers;
+    return "all voters, because the founding of the ensemble was interrupted: start server " +
+           joined(overview.founding_awaits, " and server ", &server_id::value);
   }
   if (!overview.leader) return obstacle_.empty() ? "an election" : "an election: " + obstacle_;
   if (overview.leader == self_)

@@ -37,10 +37,7 @@ std::string way_to_count(const quorum_system& voters) {
 }
 
 std::string list_of(const std::vector<server_id>& servers) {
-  std::string text;
-  for (const auto one : servers)
-    text += (text.empty() ? "" : " ") + std::to_string(one.value);
-  return text;
+  return joined(servers, " ", &server_id::value);
 }
 
 std::string content_of(sdk::disk& disk) {

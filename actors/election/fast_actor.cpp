@@ -40,10 +40,7 @@ const char* word_for(stage stage) {
 }
 
 std::string text_of(const std::vector<server_id>& servers) {
-  std::string text;
-  for (const auto one : servers)
-    text += (text.empty() ? "" : ", ") + std::to_string(one.value);
-  return text;
+  return joined(servers, ", ", &server_id::value);
 }
 
 }  // namespace

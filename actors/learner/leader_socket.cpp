@@ -1,10 +1,9 @@
 #include "actors/learner/leader_socket.hpp"
 
-#include <charconv>
 #include <span>
 #include <utility>
 
-#include "runtime/base/internal/numbers.hpp"
+#include <troupe/base/text.hpp>
 
 namespace troupe::zk_learner {
 namespace {
@@ -16,7 +15,9 @@ result<std::string> read_password(sdk::disk& disk, const std::string& path) {
   const auto size = (*file)->read_at(0, std::as_writable_bytes(std::span{text}));
   if (!size) return failure{size.error().message};
   text.resize(*size);
-  return text.substr(0, text.find_first_of("\r\n"));
+  const auto line = decode_text(std::string_view{text}.substr(0, text.find_first_of("\r\n")));
+  if (!line) return failure{std::string{encoding_error::message}};
+  return std::string{*line};
 }
 
 }  // namespace
@@ -24,10 +25,7 @@ result<std::string> read_password(sdk::disk& disk, const std::string& path) {
 std::optional<std::string> host_of_member(const std::string& text) {
   const auto colon = text.rfind(':');
   if (colon == 0 || colon == std::string::npos) return std::nullopt;
-  std::uint16_t port = 0;
-  const auto* const end = text.data() + text.size();
-  if (std::from_chars(text.data() + colon + 1, end, port).ptr != end || port == 0)
-    return std::nullopt;
+  if (parse_number<std::uint16_t>(text.substr(colon + 1)).value_or(0) == 0) return std::nullopt;
   const auto host = text.substr(0, colon);
   if (host.starts_with('[') && host.ends_with(']')) return host.substr(1, host.size() - 2);
   if (host.find(':') != std::string::npos) return std::nullopt;
@@ -108,7 +106,7 @@ void leader_socket::finish_connecting() {
     core_.link_lost(error, error.starts_with("TLS: "));
   if (dialed_.get() == nullptr) return;
   stream_ = sdk::make_byte_stream(ports_, kj::mv(dialed_), *this);
-  if (login_) login_->client_nonce = internal::hex_bytes(ports_.entropy.secret(16));
+  if (login_) login_->client_nonce = to_hex(ports_.entropy.secret(16));
   codec_.emplace(core_, copy_, login_);
 }
 

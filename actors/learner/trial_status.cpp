@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::zk_learner {
@@ -122,9 +123,9 @@ trial_status::report(bool is_recovered, const copy_store& store, monotonic_time 
   forwarded_.advance_to(counted.forwarded);
   const auto flag = [](bool value) { return value ? "true" : "false"; };
   const auto ms = [](nanoseconds time) { return std::to_string(rounded_down(time).count()); };
-  std::string members;
-  for (const auto& member : core_.search().members())
-    members += (members.empty() ? "" : " ") + std::to_string(member.id) + "=" + member.address;
+  const auto members = joined(core_.search().members(), " ", [](const zookeeper_member& member) {
+    return formatted("{}={}", member.id, member.address);
+  });
   const bool has_leader = core_.current() >= observer::state::negotiation;
   std::vector<std::pair<std::string, std::string>> facts{
       {"mode", serves ? "observer" : "starting"},

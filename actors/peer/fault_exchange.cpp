@@ -1,8 +1,7 @@
 #include "actors/peer/fault_exchange.hpp"
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
-
-#include "runtime/base/internal/numbers.hpp"
 
 namespace troupe::peer {
 
@@ -24,7 +23,7 @@ void fault_exchange::receive(server_id sender, std::string_view notice) {
     return;
   }
   if (!board_ || !board_->add(*fault)) return;
-  const auto id = "0x" + internal::hex_number(fault->id);
+  const auto id = "0x" + hex_number(fault->id);
   sdk::log::warning("recipe_fault_received", {{"server", sender.value},
                                               {"outcome", sdk::name_of(fault->outcome)},
                                               {"plugin", fault->plugin},

@@ -400,10 +400,7 @@ std::string peer_actor::members_without_secret() const {
   std::set<server_id> servers;
   for (const auto& [key, to] : routes_)
     if (to.link && !to.link->state().has_proven_secret()) servers.insert(to.server);
-  std::string ids;
-  for (const auto server : servers)
-    ids += (ids.empty() ? "" : ", ") + std::to_string(server.value);
-  return ids;
+  return joined(servers, ", ", &server_id::value);
 }
 
 void peer_actor::report_status(std::uint64_t token) {
@@ -413,11 +410,10 @@ void peer_actor::report_status(std::uint64_t token) {
     untaken += stream->intake().untaken();
   }
   metrics_.publish(counted_, links_up(), unsent, untaken);
-  std::string links;
-  for (const auto& [key, one] : routes_) {
-    if (!one.link) continue;
-    links += formatted("{}{} {}", links.empty() ? "" : ", ", one.server.value, name_of(one.on));
-  }
+  std::vector<std::string> linked;
+  for (const auto& [key, one] : routes_)
+    if (one.link) linked.push_back(formatted("{} {}", one.server.value, name_of(one.on)));
+  const auto links = joined(linked, ", ");
   role::component::status_report report{
       token,
       number_,

@@ -25,10 +25,7 @@ constexpr std::int64_t mib = 1024 * kib;
 server_id id_of(std::int64_t number) { return {static_cast<std::uint32_t>(number)}; }
 
 std::string members_text(const option_values& values) {
-  std::string text;
-  for (const auto& [id, where] : values.addresses("members"))
-    text += (text.empty() ? "" : ", ") + std::to_string(id);
-  return text;
+  return joined(values.addresses("members"), ", ", [](const auto& member) { return member.first; });
 }
 
 std::set<std::int64_t> voter_numbers(const option_values& values) {

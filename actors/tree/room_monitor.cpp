@@ -1,19 +1,12 @@
 #include "actors/tree/room_monitor.hpp"
 
 #include <troupe/base/health.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
 namespace troupe::tree {
 namespace {
-
-template <class Names>
-std::string comma_separated(const Names& names) {
-  std::string text;
-  for (const auto& name : names)
-    text += (text.empty() ? "" : ", ") + name;
-  return text;
-}
 
 void add_removal_finding(const health::recipe_finding& kind, std::vector<std::string> limits,
                          std::vector<std::pair<std::string, std::string>>& facts) {
@@ -21,8 +14,7 @@ void add_removal_finding(const health::recipe_finding& kind, std::vector<std::st
   health::add_finding(facts, kind, limits.size());
   if (limits.size() > max_named) limits.resize(max_named);
   if (!limits.empty())
-    facts.emplace_back(std::string{sdk::finding_detail_prefix} + kind.name,
-                       comma_separated(limits));
+    facts.emplace_back(std::string{sdk::finding_detail_prefix} + kind.name, joined(limits, ", "));
 }
 
 }  // namespace
@@ -33,12 +25,12 @@ void room_monitor::log(removal_history& removals, monotonic_time now) {
     if (why.second) {
       sdk::log::warning("watched_objects_removed",
                         {{"limit", why.first},
-                         {"objects", comma_separated(batch.paths)},
+                         {"objects", joined(batch.paths, ", ")},
                          {"left_out", batch.left_out},
                          {"do", "restart the clients that watch them, and raise the limit"}});
     } else {
       sdk::log::info("idle_data_removed", {{"limit", why.first},
-                                           {"objects", comma_separated(batch.paths)},
+                                           {"objects", joined(batch.paths, ", ")},
                                            {"left_out", batch.left_out}});
     }
   }

@@ -1,8 +1,8 @@
 // What the room tells of changes, of mistakes and of itself.
-#include <charconv>
 #include <utility>
 
 #include <troupe/base/quarantine_path.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/fault_board.hpp>
 #include <troupe/sdk/log.hpp>
 
@@ -22,9 +22,8 @@ void add_backup_facts(const state& committed, wall_time now,
   const auto* const record = committed.find(backup_record_path);
   if (record == nullptr) return;
   const auto data = committed.data_of(*record);
-  const auto text = data.view();
-  std::int64_t max_age_ms = 0;
-  std::from_chars(text.data(), text.data() + text.size(), max_age_ms);
+  auto text = data.view();
+  const auto max_age_ms = take_number<std::int64_t>(text).value_or(0);
   facts.emplace_back("backup_max_age_ms", std::to_string(max_age_ms));
   facts.emplace_back("backup_age_ms", std::to_string(now.ms - committed.stat_of(*record).mtime_ms));
 }

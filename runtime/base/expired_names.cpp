@@ -1,7 +1,6 @@
 #include <troupe/base/expired_names.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
 #include <troupe/base/check.hpp>
@@ -28,9 +27,8 @@ expired_names::expired_names(std::string_view stored) {
     const auto key = line.substr(0, line.find(' '));
     const auto digits = line.substr(std::min(key.size() + 1, line.size()));
     if (key == "@") parse_reading(digits);
-    std::int64_t number = 0;
-    if (std::from_chars(digits.begin(), digits.end(), number).ptr != digits.end() || number < 1)
-      continue;
+    const auto number = parse_number<std::int64_t>(digits).value_or(0);
+    if (number < 1) continue;
     if (key == "*") lower_bound_ = number;
     if (key == "*" || key == "^") upper_bound_ = std::max(upper_bound_, number);
     if (key == "<") idle_before_ = number;
@@ -40,11 +38,9 @@ expired_names::expired_names(std::string_view stored) {
 
 void expired_names::parse_reading(std::string_view text) {
   constexpr std::int64_t max_ms = std::int64_t{1} << 60;  // Differences cannot overflow.
-  reading found;
-  const auto* const colon = std::from_chars(text.begin(), text.end(), found.next).ptr;
-  if (colon == text.end() || *colon != ':' ||
-      std::from_chars(colon + 1, text.end(), found.at_ms).ptr != text.end())
-    return;
+  const auto next = take_number<std::int64_t>(text);
+  if (!next || !text.starts_with(':')) return;
+  const reading found{*next, parse_number<std::int64_t>(text.substr(1)).value_or(0)};
   const auto last = readings_.empty() ? reading{} : readings_.back();
   if (found.next > last.next && found.at_ms > last.at_ms && found.at_ms < max_ms &&
       readings_.size() < max_readings)

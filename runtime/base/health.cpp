@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <span>
 
 #include <troupe/base/ensemble_finding.hpp>
 #include <troupe/base/text.hpp>
@@ -44,9 +45,8 @@ std::string quantity(std::uint64_t count, std::string_view noun) {
 
 std::string objects_text(const std::vector<named_object>& objects) {
   constexpr std::size_t max_listed = 5;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(objects.size(), max_listed); ++i)
-    text += (i == 0 ? "" : ", ") + objects[i].text;
+  const auto listed = std::span{objects}.first(std::min(objects.size(), max_listed));
+  const auto text = joined(listed, ", ", &named_object::text);
   return objects.size() > max_listed ? text + ", ..." : text;
 }
 

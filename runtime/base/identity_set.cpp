@@ -8,6 +8,7 @@
 #include <openssl/sha.h>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe {
 
@@ -17,11 +18,8 @@ std::string digest_id(std::string_view user_and_password) {
   const int hashed = EVP_Digest(user_and_password.data(), user_and_password.size(), hash.data(),
                                 &hash_bytes, EVP_sha1(), nullptr);
   TROUPE_CHECK(hashed == 1 && hash_bytes == hash.size(), "OpenSSL must offer SHA-1");
-  std::array<unsigned char, 4 * ((SHA_DIGEST_LENGTH + 2) / 3) + 1> text{};
-  const int length = EVP_EncodeBlock(text.data(), hash.data(), static_cast<int>(hash.size()));
   std::string id{user_and_password.substr(0, user_and_password.find(':'))};
-  id.push_back(':');
-  id.append(reinterpret_cast<const char*>(text.data()), static_cast<std::size_t>(length));
+  id.append(":").append(to_base64(as_chars(hash)));
   return id;
 }
 

@@ -1,11 +1,11 @@
 #include <troupe/base/ids.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
+#include <troupe/base/text.hpp>
 
 namespace troupe {
 namespace {
 
-std::string hexadecimal(std::uint64_t value) { return "0x" + internal::hex_number(value); }
+std::string hexadecimal(std::uint64_t value) { return "0x" + hex_number(value); }
 
 }  // namespace
 

@@ -1,7 +1,6 @@
 // Reads member lists in ZooKeeper's syntax.
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <utility>
 #include <vector>
 
@@ -49,13 +48,10 @@ std::string range_advice(const char* name, std::int64_t min, std::int64_t max) {
 /// ZooKeeper accepts any 64-bit number where Troupe has a range.
 std::uint32_t number_field(std::string_view text, const char* name, std::int64_t min,
                            std::int64_t max, limit_report& limits) {
-  std::int64_t number = 0;
-  const auto* end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, number);
-  if (parsed.ec != std::errc{} || parsed.ptr != end)
-    throw invalid_entry{range_advice(name, min, max)};
-  if (number < min || number > max) limits.add(range_advice(name, min, max));
-  return static_cast<std::uint32_t>(number);
+  const auto number = parse_number<std::int64_t>(text);
+  if (!number) throw invalid_entry{range_advice(name, min, max)};
+  if (*number < min || *number > max) limits.add(range_advice(name, min, max));
+  return static_cast<std::uint32_t>(*number);
 }
 
 server_id id_field(std::string_view text, limit_report& limits) {
@@ -147,10 +143,9 @@ void read_member_entry(std::string_view value, bool second_pass, member_list& li
     if (!list.members.emplace(server, server_field(value, limits)).second)
       limits.add("the server is listed twice; remove one entry, or correct its id");
   } else if (key == "version") {
-    const auto* end = value.data() + value.size();
-    const auto parsed = std::from_chars(value.data(), end, list.version.value, 16);
-    if (parsed.ec != std::errc{} || parsed.ptr != end)
-      throw invalid_entry{"the version must be a hexadecimal number"};
+    const auto version = parse_number<std::uint64_t>(value, 16);
+    if (!version) throw invalid_entry{"the version must be a hexadecimal number"};
+    list.version.value = *version;
   } else if (key != "group" && key != "weight") {
     throw invalid_entry{"write server.ID=HOST:PORT[:ELECTION_PORT][:ROLE][;[HOST:]CLIENT_PORT]"};
   } else if (second_pass && key == "weight") {

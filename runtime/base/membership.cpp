@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -112,9 +111,10 @@ std::optional<member_request> to_member_request(const set_data_op& op) {
   const auto* name = std::find(request_names.begin(), request_names.end(), take_line(text));
   if (name == request_names.end()) return std::nullopt;
   member_request request{static_cast<member_request::kind>(name - request_names.begin())};
-  const auto version = take_line(text);
-  const auto* end = version.data() + version.size();
-  if (std::from_chars(version.data(), end, request.version).ec != std::errc{}) return std::nullopt;
+  auto version_line = take_line(text);
+  const auto version = take_number<std::int64_t>(version_line);
+  if (!version) return std::nullopt;
+  request.version = *version;
   request.members = take_line(text);
   request.leaving = take_line(text);
   return request;

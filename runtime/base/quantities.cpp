@@ -1,7 +1,6 @@
 #include <troupe/base/quantities.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstdlib>
 #include <ctime>
@@ -106,14 +105,14 @@ quantity add_terms(std::string_view text, const quantity_syntax& syntax) {
     const auto unit = std::ranges::find(syntax.units, name, &quantity_unit::name);
     if (unit == syntax.units.end()) return unknown_unit(text, name, syntax);
 
-    std::int64_t count = 0, part = 0;
+    std::int64_t part = 0;
     for (auto digit = fraction.rbegin(); digit != fraction.rend(); ++digit)
       part = (part + (*digit - '0') * unit->factor + 9) / 10;
-    const auto parsed = std::from_chars(whole.data(), whole.data() + whole.size(), count);
-    if (parsed.ec == std::errc::result_out_of_range || part > max_quantity - total ||
-        count > (max_quantity - total - part) / unit->factor)
+    const auto count = parse_number<std::int64_t>(whole.empty() ? std::string_view{"0"} : whole);
+    if (!count || part > max_quantity - total ||
+        *count > (max_quantity - total - part) / unit->factor)
       return excessive_quantity(syntax);
-    total += count * unit->factor + part;
+    total += *count * unit->factor + part;
   } while (!rest.empty());
   return total;
 }

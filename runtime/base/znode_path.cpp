@@ -49,7 +49,7 @@ std::string sequence_suffix(std::int32_t counter) {
 namespace private_znodes {
 namespace {
 
-std::string joined(std::initializer_list<std::string_view> parts) {
+std::string private_path_of(std::initializer_list<std::string_view> parts) {
   std::size_t size = 0;
   for (const auto part : parts)
     size += part.size();
@@ -62,20 +62,20 @@ std::string joined(std::initializer_list<std::string_view> parts) {
 
 }  // namespace
 
-std::string root(std::string_view mount) { return joined({mount, "/", root_name}); }
+std::string root(std::string_view mount) { return private_path_of({mount, "/", root_name}); }
 
 std::string child(std::string_view mount, std::string_view name) {
-  return joined({mount, "/", root_name, "/", name});
+  return private_path_of({mount, "/", root_name, "/", name});
 }
 
 std::string data_child(std::string_view mount, std::string_view name) {
-  return joined({mount, "/", root_name, "/", data, "/", name});
+  return private_path_of({mount, "/", root_name, "/", data, "/", name});
 }
 
-std::string relative(std::string_view name) { return joined({root_name, "/", name}); }
+std::string relative(std::string_view name) { return private_path_of({root_name, "/", name}); }
 
 std::string relative_data(std::string_view name) {
-  return joined({root_name, "/", data, "/", name});
+  return private_path_of({root_name, "/", data, "/", name});
 }
 
 }  // namespace private_znodes

@@ -2,7 +2,6 @@
 
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <span>
 #include <string_view>
 
@@ -24,8 +23,8 @@ std::string ensemble_file_text(const ensemble_tag& tag) {
 std::optional<ensemble_tag> parse_ensemble_file(std::string_view stored) {
   const auto text = internal::with_ungrouped_ids(stored);
   if (!text.starts_with(before_id)) return std::nullopt;
-  ensemble_tag tag{0, text.ends_with("1\n")};
-  std::from_chars(text.data() + before_id.size(), text.data() + text.size(), tag.id, 16);
+  auto rest = std::string_view{text}.substr(std::string_view{before_id}.size());
+  ensemble_tag tag{take_number<std::uint64_t>(rest, 16).value_or(0), text.ends_with("1\n")};
   if (tag.id == 0 || ensemble_file_text(tag) != text) return std::nullopt;
   return tag;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <system_error>
 #include <vector>
@@ -22,6 +21,7 @@
 
 #include <kj/io.h>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 namespace troupe::sdk {
@@ -138,9 +138,7 @@ result<std::optional<std::uint32_t>> peer_owner_of(int descriptor, const peer_na
 std::uint32_t own_user_id() { return ::geteuid(); }
 
 std::optional<std::uint32_t> user_id_of(const std::string& user) {
-  std::uint32_t number = 0;
-  const auto [end, error] = std::from_chars(user.data(), user.data() + user.size(), number);
-  if (error == std::errc{} && end == user.data() + user.size()) return number;
+  if (const auto number = parse_number<std::uint32_t>(user)) return number;
   std::vector<char> strings(std::size_t{64} << 10);
   passwd entry{};
   passwd* found = nullptr;

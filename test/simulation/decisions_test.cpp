@@ -37,9 +37,9 @@ components:
 )";
 
 /// Takes the next number of a counter that all share, and notes under its own name which one.
-class take_number final : public decision {
+class take_next_number final : public decision {
 public:
-  explicit take_number(std::uint64_t id) : path_("/taken-" + std::to_string(id)) {}
+  explicit take_next_number(std::uint64_t id) : path_("/taken-" + std::to_string(id)) {}
 
   [[nodiscard]] blob decide(decision_tree& tree) const override {
     const auto counter = tree.node("/counter");
@@ -125,7 +125,7 @@ private:
   void ask() {
     if (all_.over) return;
     const auto id = ++all_.asked;
-    transact(id, std::make_shared<take_number>(id));
+    transact(id, std::make_shared<take_next_number>(id));
   }
   void transact(std::uint64_t token, std::shared_ptr<const decision> what) {
     gateway_.send(role::coordinator::transact{

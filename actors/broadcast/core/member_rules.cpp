@@ -1,7 +1,6 @@
 #include "actors/broadcast/core/member_rules.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <utility>
 #include <vector>
@@ -44,11 +43,9 @@ std::optional<std::vector<server_id>> parse_server_ids(std::string_view text) {
   while (true) {
     text.remove_prefix(std::min(text.size(), text.find_first_not_of(", \t\r")));
     if (text.empty()) return ids;
-    std::int64_t number = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (parsed.ec != std::errc{}) return std::nullopt;
-    ids.push_back({std::in_range<std::uint32_t>(number) ? static_cast<std::uint32_t>(number) : 0});
-    text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
+    const auto id = take_number<std::int64_t>(text);
+    if (!id) return std::nullopt;
+    ids.push_back({std::in_range<std::uint32_t>(*id) ? static_cast<std::uint32_t>(*id) : 0});
   }
 }
 
@@ -139,7 +136,7 @@ std::optional<std::string> find_missing_quorum(const member_list& next, const le
   const auto& current = view.members.current().members;
   const auto voters = next.voters();
   std::vector<server_id> ready;
-  std::string missing;
+  std::vector<std::string> missing;
   for (const auto id : voters.voters()) {
     const auto known = current.find(id);
     const char* obstacle = nullptr;
@@ -152,10 +149,10 @@ std::optional<std::string> find_missing_quorum(const member_list& next, const le
     if (obstacle == nullptr)
       ready.push_back(id);
     else
-      missing += (missing.empty() ? "" : ", ") + server_name(id) + obstacle;
+      missing.push_back(server_name(id) + obstacle);
   }
   if (voters.is_quorum(ready)) return std::nullopt;
-  return "the new voters would have no quorum: " + missing;
+  return "the new voters would have no quorum: " + joined(missing, ", ");
 }
 
 member_decision change_members(const member_request& request, const leader_view& view) {

@@ -1,7 +1,6 @@
 #include "actors/gateway/rpc/mount_admin.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include <nlohmann/json.hpp>
 
@@ -62,10 +61,9 @@ bool can_be_mount(const std::string& path) {
 }
 
 /// A timer's name begins with its due time (docs/internals/formats.md).
-void count_timer(nlohmann::json& handler, const std::string& id, std::string_view key,
+void count_timer(nlohmann::json& handler, std::string_view id, std::string_view key,
                  wall_time now) {
-  std::int64_t due_ms = 0;
-  std::from_chars(id.data(), id.data() + id.size(), due_ms);
+  const auto due_ms = take_number<std::int64_t>(id).value_or(0);
   const auto due_in_ms = std::max<std::int64_t>(due_ms, 0) - now.ms;
   if (handler.is_null()) {
     handler = {{"first_due_in_ms", due_in_ms},

@@ -1,5 +1,4 @@
 // The commands of ZooKeeper's AdminServer: the same knowledge as the four-letter words, as JSON.
-#include <charconv>
 #include <set>
 
 #include <troupe/base/text.hpp>
@@ -17,10 +16,8 @@ constexpr std::size_t most_waiting = 256;
 
 std::optional<std::uint64_t> trace_mask_of(const role::admin::command& command) {
   for (const auto& [name, value] : command.arguments) {
-    std::uint64_t mask = 0;
-    const auto* end = value.data() + value.size();
-    const auto read = std::from_chars(value.data(), end, mask);
-    if (name == "traceMask" && read.ec == std::errc{} && read.ptr == end) return mask;
+    const auto mask = parse_number<std::uint64_t>(value);
+    if (name == "traceMask" && mask) return mask;
   }
   return std::nullopt;
 }

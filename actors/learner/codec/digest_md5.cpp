@@ -4,7 +4,7 @@
 
 #include <openssl/evp.h>
 
-#include "runtime/base/internal/numbers.hpp"
+#include <troupe/base/text.hpp>
 
 namespace troupe::zk_learner {
 namespace {
@@ -74,11 +74,10 @@ result<digest_response> answer_challenge(const digest_login& login, std::string_
   const auto secret =
       md5_of(narrowed(login.user) + ":" + narrowed(realm) + ":" + narrowed(login.password));
   if (secret.empty()) return failure{"DIGEST-MD5 needs MD5, which this OpenSSL does not offer"};
-  const auto key = internal::hex_bytes(md5_of(secret + ":" + nonce + ":" + login.client_nonce));
+  const auto key = to_hex(md5_of(secret + ":" + nonce + ":" + login.client_nonce));
   const auto proof = [&](const std::string& method) {
-    return internal::hex_bytes(
-        md5_of(key + ":" + nonce + ":00000001:" + login.client_nonce +
-               ":auth:" + internal::hex_bytes(md5_of(method + ":" + login.uri))));
+    return to_hex(md5_of(formatted("{}:{}:00000001:{}:auth:{}", key, nonce, login.client_nonce,
+                                   to_hex(md5_of(method + ":" + login.uri)))));
   };
   return digest_response{"charset=utf-8,username=" + quoted_value(login.user) +
                              ",realm=" + quoted_value(realm) + ",nonce=" + quoted_value(nonce) +

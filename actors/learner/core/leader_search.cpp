@@ -1,7 +1,6 @@
 #include "actors/learner/core/leader_search.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include <troupe/base/membership.hpp>
@@ -15,10 +14,11 @@ std::optional<zookeeper_member> parse_server_line(std::string_view line) {
   constexpr std::string_view prefix = "server.";
   const auto equals = line.find('=');
   if (!line.starts_with(prefix) || equals == std::string_view::npos) return std::nullopt;
+  auto digits = line.substr(prefix.size(), equals - prefix.size());
+  const auto id = take_number<std::int64_t>(digits);
+  if (!id) return std::nullopt;
   zookeeper_member member;
-  if (std::from_chars(line.data() + prefix.size(), line.data() + equals, member.id).ec !=
-      std::errc{})
-    return std::nullopt;
+  member.id = *id;
   line.remove_prefix(equals + 1);
   const auto semicolon = line.find(';');
   if (semicolon != std::string_view::npos) member.client_address = line.substr(semicolon + 1);

@@ -24,10 +24,7 @@ std::string versions(std::uint16_t least, std::uint16_t newest) {
 }
 
 std::string text_of(const std::set<server_id>& members) {
-  std::string text;
-  for (const auto one : members)
-    text += (text.empty() ? "" : ", ") + text_of(one);
-  return text;
+  return joined(members, ", ", &server_id::value);
 }
 
 std::string frame_of(frame_kind kind, std::string_view payload) {

@@ -15,7 +15,6 @@
 namespace troupe::storage {
 namespace {
 
-constexpr std::string_view lower_hex_digits = "0123456789abcdef";
 constexpr std::size_t key_id_size = 8;
 
 std::string_view without_comment_and_spaces(std::string_view line) {
@@ -28,15 +27,6 @@ std::string in_lower_case(std::string_view digits) {
     if (digit >= 'A' && digit <= 'F') digit = static_cast<char>(digit - 'A' + 'a');
   }
   return lower;
-}
-
-std::string bytes_of_digits(std::string_view digits) {
-  std::string bytes(digits.size() / 2, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    bytes[i] = static_cast<char>(lower_hex_digits.find(digits[2 * i]) * 16 +
-                                 lower_hex_digits.find(digits[2 * i + 1]));
-  }
-  return bytes;
 }
 
 /// The hash covers the key's text, so that an operator can compute the id with sha256sum.
@@ -61,8 +51,10 @@ std::uint64_t key_id_of(std::string_view envelope) {
 result<shared_keys> key_ring::parse(std::string_view text) {
   if (text.size() > max_key_file_bytes)
     return failure{formatted("it is longer than {} bytes", max_key_file_bytes)};
-  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
+  const auto decoded = decode_text(text);
+  if (!decoded)
+    return failure{formatted("line {}: {}", decoded.error().line, encoding_error::message)};
+  text = *decoded;
   auto ring = std::make_shared<key_ring>();
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
@@ -70,11 +62,11 @@ result<shared_keys> key_ring::parse(std::string_view text) {
     text.remove_prefix(std::min(end + 1, text.size()));
     if (digits.empty()) continue;
     const auto line = formatted("line {}", number);
-    if (digits.find_first_not_of(lower_hex_digits) != std::string::npos)
+    if (!is_lower_hex(digits))
       return failure{line + " has a character that is not a hexadecimal digit"};
     if (digits.size() != 2 * key_size)
       return failure{formatted("{} must have 64 digits, but has {}", line, digits.size())};
-    ring->keys_.push_back({id_of_digits(digits), bytes_of_digits(digits)});
+    ring->keys_.push_back({id_of_digits(digits), from_hex(digits).value()});
     wipe(digits);
   }
   if (ring->keys_.empty()) return failure{"it contains no key"};
@@ -92,10 +84,7 @@ const key_ring::entry* key_ring::find(std::uint64_t id) const {
 }
 
 std::string key_ring::list_ids() const {
-  std::string list;
-  for (const auto& known : keys_)
-    list += (list.empty() ? "" : ", ") + hex16(known.id);
-  return list;
+  return joined(keys_, ", ", [](const entry& known) { return hex16(known.id); });
 }
 
 data_key key_ring::make_data_key(std::string_view file_header, const random_source& random) const {

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/storage/core/file_names.hpp"
 #include "actors/storage/files/server_files.hpp"
 #include "actors/storage/files/small_file.hpp"
@@ -23,7 +25,7 @@ bool has_zxid_after(std::string_view prefix, std::string_view name) {
   if (!name.starts_with(prefix)) return false;
   name.remove_prefix(prefix.size());
   const auto digits = name.substr(0, name.find('.'));
-  return !digits.empty() && digits.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+  return !digits.empty() && is_lower_hex(digits);
 }
 
 bool is_zookeeper_data(std::string_view name, bool in_zookeeper_directory) {

@@ -1,7 +1,6 @@
 #include "actors/storage/files/small_file.hpp"
 
 #include <cerrno>
-#include <charconv>
 #include <utility>
 
 #include <troupe/base/text.hpp>
@@ -21,14 +20,10 @@ std::string_view take_line(std::string_view& text) {
   return line;
 }
 
-bool read_number(std::string_view text, std::uint64_t& value, bool hexadecimal) {
-  if (hexadecimal) {
-    if (!text.starts_with("0x")) return false;
-    text.remove_prefix(2);
-  }
-  const auto [end, problem] =
-      std::from_chars(text.data(), text.data() + text.size(), value, hexadecimal ? 16 : 10);
-  return problem == std::errc{} && end == text.data() + text.size();
+std::optional<std::uint64_t> read_number(std::string_view text, bool hexadecimal) {
+  if (!hexadecimal) return parse_number<std::uint64_t>(text);
+  if (!text.starts_with("0x")) return std::nullopt;
+  return parse_number<std::uint64_t>(text.substr(2), 16);
 }
 
 }  // namespace
@@ -59,9 +54,9 @@ std::optional<std::string> decode_facts(std::string_view text, std::string_view 
     if (!line.starts_with(formatted("{} ", one.key)))
       return formatted("the line with the key {} is missing", one.key);
     line.remove_prefix(one.key.size() + 1);
-    if (!read_number(line, one.value, one.hexadecimal)) {
-      return formatted("the value of {} is not a number", one.key);
-    }
+    const auto value = read_number(line, one.hexadecimal);
+    if (!value) return formatted("the value of {} is not a number", one.key);
+    one.value = *value;
   }
   if (encode_facts(title, facts, version) != text) return "its checksum does not match";
   return {};

@@ -6,15 +6,14 @@
 
 #include <troupe/base/access_policy.hpp>
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
 #include "runtime/base/internal/sha256.hpp"
 
 namespace troupe {
 namespace {
 
 constexpr std::string_view token_prefix = "troupe_";
-constexpr std::string_view token_digits = "0123456789abcdef";
 
 struct permission_word {
   std::string_view word;
@@ -39,10 +38,10 @@ std::optional<std::int32_t> parse_grant_permissions(std::string_view text) {
 }
 
 std::string grant_permissions_text(std::int32_t permissions) {
-  std::string text;
+  std::vector<std::string_view> words;
   for (const auto& [word, bits] : permission_words)
-    if ((permissions & bits) != 0) text.append(text.empty() ? "" : ",").append(word);
-  return text;
+    if ((permissions & bits) != 0) words.push_back(word);
+  return joined(words, ",");
 }
 
 std::string_view to_string(access_mode mode) noexcept {
@@ -52,13 +51,12 @@ std::string_view to_string(access_mode mode) noexcept {
 
 std::string make_token(std::string_view entropy) {
   TROUPE_CHECK(entropy.size() == token_entropy_bytes, "a token needs all of its random bytes");
-  return std::string{token_prefix} + internal::hex_bytes(entropy);
+  return std::string{token_prefix} + to_hex(entropy);
 }
 
 bool is_token(std::string_view text) noexcept {
   return text.size() == token_prefix.size() + 2 * token_entropy_bytes &&
-         text.starts_with(token_prefix) &&
-         text.find_first_not_of(token_digits, token_prefix.size()) == std::string_view::npos;
+         text.starts_with(token_prefix) && is_lower_hex(text.substr(token_prefix.size()));
 }
 
 std::string_view find_token(std::string_view text) noexcept {
@@ -79,8 +77,6 @@ internal::sha256_digest internal::sha256(std::string_view text) {
   return digest;
 }
 
-std::string token_hash(std::string_view token) {
-  return internal::hex_bytes(internal::sha256(token));
-}
+std::string token_hash(std::string_view token) { return to_hex(as_chars(internal::sha256(token))); }
 
 }  // namespace troupe

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include <troupe/base/text.hpp>
 
 #include "runtime/base/internal/grouped_ids.hpp"
-#include "runtime/base/internal/numbers.hpp"
 
 namespace troupe {
 namespace {
@@ -37,9 +35,8 @@ std::optional<history_origin> decode_origin(std::string_view text) {
     rest.remove_prefix(std::min(rest.size(), line.size() + 1));
     return line.substr(line.find(' ') + 1);
   };
-  const auto read_number = [&](auto& number, int base) {
-    const auto digits = next_value();
-    std::from_chars(digits.data(), digits.data() + digits.size(), number, base);
+  const auto read_number = [&]<class Number>(Number& number, int base) {
+    number = parse_number<Number>(next_value(), base).value_or(0);
   };
   next_value();
   const auto* const name = std::ranges::find(origin_kind_names, next_value());
@@ -57,15 +54,11 @@ std::optional<history_origin> decode_origin(std::string_view text) {
   return origin;
 }
 
-std::string ensemble_id_text(std::uint64_t id) {
-  return internal::hex_number(id, internal::id_digits);
-}
+std::string ensemble_id_text(std::uint64_t id) { return hex_number(id, internal::id_digits); }
 
 std::optional<std::uint64_t> parse_ensemble_id(std::string_view text) {
-  std::uint64_t id = 0;
-  const auto* const end = text.data() + text.size();
-  if (text.size() != 16 || std::from_chars(text.data(), end, id, 16).ptr != end || id == 0)
-    return std::nullopt;
+  const auto id = parse_number<std::uint64_t>(text, 16).value_or(0);
+  if (text.size() != 16 || id == 0) return std::nullopt;
   return id;
 }
 

@@ -360,9 +360,7 @@ history_verdict judge(const evidence::election& found) {
     return {history_action::wait, "no_quorum",
             "no majority of the voters is reachable; start the other voters, or check the network"};
   if (found.quorum_can_vote) return {};
-  std::string servers;
-  for (const auto server : found.empty_voters)
-    servers += (servers.empty() ? "" : ", ") + server_name(server);
+  const auto servers = joined(found.empty_voters, ", ", server_name);
   return {history_action::wait, "empty_voters",
           formatted("no quorum: a member with a new data directory cannot vote yet ({}), and the "
                     "others are not a majority. Start the missing members. If a majority has lost "

@@ -1,7 +1,6 @@
 #include <troupe/base/restore_info.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include <troupe/base/text.hpp>
@@ -13,9 +12,10 @@ namespace {
 template <class Number>
 bool take_restore_field(std::string_view& line, std::string_view key, Number& to, int base = 10) {
   if (!line.starts_with(key)) return false;
-  const auto [end, error] = std::from_chars(line.begin() + key.size(), line.end(), to, base);
-  line = {end, line.end()};
-  return error == std::errc{};
+  line.remove_prefix(key.size());
+  const auto number = take_number<Number>(line, base);
+  if (number) to = *number;
+  return number.has_value();
 }
 
 /// A later release may append fields.

@@ -11,8 +11,6 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
-
 namespace troupe::internal {
 
 inline constexpr std::size_t id_digits = 16;

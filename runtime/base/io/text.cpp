@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <system_error>
 
@@ -15,11 +16,6 @@ namespace {
 
 kj::ArrayPtr<const char> text_array(std::string_view text) { return {text.data(), text.size()}; }
 
-std::optional<std::string> decoded_bytes(const kj::EncodingResult<kj::Array<kj::byte>>& bytes) {
-  if (bytes.hadErrors) return std::nullopt;
-  return std::string{as_chars(bytes)};
-}
-
 failure unreadable_file(const std::string& path) {
   return {formatted("{}: cannot read the file: {}", path, std::generic_category().message(errno))};
 }
@@ -31,19 +27,39 @@ std::string detail::format_erased(const char* pattern, std::format_args argument
 }
 
 std::string hex_number(std::uint64_t value, std::size_t min_digits) {
-  std::string text(16, '0');
-  const auto* const end = std::to_chars(text.data(), text.data() + text.size(), value, 16).ptr;
-  text.resize(static_cast<std::size_t>(end - text.data()));
-  text.insert(0, std::max(min_digits, text.size()) - text.size(), '0');
+  std::array<char, 16> digits{};
+  const auto* const end =
+      std::to_chars(digits.data(), digits.data() + digits.size(), value, 16).ptr;
+  const auto size = static_cast<std::size_t>(end - digits.data());
+  std::string text(std::max(min_digits, size) - size, '0');
+  text.append(digits.data(), size);
   return text;
 }
 
+// kj::encodeHex allocates memory for each byte, which is too slow for the hash of a request's
+// token.
 std::string to_hex(std::string_view bytes) {
-  return std::string{as_chars(kj::encodeHex(text_array(bytes).asBytes()))};
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string text(2 * bytes.size(), '0');
+  auto next = text.begin();
+  for (const char byte : bytes) {
+    const auto value = static_cast<unsigned char>(byte);
+    *next++ = digits[value / 16U];
+    *next++ = digits[value % 16U];
+  }
+  return text;
 }
 
+// kj::decodeHex would leave a copy of an encryption key in freed memory.
 std::optional<std::string> from_hex(std::string_view text) {
-  return decoded_bytes(kj::decodeHex(text_array(text)));
+  if (text.size() % 2 != 0) return std::nullopt;
+  std::string bytes(text.size() / 2, '\0');
+  for (std::size_t i = 0; i < bytes.size(); ++i) {
+    const auto byte = parse_number<std::uint8_t>(text.substr(2 * i, 2), 16);
+    if (!byte) return std::nullopt;
+    bytes[i] = static_cast<char>(*byte);
+  }
+  return bytes;
 }
 
 std::string to_base64(std::string_view bytes) {
@@ -51,7 +67,9 @@ std::string to_base64(std::string_view bytes) {
 }
 
 std::optional<std::string> from_base64(std::string_view text) {
-  return decoded_bytes(kj::decodeBase64(text_array(text)));
+  const auto bytes = kj::decodeBase64(text_array(text));
+  if (bytes.hadErrors) return std::nullopt;
+  return std::string{as_chars(bytes)};
 }
 
 result<std::string_view, encoding_error> decode_text(std::string_view bytes) {

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/internal/classic_stream.hpp"
 #include "runtime/base/observe/kernel_files.hpp"
 
@@ -31,7 +33,6 @@ std::string affinity_digits(sdk::disk& files) {
 
 /// The total since boot, of the processors on which the process may run.
 double idle_seconds(sdk::disk& files) {
-  constexpr std::string_view digits = "0123456789abcdef";
   const auto mask = affinity_digits(files);
   internal::text_input lines{read_kernel_file(files, "/proc/stat")};
   std::string line;
@@ -42,8 +43,9 @@ double idle_seconds(sdk::disk& files) {
     std::size_t number = 0;
     double busy = 0, idle = 0, waiting = 0;
     fields >> number >> busy >> busy >> busy >> idle >> waiting;
-    if (number / 4 < mask.size() && ((digits.find(mask[number / 4]) >> (number % 4)) & 1U) != 0)
-      ticks += idle + waiting;
+    if (number / 4 >= mask.size()) continue;
+    const auto four_bits = parse_number<unsigned>(mask.substr(number / 4, 1), 16).value_or(0);
+    if (((four_bits >> (number % 4)) & 1U) != 0) ticks += idle + waiting;
   }
   return ticks / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }

@@ -85,7 +85,6 @@ void check_names(const std::string& name, const sdk::metric_labels& labels) {
 /// Writes each byte of a control character as `\xNN`, because a label may have a client's text and
 /// reach a terminal. The serializer escapes line feeds itself.
 std::string printable_label(std::string_view value) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string shown;
   while (!value.empty()) {
     const auto [code, bytes] = decode_utf8(value);
@@ -95,10 +94,8 @@ std::string printable_label(std::string_view value) {
       shown += character;
       continue;
     }
-    for (const char next : character) {
-      const unsigned byte = static_cast<unsigned char>(next);
-      shown += {'\\', 'x', digits[byte >> 4U], digits[byte & 0xfU]};
-    }
+    for (const char byte : character)
+      shown += "\\x" + to_hex({&byte, 1});
   }
   return shown;
 }

@@ -7,10 +7,10 @@
 #include <fstream>
 #include <string>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/sockets.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
-#include "runtime/base/internal/numbers.hpp"
 #include "runtime/base/observe/error_output.hpp"
 
 namespace troupe::observe {
@@ -34,8 +34,7 @@ std::vector<std::string> stat_fields() {
 double boot_time() {
   internal::classic_stream<std::ifstream> file{"/proc/stat"};
   for (std::string line; std::getline(file, line);) {
-    if (line.starts_with("btime "))
-      return internal::parse_number<double>(line.substr(6)).value_or(0);
+    if (line.starts_with("btime ")) return parse_number<double>(line.substr(6)).value_or(0);
   }
   return 0;
 }
@@ -76,9 +75,7 @@ std::vector<sample> process_facts() {
   constexpr std::size_t threads = 20 - 3, start = 22 - 3, virtual_bytes = 23 - 3, resident = 24 - 3;
   const auto fields = stat_fields();
   if (fields.size() <= resident) return all;
-  const auto number = [&](std::size_t at) {
-    return internal::parse_number<double>(fields[at]).value_or(0);
-  };
+  const auto number = [&](std::size_t at) { return parse_number<double>(fields[at]).value_or(0); };
   all.push_back({"process_threads", "Threads.", false, number(threads)});
   all.push_back({"process_virtual_memory_bytes", "Virtual memory of the process.", false,
                  number(virtual_bytes)});

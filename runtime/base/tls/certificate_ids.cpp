@@ -2,7 +2,8 @@
 #include <span>
 #include <string_view>
 
-#include "runtime/base/internal/numbers.hpp"
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/tls/openssl.hpp"
 
 namespace troupe::tls {
@@ -16,7 +17,7 @@ std::string issuer_prefix(const X509_NAME* issuer) {
 
 std::string serial_text(const ASN1_INTEGER* serial) {
   const auto size = static_cast<std::size_t>(ASN1_STRING_length(serial));
-  return internal::hex_bytes(std::span{ASN1_STRING_get0_data(serial), size});
+  return to_hex(as_chars(std::span{ASN1_STRING_get0_data(serial), size}));
 }
 
 }  // namespace

@@ -73,7 +73,7 @@ result<certificate_bundle> decode_pkcs12(std::string_view bytes,
 }  // namespace
 
 std::string decode_password(std::string_view bytes) {
-  if (bytes.starts_with("\xEF\xBB\xBF")) bytes.remove_prefix(3);
+  bytes = without_byte_order_mark(bytes);
   return std::string{bytes.substr(0, bytes.find_first_of("\r\n"))};
 }
 

@@ -1,11 +1,14 @@
 // OpenSSL's own RFC 2253 format differs from Java's in keywords and escapes. ACLs that were written
 // for ZooKeeper hold Java's.
 #include <algorithm>
+#include <span>
 #include <string_view>
 #include <utility>
 
 #include <openssl/objects.h>
 #include <openssl/x509v3.h>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/base/tls/openssl.hpp"
 
@@ -46,14 +49,9 @@ std::string dotted_oid(const ASN1_OBJECT* type) {
 }
 
 std::string hex_of_der(const ASN1_STRING* value) {
-  constexpr std::string_view digits = "0123456789abcdef";
   unsigned char* der = nullptr;
   const int size = i2d_ASN1_PRINTABLE(value, &der);
-  std::string text = "#";
-  for (int i = 0; i < size; ++i) {
-    text += digits[der[i] >> 4];
-    text += digits[der[i] & 15];
-  }
+  auto text = "#" + to_hex(as_chars(std::span{der, static_cast<std::size_t>(std::max(size, 0))}));
   OPENSSL_free(der);
   return text;
 }

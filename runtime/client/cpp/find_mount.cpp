@@ -31,11 +31,10 @@ result<std::string> find_mount(const std::vector<mount>& configured,
 }
 
 std::string list_components(const std::vector<mount>& configured, std::string_view type) {
-  std::string text;
+  std::vector<std::string> found;
   for (const auto& entry : configured)
-    if (entry.type == type)
-      text += formatted("{}{} at {}", text.empty() ? "" : ", ", entry.component, entry.path);
-  return text;
+    if (entry.type == type) found.push_back(formatted("{} at {}", entry.component, entry.path));
+  return joined(found, ", ");
 }
 
 }  // namespace troupe::client

@@ -17,9 +17,7 @@ namespace troupe::client {
 /// @param last_failure why the last attempt to connect has failed; may be empty.
 inline std::string no_session_text(const settings& options, std::string_view last_failure) {
   if (last_failure.starts_with(wrong_address_prefix)) return std::string{last_failure};
-  std::string servers;
-  for (const auto& server : options.servers)
-    servers += (servers.empty() ? " at " : ", ") + server;
+  const auto servers = (options.servers.empty() ? "" : " at ") + joined(options.servers, ", ");
   const bool has_advice = last_failure.find("; ") != std::string_view::npos;
   return formatted(
       "no session was opened{} within {} ms{}{}", servers, options.session_timeout.count(),

@@ -49,10 +49,13 @@ result<std::string> read_token_file(const std::string& path) {
   const auto close = [](std::FILE* open) { std::fclose(open); };
   const std::unique_ptr<std::FILE, decltype(close)> file{std::fopen(path.c_str(), "re"), close};
   if (!file) return unreadable_token_file();
-  std::string text(max_token_text_bytes + 1, '\0');
-  text.resize(std::fread(text.data(), 1, text.size(), file.get()));
+  // `read_text_file` would put the path into its errors.
+  std::string bytes(2 * max_token_text_bytes, '\0');
+  bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
   if (std::ferror(file.get()) != 0) return unreadable_token_file();
-  auto token = trimmed_token(text);
+  const auto text = decode_text(bytes);
+  if (!text) return failure{formatted("the token file is invalid ({})", encoding_error::message)};
+  auto token = trimmed_token(*text);
   if (!token) return failure{formatted("the token file is invalid ({})", token.error().message)};
   return token;
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <span>
 #include <string_view>
 
@@ -49,9 +50,10 @@ int write_durably(int directory, const char* name, std::string_view bytes) noexc
 
 std::array<char, 32> notice_file_name(std::uint64_t id) noexcept {
   std::array<char, 32> name{};
-  auto* next = std::ranges::copy(notice_prefix, name.data()).out;
-  for (int shift = 60; shift >= 0; shift -= 4)
-    *next++ = "0123456789abcdef"[(id >> shift) & 0xfU];
+  std::array<char, 16> digits{};
+  auto* const end = std::to_chars(digits.begin(), digits.end(), id, 16).ptr;
+  auto* const padding = std::ranges::copy(notice_prefix, name.data()).out;
+  std::copy(digits.begin(), end, std::fill_n(padding, digits.end() - end, '0'));
   return name;
 }
 

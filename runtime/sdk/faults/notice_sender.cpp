@@ -3,6 +3,8 @@
 #include <exception>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/base/observe/raw_log.hpp"
 
 namespace troupe::sdk::faults {
@@ -55,9 +57,7 @@ void notice_sender::send() {
   const bool is_repeated = notice.outcome == fault_outcome::slow && !board_->add(notice);
   pin_.reset();
   if (!courier) return;
-  std::string members;
-  for (const auto member : courier(notice, notice_timeout))
-    members += (members.empty() ? "" : ",") + std::to_string(member.value);
+  const auto members = joined(courier(notice, notice_timeout), ",", &server_id::value);
   if (is_repeated) return;
   observe::raw_event{log::level::warning, "recipe_fault_sent"}
       .add_hex("notice", notice.id)

@@ -30,9 +30,7 @@ std::string json_type(capnp::Type type, const property& what) {
 
 std::string type_text(capnp::Type type, const property& what) {
   if (type.isList()) return "list of " + type_text(type.asList().getElementType(), what);
-  std::string choices;
-  for (const auto& value : what.values)
-    choices += (choices.empty() ? "" : "|") + value.name;
+  const auto choices = joined(what.values, "|", [](const auto& value) { return value.name; });
   return choices.empty() ? json_type(type, what) : choices;
 }
 

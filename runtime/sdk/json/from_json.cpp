@@ -1,7 +1,6 @@
 // JSON to a method's parameters. capnp::JsonCodec is no option: in 0.9 it garbles \u escapes.
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <limits>
@@ -14,7 +13,6 @@
 #include <capnp/dynamic.h>
 #include <capnp/message.h>
 #include <capnp/serialize.h>
-#include <kj/encoding.h>
 #include <kj/io.h>
 
 #include <troupe/base/text.hpp>
@@ -286,11 +284,13 @@ private:
     if (text.size() >= min_referenced_string_bytes && (type.isText() || !is_base64))
       return deferred_.push_back({into.init_bytes(static_cast<unsigned>(text.size())), text});
     if (type.isText()) return into.set(capnp::Text::Reader{text.data(), text.size()});
-    const auto characters = kj::arrayPtr(text.data(), text.size());
-    if (!is_base64) return into.set(capnp::Data::Reader{characters.asBytes()});
-    const auto bytes = kj::decodeBase64(characters);
-    if (bytes.hadErrors) expected("base64");
-    into.set(capnp::Data::Reader{bytes.asPtr()});
+    const auto set_data = [&into](std::string_view bytes) {
+      into.set(capnp::Data::Reader{kj::arrayPtr(bytes.data(), bytes.size()).asBytes()});
+    };
+    if (!is_base64) return set_data(text);
+    const auto decoded = from_base64(text);
+    if (!decoded) expected("base64");
+    set_data(*decoded);
   }
 
   void put_list(target into, capnp::ListSchema type, const property& what, json_value values,
@@ -363,9 +363,7 @@ private:
     } else if (const auto negative = value_as<std::int64_t>(value)) {
       if (std::in_range<Integer>(*negative)) return static_cast<Integer>(*negative);
     } else if (const auto text = source_.string_of(value)) {
-      Integer number = 0;
-      const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-      if (error == std::errc{} && end == text->data() + text->size()) return number;
+      if (const auto number = parse_number<Integer>(*text)) return *number;
     }
     expected(formatted("an integer from {} to {}", std::numeric_limits<Integer>::min(),
                        std::numeric_limits<Integer>::max()));
@@ -412,10 +410,7 @@ std::string suggestion(std::string_view wrong, const std::vector<std::string>& k
   if (known.empty()) return "none is expected here, so remove it";
   if (const auto meant = nearest(wrong, known); !meant.empty())
     return formatted("did you mean \"{}\"?", meant);
-  std::string all;
-  for (const auto& name : known)
-    all += (all.empty() ? "expected one of " : ", ") + name;
-  return all;
+  return "expected one of " + joined(known, ", ");
 }
 
 result<encoded_params, json_error> encode_params(const method_shape& method, std::string_view text,

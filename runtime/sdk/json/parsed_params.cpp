@@ -1,7 +1,6 @@
 #include "runtime/sdk/json/parsed_params.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <new>
@@ -139,8 +138,8 @@ std::optional<std::string_view> parsed_params::string_of(simdjson::dom::element 
   std::string_view text;
   if (value.get(text) != simdjson::SUCCESS) return std::nullopt;
   if (referenced_.empty() || !text.starts_with('\0')) return text;
-  auto index = referenced_.size();
-  std::from_chars(text.data() + 1, text.data() + text.size(), index);
+  text.remove_prefix(1);
+  const auto index = take_number<std::size_t>(text).value_or(referenced_.size());
   TROUPE_CHECK(index < referenced_.size(), "only a placeholder starts with a zero byte");
   return referenced_[index];
 }

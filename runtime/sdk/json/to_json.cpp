@@ -8,7 +8,6 @@
 #include <capnp/any.h>
 #include <capnp/dynamic.h>
 #include <capnp/serialize.h>
-#include <kj/encoding.h>
 #include <nlohmann/json.hpp>
 
 #include <troupe/base/text.hpp>
@@ -154,8 +153,8 @@ void append_value(std::string& out, const DynamicValue::Reader& value, const pro
   case DynamicValue::TEXT:
   case DynamicValue::DATA: {
     const auto bytes = value.as<capnp::Data>();
-    if (as_base64) return append_json_string(out, kj::encodeBase64(bytes).cStr());
-    return append_json_string(out, {bytes.asChars().begin(), bytes.size()});
+    if (as_base64) return append_json_string(out, to_base64(as_chars(bytes)));
+    return append_json_string(out, as_chars(bytes));
   }
   case DynamicValue::LIST:
     out += '[';

@@ -1,7 +1,5 @@
 #include "runtime/sdk/leader/restore_mark.hpp"
 
-#include <charconv>
-
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
@@ -15,9 +13,8 @@ std::optional<unhandled_restore> find_unhandled_restore(tree_view& tree, const s
   const auto listed = tree.node(restores_path);
   if (!listed) return std::nullopt;
   const auto mark = tree.node(restore_mark_path(mount));
-  const auto text = mark ? mark->data.view() : std::string_view{};
-  std::uint32_t epoch = 0;
-  const std::string_view rest{std::from_chars(text.begin(), text.end(), epoch).ptr, text.end()};
+  auto rest = mark ? mark->data.view() : std::string_view{};
+  const auto epoch = take_number<std::uint32_t>(rest).value_or(0);
   for (const auto& restore : decode_restores(listed->data.view())) {
     if (restore.epoch > epoch) return unhandled_restore{restore};
     if (restore.epoch == epoch && rest.size() > 1)

@@ -4,9 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
-
-#include "runtime/base/internal/classic_stream.hpp"
 
 namespace troupe::sdk::typed::legacy_calls {
 namespace {
@@ -29,9 +28,8 @@ znode results_znode(txn& in, std::uint64_t generation, std::uint64_t request_id)
 std::optional<std::uint64_t> newest_generation(txn& in) {
   const auto found = in.find(calls_znode(in));
   if (!found) return std::nullopt;
-  std::uint64_t newest = 0;
-  internal::text_input{std::string{found->data.view()}} >> newest;
-  return newest;
+  auto text = found->data.view();
+  return take_number<std::uint64_t>(text).value_or(0);
 }
 
 /// Removes the znodes once no leader has written them for a while.

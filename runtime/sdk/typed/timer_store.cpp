@@ -1,8 +1,8 @@
 #include "runtime/sdk/typed/timer_store.hpp"
 
 #include <algorithm>
-#include <charconv>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace troupe::sdk::typed {
@@ -35,10 +35,6 @@ std::optional<stored_timer> first_timer(txn& in, std::string_view after) {
                        std::string{text.substr(std::min(line_end + 1, text.size()))}}};
 }
 
-wall_time due_time_of(std::string_view id) {
-  wall_time due{0};
-  std::from_chars(id.data(), id.data() + id.size(), due.ms);
-  return due;
-}
+wall_time due_time_of(std::string_view id) { return {take_number<std::int64_t>(id).value_or(0)}; }
 
 }  // namespace troupe::sdk::typed

@@ -1,13 +1,11 @@
 #include <troupe/sdk/txn.hpp>
 
 #include <algorithm>
-#include <span>
 
 #include <troupe/base/restore_info.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
 #include "runtime/base/internal/sha256.hpp"
 #include "runtime/sdk/typed/private_znodes.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
@@ -39,7 +37,7 @@ std::string sortable_name(std::uint64_t number, std::size_t digits) {
 
 std::string hashed_name(std::string_view key) {
   const auto digest = internal::sha256(key);
-  return internal::hex_bytes(std::span{digest}.first(digest.size() / 2));
+  return to_hex(as_chars(digest).substr(0, digest.size() / 2));
 }
 
 znode znode::operator/(std::string_view name) const {

@@ -1,6 +1,6 @@
 #include "runtime/sdk/versions/stored_version.hpp"
 
-#include <charconv>
+#include <troupe/base/text.hpp>
 
 namespace troupe::sdk::versions {
 
@@ -10,7 +10,7 @@ std::string encode_version(const stored_version& version) {
 
 stored_version decode_version(std::string_view data) {
   stored_version version;
-  std::from_chars(data.data(), data.data() + data.size(), version.number);
+  version.number = take_number<std::uint32_t>(data).value_or(1);
   if (version.number <= 1) return {};
   if (const auto line_end = data.find('\n'); line_end != std::string_view::npos)
     version.position = std::string{data.substr(line_end + 1)};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 #include <troupe/sdk/removable_metrics.hpp>
 
@@ -104,9 +105,7 @@ void upgrader::add_facts(recipe::status_facts& facts) const {
     facts.emplace_back("data_upgrade", "waiting");
     facts.emplace_back("data_upgrade_obstacle", versions_->obstacle(stored.number));
   }
-  std::string outdated;
-  for (const auto member : versions_->outdated_members(stored.number))
-    outdated += (outdated.empty() ? "" : ", ") + std::to_string(member.value);
+  const auto outdated = joined(versions_->outdated_members(stored.number), ", ", &server_id::value);
   if (!outdated.empty()) facts.emplace_back("outdated_members", outdated);
 }
 

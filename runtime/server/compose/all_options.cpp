@@ -137,10 +137,7 @@ private:
     for (const auto* type : types_.all()) {
       if (!type->plugin.empty()) names.insert(type->plugin);
     }
-    std::string list;
-    for (const auto& name : names)
-      list += (list.empty() ? "[ " : ", ") + name;
-    list += list.empty() ? "[]" : " ]";
+    auto list = names.empty() ? std::string{"[]"} : formatted("[ {} ]", joined(names, ", "));
     list.resize(std::max<std::size_t>(list.size() + 1, 17), ' ');
     return list;
   }
@@ -182,10 +179,7 @@ private:
   static std::string roles(const component_type& type) {
     std::string out = formatted("Gives {}; needs ", type.gives.name);
     if (type.needs.empty()) return out + "nothing.";
-    for (std::size_t i = 0; i < type.needs.size(); ++i) {
-      out += (i == 0 ? "" : ", ") + type.needs[i].role.name;
-    }
-    return out + '.';
+    return out + joined(type.needs, ", ", [](const auto& need) { return need.role.name; }) + '.';
   }
 
   static std::string option(const option_spec& spec, const std::string& indent,

@@ -5,6 +5,8 @@
 #include <set>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/compose/health/judge.hpp"
 #include "runtime/server/compose/health/wording.hpp"
 
@@ -65,12 +67,11 @@ std::string unlisted_voters(const plan& running, const member_report::values& st
   // The list of a member that does not serve may be the outdated one.
   if (peers == nullptr || health::text_in(status, "serving") != "true") return {};
   const auto quorum = health::voters_in(status);
-  std::string ids;
+  std::vector<std::uint32_t> ids;
   for (const auto voter : quorum.voters()) {
-    if (!peers->options.addresses("members").contains(voter.value))
-      ids += (ids.empty() ? "" : ", ") + std::to_string(voter.value);
+    if (!peers->options.addresses("members").contains(voter.value)) ids.push_back(voter.value);
   }
-  return ids;
+  return joined(ids, ", ");
 }
 
 }  // namespace troupe::compose

@@ -152,9 +152,7 @@ private:
 
   void report_choice(const wiring& member, const sdk::need& need,
                      const std::vector<std::string>& names) {
-    std::string all;
-    for (const auto& name : names)
-      all += (all.empty() ? "" : " and ") + quoted(name);
+    const auto all = joined(names, " and ", [](const std::string& name) { return quoted(name); });
     errors_.error(member.entry->name.where,
                   formatted("component {} needs one {}, but {} give it",
                             quoted(member.entry->name.text), need.role.name, all),

@@ -3,18 +3,19 @@
 #include <cmath>
 #include <string>
 
+#include <troupe/base/text.hpp>
+
 #include "runtime/server/compose/open_ports.hpp"
 
 namespace troupe::compose {
 namespace {
 
 std::string open_addresses(const plan& deployment, const planned_component& component) {
-  std::string addresses;
+  std::vector<std::string> addresses;
   for (const auto& port : component.declared.ports) {
-    if (is_open(deployment, component, port))
-      addresses += (addresses.empty() ? "" : ", ") + sdk::to_string(port.where);
+    if (is_open(deployment, component, port)) addresses.push_back(sdk::to_string(port.where));
   }
-  return addresses;
+  return joined(addresses, ", ");
 }
 
 }  // namespace

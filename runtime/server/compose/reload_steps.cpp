@@ -50,10 +50,10 @@ struct component_difference {
 };
 
 std::string wires_text(const planned_component& component) {
-  std::string text;
-  for (const auto& [wire, target] : component.wires)
-    text += formatted("{}{}: {}", text.empty() ? "" : ", ", wire, target);
-  return formatted("{{ {} }}", text);
+  const auto text_of = [](const auto& wire) {
+    return formatted("{}: {}", wire.first, wire.second);
+  };
+  return formatted("{{ {} }}", joined(component.wires, ", ", text_of));
 }
 
 std::vector<component_difference> differences_of(const planned_component& from,
@@ -143,15 +143,10 @@ private:
 
   void compare_local_admins() {
     if (running_.local_admins == edited_.local_admins) return;
-    const auto ids = [](const plan& of) {
-      std::string text;
-      for (const auto id : of.local_admins)
-        text += (text.empty() ? "" : ", ") + std::to_string(id);
-      return '[' + text + ']';
-    };
     steps_.next.local_admins = edited_.local_admins;
     note(change_kind::changed, "node.local_admins",
-         formatted("user ids {} -> {}", ids(running_), ids(edited_)));
+         formatted("user ids [{}] -> [{}]", joined(running_.local_admins, ", "),
+                   joined(edited_.local_admins, ", ")));
   }
 
   /// Whether the edited plan can be reached only by starting or stopping this component.

@@ -10,7 +10,6 @@
 #include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
-#include "runtime/base/internal/classic_stream.hpp"
 #include "runtime/server/compose/findings.hpp"
 #include "runtime/server/compose/live_members.hpp"
 
@@ -42,14 +41,12 @@ std::string with_reload_summary(std::string errors) {
 
 /// An excerpt of the file could put a password into the log.
 std::string without_excerpts(const std::string& diagnostics) {
-  std::string kept;
-  internal::text_input lines{diagnostics};
-  for (std::string line; std::getline(lines, line);) {
+  std::vector<std::string_view> kept;
+  for (const auto line : split(diagnostics, "\n")) {
     const auto start = line.find_first_not_of(" 0123456789");
-    if (start == std::string::npos || line[start] == '|') continue;
-    kept += (kept.empty() ? "" : "\n") + line;
+    if (start != std::string_view::npos && line[start] != '|') kept.push_back(line);
   }
-  return kept;
+  return joined(kept, "\n");
 }
 
 void log_reload(const reload_report& report, const std::string& trigger) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -70,8 +69,7 @@ bool is_written_as(const config::located_value& value, std::string_view text) {
 bool holds_retired_level(const sdk::component_type& type, const config::located_entry& written) {
   if (type.gives.name != "broadcast" || written.key.text != "max_level") return false;
   const auto& text = written.value.text;
-  int level = 0;
-  std::from_chars(text.data(), text.data() + text.size(), level);
+  const auto level = parse_number<int>(text).value_or(0);
   return level > 0 && level < static_cast<int>(min_level) && text == std::to_string(level);
 }
 

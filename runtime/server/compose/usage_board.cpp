@@ -1,11 +1,12 @@
 #include "runtime/server/compose/usage_board.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <optional>
 
 #include <nlohmann/json.hpp>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/server/compose/busiest_paths.hpp"
 
@@ -51,10 +52,8 @@ std::optional<std::uint64_t> stored_bytes(const role::overview::report& status,
   const auto wanted = "mount_bytes:" + mount;
   for (const auto& reporter : status.components) {
     for (const auto& [name, value] : reporter.facts) {
-      if (name != wanted) continue;
-      std::uint64_t bytes = 0;
-      std::from_chars(value.data(), value.data() + value.size(), bytes);
-      return bytes;
+      std::string_view digits = value;
+      if (name == wanted) return take_number<std::uint64_t>(digits).value_or(0);
     }
   }
   return std::nullopt;

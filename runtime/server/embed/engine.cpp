@@ -389,14 +389,11 @@ std::string engine::coordinator_named(const std::string& name) const {
   }
   if (name.empty() && names.size() == 1) return names.front();
   if (std::find(names.begin(), names.end(), name) != names.end()) return name;
-  std::string known;
-  for (const auto& one : names)
-    known += (known.empty() ? "" : ", ") + one;
   throw std::invalid_argument{
       plan_.source +
       (name.empty() ? ": several components have the role coordinator; name one of "
                     : formatted(": no coordinator is called '{}'; use one of: ", name)) +
-      known};
+      joined(names, ", ")};
 }
 
 role::coordinator::actor engine::coordinator(const std::string& name) {
@@ -412,24 +409,22 @@ role::coordinator::actor engine::coordinator(const std::string& name) {
 }
 
 result<role::recipe::local_host> engine::host_of(const std::string& component) {
-  std::string known;
   const std::lock_guard guard{mutex_};
   for (const auto& recipe : recipes_) {
     if (recipe.name == component) return running_host(recipe);
-    known += (known.empty() ? "" : ", ") + recipe.name;
   }
+  const auto known = joined(recipes_, ", ", [](const auto& recipe) { return recipe.name; });
   return failure{
       formatted("{} has no recipe of that name{}", plan_.source,
                 known.empty() ? "; add the recipe to it" : "; its recipes are: " + known)};
 }
 
 result<role::recipe::local_host> engine::host_at(const std::string& mount) {
-  std::string known;
   const std::lock_guard guard{mutex_};
   for (const auto& recipe : recipes_) {
     if (recipe.mount == mount) return running_host(recipe);
-    known += (known.empty() ? "" : ", ") + recipe.mount;
   }
+  const auto known = joined(recipes_, ", ", [](const auto& recipe) { return recipe.mount; });
   return failure{
       formatted("{} mounts no recipe at {}; add the recipe, or set the request's `mount`{}",
                 plan_.source, mount, known.empty() ? "" : " to one of " + known)};

@@ -7,9 +7,10 @@
 #include <optional>
 #include <stdexcept>
 
-#include <kj/encoding.h>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
+
+#include <troupe/base/text.hpp>
 
 namespace troupe::plugin {
 namespace {
@@ -81,7 +82,7 @@ std::string code_digest(std::istream& file) {
   }
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   require_sha256(EVP_DigestFinal_ex(hash.get(), digest.data(), nullptr) == 1);
-  return kj::encodeHex(kj::arrayPtr(digest.data(), digest.size())).cStr();
+  return to_hex(as_chars(digest));
 }
 
 }  // namespace troupe::plugin

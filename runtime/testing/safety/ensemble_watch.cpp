@@ -7,16 +7,9 @@
 #include <troupe/base/text.hpp>
 
 #include "actors/broadcast/codec/txn_origin.hpp"
-#include "runtime/base/internal/classic_stream.hpp"
 
 namespace troupe::test::inline safety {
 namespace {
-
-std::string zxid_text(zxid z) {
-  internal::text_output out;
-  out << "0x" << std::hex << z.value;
-  return out.str();
-}
 
 std::string name(server_id who) { return troupe::formatted("server {}", who.value); }
 
@@ -40,8 +33,8 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
   auto& mine = members_[who];
   const link made{std::hash<std::string_view>{}(txn.body.view()), mine.last};
   if (txn.zxid <= mine.last) {
-    facts_.violation(troupe::formatted("{} applies {} after {}", name(who), zxid_text(txn.zxid),
-                                       zxid_text(mine.last)));
+    facts_.violation(troupe::formatted("{} applies {} after {}", name(who),
+                                       troupe::to_string(txn.zxid), troupe::to_string(mine.last)));
   }
   mine.last = txn.zxid;
   if (history_.empty() || txn.zxid > history_.rbegin()->first) {
@@ -55,15 +48,15 @@ void ensemble_watch::applied(server_id who, const encoded_txn& txn) {
     const auto next = std::next(found);
     if (next != history_.end()) {
       facts_.violation(troupe::formatted("{} applies {}, which others have left out", name(who),
-                                         zxid_text(txn.zxid)));
+                                         troupe::to_string(txn.zxid)));
     }
   } else if (other.hash != made.hash) {
-    facts_.violation(
-        troupe::formatted("two histories: {} has another {}", name(who), zxid_text(txn.zxid)));
+    facts_.violation(troupe::formatted("two histories: {} has another {}", name(who),
+                                       troupe::to_string(txn.zxid)));
   } else if (other.before != made.before) {
     facts_.violation(troupe::formatted("two histories: {} follows {} on {} and {} on others",
-                                       zxid_text(txn.zxid), zxid_text(made.before), name(who),
-                                       zxid_text(other.before)));
+                                       troupe::to_string(txn.zxid), troupe::to_string(made.before),
+                                       name(who), troupe::to_string(other.before)));
   }
 }
 
@@ -102,7 +95,7 @@ void ensemble_watch::check_age(server_id who, zxid shown, monotonic_time sent) {
   if (shown >= least) return;
   facts_.violation(troupe::formatted(
       "{} answers a read with {}, which is older than what was known {} ms before, {}", name(who),
-      zxid_text(shown), oldest_state.count(), zxid_text(least)));
+      troupe::to_string(shown), oldest_state.count(), troupe::to_string(least)));
 }
 
 // ------------------------------------------------------------------ sessions
@@ -185,7 +178,8 @@ std::optional<bool> ensemble_watch::all_equal() {
       equal = false;
     } else if (mine.digest != first->digest || mine.node_count != first->node_count) {
       facts_.violation(troupe::formatted("the trees of {} and {} are different at {}",
-                                         name(first_id), name(id), zxid_text(mine.applied)));
+                                         name(first_id), name(id),
+                                         troupe::to_string(mine.applied)));
     }
   }
   return equal;

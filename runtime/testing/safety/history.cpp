@@ -5,16 +5,10 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/base/internal/classic_stream.hpp"
-
 namespace troupe::test::inline safety {
 namespace {
 
-std::string hex(zxid z) {
-  internal::text_output out;
-  out << "0x" << std::hex << z.value;
-  return out.str();
-}
+std::string hex(zxid z) { return troupe::to_string(z); }
 
 }  // namespace
 

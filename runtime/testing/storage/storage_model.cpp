@@ -4,16 +4,11 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/base/internal/classic_stream.hpp"
 #include "runtime/testing/storage/storage_rig.hpp"
 
 namespace troupe::testing {
 
-std::string hex_text(std::uint64_t number) {
-  internal::text_output out;
-  out << "0x" << std::hex << number;
-  return out.str();
-}
+std::string hex_text(std::uint64_t number) { return "0x" + hex_number(number); }
 
 void expect(bool holds, const std::string& problem) {
   if (!holds) throw storage_violation{problem};

@@ -66,6 +66,13 @@ class Commands(TokenCase):
             self.assertNotIn("root", done.stdout)
             self.assertEqual(done.stderr, "")
 
+    def test_a_token_file_is_utf_8_and_may_have_a_byte_order_mark(self):
+        self.file.write_text(f"{self.token}\r\n", encoding="utf-8-sig")
+        self.assertRegex(self.whoami("--token-file", self.file).stdout, r"user\W+ann")
+        self.file.write_text(self.token, encoding="utf-16")
+        self.assertIn("save the file as UTF-8",
+                      self.whoami("--token-file", self.file, code=EXIT_USAGE).stderr)
+
     def test_an_unusable_token_is_reported_without_its_text(self):
         self.file.write_text(f"ann {self.token}")
         for words, variables, text in (

@@ -121,8 +121,9 @@ TEST_CASE("an error in a users file names its line and no password") {
       {"\n\n:secret", "line 3 has no user name"},
       {"a: ", "line 1 has no password"},
       {"a:b\na :secret", "line 2 repeats an earlier user; list each user once"},
-      {{"a\0:\0b", 5},
-       "line 1 contains a control character; remove it, or save the file as UTF-8 text"},
+      {{"a\0:\0b", 5}, "line 1: the text is not UTF-8; save the file as UTF-8"},
+      {"a:b\nc:s\xe9same", "line 2: the text is not UTF-8; save the file as UTF-8"},
+      {"a:b\rc:d", "line 1 contains a control character; remove it"},
       {"a:" + std::string(sasl_users_file_limit - 2, 'b'), "it must be smaller than 64 KiB"}};
   for (const auto& [text, message] : cases) {
     const auto parsed = parse_sasl_users(text);

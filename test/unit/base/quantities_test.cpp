@@ -8,7 +8,6 @@
 
 #include <troupe/base/prng.hpp>
 #include <troupe/base/quantities.hpp>
-#include <troupe/base/text.hpp>
 
 namespace {
 
@@ -167,22 +166,6 @@ TEST_CASE("a random time reads back from any zone", "[quantities]") {
     INFO("seed " << seed << ": " << text);
     CHECK(typed_epoch_ms(text) == ms);
   }
-}
-
-TEST_CASE("UTF-8 is valid only in its shortest form, without surrogates", "[text]") {
-  CHECK(troupe::is_utf8({"a\0\xc2\x80\xed\x9f\xbf\xee\x80\x80\xf4\x8f\xbf\xbf", 14}));
-  CHECK(troupe::decode_utf8("\xe2\x82\xac!").code_point == U'\u20ac');
-  for (const auto* text :
-       {"\x80", "\xc1\xbf", "\xe0\x9f\xbf", "\xf0\x8f\xbf\xbf", "\xed\xa0\x80", "\xed\xbf\xbf",
-        "\xf4\x90\x80\x80", "\xf8\x88\x80\x80", "a\xe2\x82", "\xe2\x82z"})
-    CHECK_FALSE(troupe::is_utf8(text));
-}
-
-TEST_CASE("splitting keeps empty parts, and trimming keeps inner blanks", "[text]") {
-  CHECK(troupe::split(",a;b,", ",;") == std::vector<std::string_view>{"", "a", "b", ""});
-  CHECK(troupe::split("", ",").size() == 1);
-  CHECK(troupe::trim_blanks("\t a b \r") == "a b");
-  CHECK(troupe::trim_blanks(" \t").empty());
 }
 
 }  // namespace

@@ -115,7 +115,7 @@ zab::entries entries_of_sizes(const std::vector<std::size_t>& sizes) {
   return all;
 }
 
-blob joined(const codec::chunked_message& chunks) {
+blob joined_chunks(const codec::chunked_message& chunks) {
   std::string bytes{chunks.head.view()};
   for (const auto& chunk : chunks.tail)
     bytes += chunk.view();
@@ -177,7 +177,7 @@ TEST_CASE("messages of the ensemble: a batch of undo keeps every field", "[undo]
 
 TEST_CASE("messages of the ensemble: chunks have the bytes of the whole message") {
   for (const auto& one : every_message())
-    CHECK(joined(codec::encode_in_chunks(one)) == codec::encode(one));
+    CHECK(joined_chunks(codec::encode_in_chunks(one)) == codec::encode(one));
   constexpr auto large = codec::min_shared_txn_bytes;
   const std::vector<std::vector<std::size_t>> layouts{
       {},      {0},        {3000, 1},      {0, 5, 0, 8},
@@ -185,11 +185,11 @@ TEST_CASE("messages of the ensemble: chunks have the bytes of the whole message"
   for (const auto& sizes : layouts) {
     CAPTURE(sizes);
     message sent{0x1122334455667788, entries_of_sizes(sizes)};
-    CHECK(bool{joined(codec::encode_in_chunks(sent)) == codec::encode(sent)});
+    CHECK(bool{joined_chunks(codec::encode_in_chunks(sent)) == codec::encode(sent)});
     sent.ensemble = zab::ensemble_tag{5, true};
     sent.required_level = min_level;
     sent.clock = zab::clock_reading{wall_time{1}, wall_time{2}};
-    CHECK(bool{joined(codec::encode_in_chunks(sent)) == codec::encode(sent)});
+    CHECK(bool{joined_chunks(codec::encode_in_chunks(sent)) == codec::encode(sent)});
   }
 }
 

@@ -1,6 +1,8 @@
 // Replies as ZooKeeper's protocol has them, byte by byte.
 #include <catch2/catch.hpp>
 
+#include <troupe/base/text.hpp>
+
 #include "actors/gateway/zookeeper/codec/replies.hpp"
 #include "test/unit/zookeeper/hex.hpp"
 
@@ -8,7 +10,6 @@ namespace troupe::zk {
 namespace {
 
 using test::from_hex;
-using test::to_hex;
 
 constexpr std::int64_t time_ms = 1'700'000'000'000;
 constexpr session_id some_session{0x100000a1b2c30001};

@@ -8,8 +8,10 @@ namespace troupe::zk {
 
 result<sasl_users> parse_sasl_users(std::string_view text) {
   if (text.size() >= sasl_users_file_limit) return failure{"it must be smaller than 64 KiB"};
-  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
+  const auto decoded = decode_text(text);
+  if (!decoded)
+    return failure{formatted("line {}: {}", decoded.error().line, encoding_error::message)};
+  text = *decoded;
   sasl_users users;
   for (int number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
@@ -20,7 +22,7 @@ result<sasl_users> parse_sasl_users(std::string_view text) {
       return failure{formatted("line {} {}", number, problem)};
     };
     if (std::ranges::any_of(line, [](unsigned char c) { return c < ' ' && c != '\t'; }))
-      return invalid("contains a control character; remove it, or save the file as UTF-8 text");
+      return invalid("contains a control character; remove it");
     const auto colon = line.find(':');
     if (colon == std::string_view::npos) return invalid("does not have the form USER:PASSWORD");
     const auto user = trim_blanks(line.substr(0, colon));

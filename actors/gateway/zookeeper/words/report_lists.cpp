@@ -18,13 +18,12 @@ std::string date(wall_time at) {
 /// A client can watch any text, so a watched path can contain control characters.
 std::string escaped(std::string_view path) {
   if (is_valid_path(path)) return std::string{path};
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
   for (const char byte : path) {
     if (byte >= ' ' && byte <= '~')
       text += byte;
     else
-      text += {'\\', 'x', digits[(byte >> 4) & 0xf], digits[byte & 0xf]};
+      text += "\\x" + to_hex({&byte, 1});
   }
   return text;
 }

@@ -2,8 +2,6 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
-
 namespace troupe::zk {
 namespace {
 
@@ -68,7 +66,7 @@ std::string session_part(const connection_facts& one) {
 
 }  // namespace
 
-std::string hex(std::uint64_t value) { return "0x" + internal::hex_number(value); }
+std::string hex(std::uint64_t value) { return "0x" + hex_number(value); }
 
 std::string render_srvr(const server_facts& server) {
   return version_line(server) + counters(server);
@@ -152,7 +150,7 @@ std::string render_dirs(std::uint64_t data_bytes) {
 }
 
 std::string render_hash(zxid at, std::uint64_t digest) {
-  return formatted("{}: {}\n", internal::hex_number(at.value), number(digest));
+  return formatted("{}: {}\n", hex_number(at.value), number(digest));
 }
 
 }  // namespace troupe::zk

@@ -6,9 +6,9 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
 #include "runtime/base/internal/overloaded.hpp"
 
 namespace troupe::tree {
@@ -19,7 +19,7 @@ using internal::overloaded;
 /// The number that the data is; nothing if it is none.
 std::optional<std::int64_t> number_in(std::string_view data) {
   if (data.empty()) return 0;
-  return internal::parse_number<std::int64_t>(data);
+  return parse_number<std::int64_t>(data);
 }
 
 /// Whether the znode may be a lock that its first holder has left. The lock recipe creates a lock

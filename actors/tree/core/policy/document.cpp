@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -61,14 +60,12 @@ statement_set statements_of(const std::string& name, const access_role& role) {
 
 /// A quota without a limit has no statement.
 statement_set statements_of(const std::string& path, const quota_limits& limits) {
-  std::string text;
+  std::vector<std::string> fields;
   for (const auto& [name, field] : limit_fields)
-    if (limits.*field >= 0)
-      text.append(text.empty() ? "" : ",").append(name).append("=") +=
-          std::to_string(limits.*field);
-  if (text.empty()) return {};
-  return {statement{
-      formatted("quota {}{}", text, limits.group.empty() ? "" : ",group=" + limits.group), path}};
+    if (limits.*field >= 0) fields.push_back(formatted("{}={}", name, limits.*field));
+  if (fields.empty()) return {};
+  if (!limits.group.empty()) fields.push_back("group=" + limits.group);
+  return {statement{"quota " + joined(fields, ","), path}};
 }
 
 /// The parents of the objects of all mounted recipes.
@@ -220,10 +217,8 @@ private:
       if (name == "group") return refuse(line_, invalid_name("group").path);
       const auto known = std::ranges::find_if(
           limit_fields, [name](const auto& field) { return field.first == name; });
-      std::int64_t number = -1;
-      const auto* const end = value.data() + value.size();
-      if (known == limit_fields.end() || std::from_chars(value.data(), end, number).ptr != end ||
-          number < 0)
+      const auto number = parse_number<std::int64_t>(value).value_or(-1);
+      if (known == limit_fields.end() || number < 0)
         return refuse(line_, "a quota's limit must be a number that is not negative");
       limits.*known->second = number;
     }

@@ -8,13 +8,11 @@
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
-#include "runtime/base/internal/numbers.hpp"
-
 namespace troupe::tree {
 namespace {
 
 std::optional<wall_time> parse_record_time(std::string_view text) {
-  const auto ms = internal::parse_number<std::int64_t>(text);
+  const auto ms = parse_number<std::int64_t>(text);
   return ms ? std::optional{wall_time{*ms}} : std::nullopt;
 }
 
@@ -93,7 +91,7 @@ access_role parse_role_record(std::string_view text) {
 
 bool is_token_hash(std::string_view text) {
   constexpr std::size_t digits = 64;
-  return text.size() == digits && text.find_first_not_of("0123456789abcdef") == text.npos;
+  return text.size() == digits && is_lower_hex(text);
 }
 
 void sort_grants(access_role& role) {

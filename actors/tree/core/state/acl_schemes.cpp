@@ -1,12 +1,13 @@
 #include "actors/tree/core/state/acl_schemes.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include <arpa/inet.h>
+
+#include <troupe/base/text.hpp>
 
 #include "actors/tree/core/state/distinguished_name.hpp"
 
@@ -34,10 +35,9 @@ std::optional<ip_range> parse_range(std::string_view text) {
   if (!address) return std::nullopt;
   std::size_t bits = address->size() * 8;
   if (slash != std::string_view::npos) {
-    const auto number = text.substr(slash + 1);
-    const auto* end = number.data() + number.size();
-    const auto [stop, error] = std::from_chars(number.data(), end, bits);
-    if (error != std::errc{} || stop != end || bits > address->size() * 8) return std::nullopt;
+    const auto given = parse_number<std::size_t>(text.substr(slash + 1));
+    if (!given || *given > bits) return std::nullopt;
+    bits = *given;
   }
   return ip_range{*std::move(address), bits};
 }

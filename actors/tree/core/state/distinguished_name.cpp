@@ -4,6 +4,8 @@
 #include <array>
 #include <optional>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe::tree {
 namespace {
 
@@ -50,8 +52,7 @@ bool is_printed_attribute(const name_attribute& attribute) {
   constexpr std::string_view special = ",=+<>#;\"\\";
   constexpr auto none = std::string_view::npos;
   const auto keyword = attribute.keyword, value = attribute.value;
-  const bool is_hex =
-      value.starts_with('#') && value.find_first_not_of("0123456789abcdef", 1) == none;
+  const bool is_hex = value.starts_with('#') && is_lower_hex(value.substr(1));
   if (!keyword.empty() && keyword.find_first_not_of("0123456789.") == none) return is_hex;
   if (std::ranges::none_of(keywords, [&](auto known) { return is_same_keyword(known, keyword); }))
     return false;

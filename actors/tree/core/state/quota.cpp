@@ -1,10 +1,10 @@
 #include "actors/tree/core/state/quota.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 
 #include "actors/tree/core/state/state.hpp"
@@ -23,9 +23,9 @@ void read_limit(std::string_view piece, quota_limits& limits) {
   // Writers put one more '=' before the first extra key, for the sake of old readers.
   if (const auto extra = text.find('='); extra != std::string_view::npos)
     text = text.substr(0, extra);
-  std::int64_t value = -1;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || stop != text.data() + text.size()) return;
+  const auto number = parse_number<std::int64_t>(text);
+  if (!number) return;
+  const auto value = *number;
   if (key == "count") limits.count = value;
   if (key == "bytes") limits.bytes = value;
   if (key == "countHardLimit") limits.count_hard = value;

@@ -1,6 +1,5 @@
 #include "runtime/client/cpp/codec/refusal.hpp"
 
-#include <charconv>
 #include <string>
 #include <string_view>
 
@@ -34,12 +33,9 @@ std::string fields_of(const problem& why) {
 }
 
 /// What follows `name` in `text`, which goes on behind that.
-std::uint64_t take_number(std::string_view& text, std::string_view name) {
-  std::uint64_t number = 0;
+std::uint64_t take_refusal_field(std::string_view& text, std::string_view name) {
   text.remove_prefix(std::min(text.size(), text.find(name) + name.size()));
-  const auto end = std::from_chars(text.data(), text.data() + text.size(), number).ptr;
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return number;
+  return take_number<std::uint64_t>(text).value_or(0);
 }
 
 }  // namespace
@@ -70,8 +66,8 @@ problem codec::as_problem(const kj::Exception& why) {
   if (context == nullptr) return found;
   found.what = static_cast<fault>(context->line);
   std::string_view fields{context->description.begin(), context->description.size()};
-  found.limit = take_number(fields, "limit ");
-  found.size = take_number(fields, "size ");
+  found.limit = take_refusal_field(fields, "limit ");
+  found.size = take_refusal_field(fields, "size ");
   fields.remove_prefix(std::string_view{", path "}.size());
   found.path = fields;
   // What stands before it is the name of the fault.

@@ -1,5 +1,5 @@
-/// Formats messages, converts numbers and bytes to text and back, and reads text files. No function
-/// here depends on the locale.
+/// Formats messages, converts numbers and bytes to text and back, and reads text files. No
+/// conversion here depends on the locale.
 #pragma once
 
 #include <algorithm>
@@ -8,9 +8,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <format>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <system_error>
+#include <type_traits>
 #include <vector>
 
 #include <troupe/base/result.hpp>
@@ -73,13 +77,20 @@ formatted(detail::format_pattern<sizeof...(Args)> pattern, const Args&... argume
   return detail::format_mapped(pattern.text, detail::format_argument(arguments)...);
 }
 
-/// Returns the texts in `parts`, with `separator` between them.
-template <class Range>
-[[nodiscard]] std::string joined(Range&& parts, std::string_view separator) {
+/// Returns the texts or integers in `parts`, with `separator` between them.
+/// @param projection turns each part into a text or an integer, as `&server_id::value` does.
+template <class Range, class Projection = std::identity>
+[[nodiscard]] std::string joined(Range&& parts, std::string_view separator,
+                                 Projection projection = {}) {
   std::string text;
   std::string_view before;
   for (const auto& part : parts) {
-    text.append(before).append(detail::format_argument(part));
+    const auto& shown = std::invoke(projection, part);
+    text.append(before);
+    if constexpr (std::integral<std::remove_cvref_t<decltype(shown)>>)
+      text.append(std::to_string(shown));
+    else
+      text.append(detail::format_argument(shown));
     before = separator;
   }
   return text;
@@ -87,6 +98,7 @@ template <class Range>
 
 /// Removes a number from the front of `text`, and returns it. Without a number of this type there,
 /// the function returns nothing and leaves `text` unchanged. A number has no `+`, `0x` or blanks.
+/// A floating-point number may be `inf` or `nan`.
 /// @param base for an integer; the default is 10.
 template <class Number, class... Base>
 [[nodiscard]] std::optional<Number> take_number(std::string_view& text, Base... base) noexcept {
@@ -113,7 +125,7 @@ template <class Number, class... Base>
 /// Returns nothing unless `text` consists of pairs of hexadecimal digits, in either case.
 [[nodiscard]] std::optional<std::string> from_hex(std::string_view text);
 
-/// Returns whether `text` has only lower-case hexadecimal digits. An empty text has.
+/// Returns whether `text` has only lower-case hexadecimal digits. An empty text counts.
 [[nodiscard]] constexpr bool is_lower_hex(std::string_view text) noexcept {
   return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
@@ -121,7 +133,8 @@ template <class Number, class... Base>
 /// Returns base64 with the standard alphabet and padding (RFC 4648).
 [[nodiscard]] std::string to_base64(std::string_view bytes);
 
-/// Returns nothing unless `text` is base64. Padding is optional, and white space is skipped.
+/// Returns nothing unless `text` is base64 with the standard alphabet. Its padding must be complete
+/// or absent. Spaces, tabs, form feeds and line ends are skipped.
 [[nodiscard]] std::optional<std::string> from_base64(std::string_view text);
 
 /// Returns the bytes of a contiguous range, such as a `std::array<std::uint8_t, 32>`.

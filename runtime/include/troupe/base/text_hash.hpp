@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/text.hpp>
+
 namespace troupe {
 
 /// Returns FNV-1a of 64 bits as 16 hexadecimal digits. It finds mistakes, not forgeries.
@@ -13,10 +15,7 @@ inline std::string text_hash(std::string_view text) {
   std::uint64_t hash = 0xcbf29ce484222325;
   for (const char byte : text)
     hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
-  std::string digits;
-  for (int shift = 60; shift >= 0; shift -= 4)
-    digits += "0123456789abcdef"[hash >> shift & 0xf];
-  return digits;
+  return hex_number(hash, 16);
 }
 
 }  // namespace troupe

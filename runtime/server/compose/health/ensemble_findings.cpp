@@ -1,6 +1,5 @@
 // The findings about the leader, the quorum and the other members.
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include <troupe/base/membership.hpp>
@@ -18,9 +17,7 @@ constexpr std::int64_t max_staleness_ms = 30'000;
 /// Reads the id from the name of a fact such as `learner_lag:2`.
 server_id member_in(std::string_view fact) {
   fact.remove_prefix(fact.find(':') + 1);
-  server_id member;
-  std::from_chars(fact.data(), fact.data() + fact.size(), member.value);
-  return member;
+  return {take_number<std::uint32_t>(fact).value_or(0)};
 }
 
 /// A removed server has no links and no current copy, so its removal is the only finding.

@@ -46,14 +46,13 @@ void check_data_version(judgement& judged, const member_report::component& recip
 
 void check_leaders_recipes(judgement& judged) {
   constexpr std::string_view prefix = "lacks_mount:";
-  std::string mounts;
+  std::vector<std::string> mounts;
   for (const auto& fact : judged.broadcast) {
-    if (fact.first.starts_with(prefix))
-      mounts += (mounts.empty() ? "" : ", ") + fact.first.substr(prefix.size());
+    if (fact.first.starts_with(prefix)) mounts.push_back(fact.first.substr(prefix.size()));
   }
   if (mounts.empty()) return;
   judged.add("leader_lacks_recipe", severity::warning,
-             formatted("leads without the recipe at {}, so calls there fail", mounts),
+             formatted("leads without the recipe at {}, so calls there fail", joined(mounts, ", ")),
              "mount the same recipes on all voters, or start a voter that has them all. See "
              "docs/operate/recipes.md#a-member-without-a-recipe");
 }
@@ -62,22 +61,21 @@ void check_unserved_mounts(judgement& judged) {
   if (text_in(judged.tree, "leading") != "true" ||
       !text_in(judged.broadcast, "mounts_unknown").empty())
     return;
-  std::string paths;
-  std::int64_t count = 0;
+  std::vector<std::string> paths;
   for (const auto& [name, path] : judged.tree) {
     if (!name.starts_with("unmounted:") ||
         !text_in(judged.broadcast, "lacks_mount:" + path).empty() ||
         std::ranges::count(judged.report.components, path, &member_report::component::mount) > 0)
       continue;
-    paths += (count++ == 0 ? "" : ", ") + path;
+    paths.push_back(path);
   }
-  if (count == 0) return;
+  if (paths.empty()) return;
   judged
       .add("unserved_mount", severity::info,
            formatted("the tree has the data of {} that no member serves",
-                     count_text(count, "mount")),
+                     count_text(std::ssize(paths), "mount")),
            "mount the recipe again, or delete its data with `troupe recipe purge MOUNT`")
-      .detail = "the data is at " + paths;
+      .detail = "the data is at " + joined(paths, ", ");
 }
 
 }  // namespace

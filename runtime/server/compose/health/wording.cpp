@@ -6,9 +6,6 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/base/internal/classic_stream.hpp"
-#include "runtime/base/internal/numbers.hpp"
-
 namespace troupe::health {
 
 std::string text_in(const member_report::values& values, std::string_view name) {
@@ -17,7 +14,7 @@ std::string text_in(const member_report::values& values, std::string_view name) 
 }
 
 std::optional<std::int64_t> number_in(const member_report::values& values, std::string_view name) {
-  return internal::parse_number<std::int64_t>(text_in(values, name));
+  return parse_number<std::int64_t>(text_in(values, name));
 }
 
 std::string size_text(double bytes) {
@@ -25,10 +22,7 @@ std::string size_text(double bytes) {
   std::size_t unit = 0;
   for (; bytes >= 1024 && unit + 1 < units.size(); ++unit)
     bytes /= 1024;
-  internal::text_output text;
-  text.precision(unit == 0 ? 0 : 1);
-  text << std::fixed << bytes << units[unit];
-  return text.str();
+  return formatted("{:.{}f}{}", bytes, unit == 0 ? 0 : 1, units[unit]);
 }
 
 std::string period_text(std::int64_t seconds) {

@@ -1,13 +1,13 @@
 #include "runtime/server/compose/members/member_board.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <iterator>
 #include <set>
 #include <string>
 #include <utility>
 
+#include <troupe/base/text.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "runtime/server/compose/members/core/quorum_risk.hpp"
@@ -33,9 +33,10 @@ bool is_version_offer(const member_report::values::value_type& fact) {
 sdk::mount_offer mount_offer_of(const member_report::component& recipe) {
   sdk::mount_offer offer{recipe.type, recipe.ready};
   for (const auto& [name, text] : recipe.status) {
-    const auto* const end = text.data() + text.size();
-    if (name == "data_version_supported") std::from_chars(text.data(), end, offer.supported);
-    if (name == "data_version_offered") std::from_chars(text.data(), end, offer.offered);
+    std::string_view digits = text;
+    const auto version = take_number<std::uint32_t>(digits);
+    if (version && name == "data_version_supported") offer.supported = *version;
+    if (version && name == "data_version_offered") offer.offered = *version;
   }
   return offer;
 }

@@ -1,7 +1,6 @@
 #include "runtime/server/offline/zookeeper/data_files.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
@@ -33,12 +32,10 @@ std::vector<data_file> files_named(const fs::path& directory, std::string_view p
   for (const auto& path : entries_of(directory, error)) {
     const auto name = path.filename().string();
     if (!name.starts_with(prefix)) continue;
-    zxid at;
-    const auto* const end = name.data() + name.size();
-    const auto parsed = std::from_chars(name.data() + prefix.size(), end, at.value, 16);
-    const std::string_view suffix{parsed.ptr, end};
-    if (parsed.ec == std::errc{} && (suffix.empty() || suffix == ".gz" || suffix == ".snappy"))
-      files.push_back({at, path.string()});
+    auto rest = std::string_view{name}.substr(prefix.size());
+    const auto at = take_number<std::uint64_t>(rest, 16);
+    if (at && (rest.empty() || rest == ".gz" || rest == ".snappy"))
+      files.push_back({zxid{*at}, path.string()});
   }
   if (error && error != std::errc::no_such_file_or_directory)
     throw read_error{formatted("{} cannot be read: {}; check the path and its permissions",
@@ -72,10 +69,8 @@ std::optional<std::uint32_t> read_number_file(const std::string& path) {
                                problem.what())};
   }
   std::erase_if(text, [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; });
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  std::uint32_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (parsed.ec != std::errc{} || parsed.ptr != text.data() + text.size())
+  const auto number = parse_number<std::uint32_t>(without_byte_order_mark(text));
+  if (!number)
     throw read_error{path +
                      ", offset 0: the file must hold one decimal number; correct or restore it"};
   return number;

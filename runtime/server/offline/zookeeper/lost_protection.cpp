@@ -49,10 +49,10 @@ struct open_subtree {
   std::int32_t permissions = 0;  ///< All that at least one of the znodes opens.
 
   [[nodiscard]] std::string text() const {
-    std::string words;
+    std::vector<std::string_view> words;
     for (const auto& [bit, word] : permission_words)
-      if ((permissions & bit) != 0) words.append(words.empty() ? "" : ", ").append(word);
-    return formatted("{}: {} for every client", znodes.as_subtree(), words);
+      if ((permissions & bit) != 0) words.emplace_back(word);
+    return formatted("{}: {} for every client", znodes.as_subtree(), joined(words, ", "));
   }
 };
 

@@ -178,6 +178,7 @@ TEST_CASE("an error in a key file names the line but not its content") {
   CHECK(error_of("# none\n") == "it contains no key");
   CHECK(error_of(key_a + "\n" + key_b + "b") == "line 2 must have 64 digits, but has 65");
   CHECK(error_of("0x" + key_a) == "line 1 has a character that is not a hexadecimal digit");
+  CHECK(error_of("\xff\xfe" + key_a) == "line 1: the text is not UTF-8; save the file as UTF-8");
   CHECK(error_of(key_a + std::string(40'000, '\n')) == "it is longer than 32768 bytes");
 }
 

@@ -74,12 +74,10 @@ private:
   static std::vector<member_difference::variant> variants_of(const member_values& row) {
     std::vector<member_difference::variant> variants;
     for (const auto& [member, values] : row) {
-      std::string joined;
-      for (const auto& value : values)
-        joined += (&value == &*values.begin() ? "" : " or ") + value;
-      const auto same = std::ranges::find(variants, joined, &member_difference::variant::value);
+      auto text = joined(values, " or ");
+      const auto same = std::ranges::find(variants, text, &member_difference::variant::value);
       if (same == variants.end())
-        variants.push_back({std::move(joined), {member}});
+        variants.push_back({std::move(text), {member}});
       else
         same->members.push_back(member);
     }
@@ -127,8 +125,7 @@ std::string member_difference::message() const {
     if (&value != &values.front().value) text += " and ";
     text +=
         (value.empty() ? "empty" : value) + (members.size() > 1 ? " on members " : " on member ");
-    for (const auto member : members)
-      text += (member == members.front() ? "" : ", ") + std::to_string(member.value);
+    text += joined(members, ", ", &server_id::value);
   }
   return text;
 }

@@ -1,7 +1,6 @@
 #include "runtime/server/compose/members/core/quorum_risk.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <string_view>
 
@@ -18,9 +17,7 @@ member_report::values broadcast_status(const member_report& report) {
 }
 
 std::uint32_t status_number(std::string_view text) {
-  std::uint32_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return take_number<std::uint32_t>(text).value_or(0);
 }
 
 quorum_system reported_voters(const member_report& report) {
@@ -55,11 +52,11 @@ std::string quorum_risk(const member_report& own, const std::vector<server_id>& 
     return quorum.is_quorum(others);
   };
   if (missing == 0 || (!present.empty() && std::ranges::all_of(present, is_dispensable))) return {};
-  std::string ids;
+  std::vector<std::uint32_t> absent;
   for (const auto voter : quorum.voters()) {
-    if (std::ranges::count(present, voter) == 0)
-      ids += (ids.empty() ? "" : ", ") + std::to_string(voter.value);
+    if (std::ranges::count(present, voter) == 0) absent.push_back(voter.value);
   }
+  const auto ids = joined(absent, ", ");
   return (missing == 1 ? formatted("member {} does", ids) : formatted("members {} do", ids)) +
          " not serve, and one more failure can stop the ensemble";
 }
