@@ -20,10 +20,11 @@ CHARACTER_CALL = re.compile(
     r"|strn?casecmp)\b")
 LIBRARY_CALLS = (
     (re.compile(r"\b(sto(f|d|ld)|strto(f|d|ld)|atof|[sf]scanf|lexical_cast)\b"),
-     "use std::from_chars or internal::parse_number"),
+     "use parse_number (troupe/base/text.hpp)"),
     (re.compile(r"\b(str[fp]time|strcoll|std::(put|get)_time)\b"),
      "use internal::format_utc, or the function's _l form with internal::c_locale()"),
-    (re.compile(r"\bto_string(?=\((static_cast<(float|double)>|\d+\.))"), "use std::to_chars"),
+    (re.compile(r"\bto_string(?=\((static_cast<(float|double)>|\d+\.))"),
+     "use formatted (troupe/base/text.hpp)"),
     (re.compile(r"\bYAML::(Node|Load\w*|Emitter)\b"), "use troupe/config/yaml_reader.hpp"),
     (re.compile(r"\bstd::regex(?=( \w+)?[({](?![)}]|[\w:&]+ \w))"),
      "call imbue(std::locale::classic()) on an empty std::regex, then assign the pattern"),
@@ -61,11 +62,11 @@ def locale_uses(file: SourceFile, code: str) -> Iterator[tuple[re.Match[str], st
     for match in PRINTF.finditer(code):
         first, last = (code.count("\n", 0, offset) for offset in match.span())
         if LOCAL_CONVERSION.search("".join(file.lines[first:last + 1])):
-            yield match, "this printf conversion follows the locale; use std::to_chars"
+            yield match, ("this printf conversion follows the locale; use formatted "
+                          "(troupe/base/text.hpp)")
     for match in formatting_streams(code):
-        yield match, ("this stream follows the locale; use "
-                      "runtime/base/internal/classic_stream.hpp, or "
-                      "in a plugin call imbue(std::locale::classic())")
+        yield match, ("this stream follows the locale; use formatted, split and parse_number "
+                      "(troupe/base/text.hpp), or call imbue(std::locale::classic())")
 
 
 def check_locale(file: SourceFile) -> Iterator[tuple[int, str]]:

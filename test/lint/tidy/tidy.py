@@ -16,6 +16,7 @@ from private_names import check_private_names
 from recipe_names import check_recipe_names
 from runtime_layers import check_runtime_layers
 from source_tree import read_tree
+from text_helpers import check_text_helpers
 
 MAX_FILE_LINES = 500
 MAX_LINE_COLUMNS = 100
@@ -123,6 +124,7 @@ FILE_RULES = {
     "inline-objects": check_inline_objects,
     "caf-adapter": check_caf_internals,
     "locale": check_locale,
+    "text": check_text_helpers,
     "length": check_length,
     "width": check_width,
     "tabs": check_tabs,

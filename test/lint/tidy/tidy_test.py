@@ -9,7 +9,7 @@ import tidy
 from source_tree import SourceFile, read_tree
 
 ONCE = "#pragma once\n"
-INTERNAL = '#include "runtime/base/internal/numbers.hpp"\n'
+INTERNAL = '#include "runtime/base/internal/overloaded.hpp"\n'
 
 # (rule, path, content): exactly this one rule must object, once.
 VIOLATIONS = [
@@ -64,6 +64,15 @@ VIOLATIONS = [
     ("locale", "runtime/program/cli/a.cpp", "letter = std::tolower(letter);\n"),
     ("locale", "runtime/program/cli/prompt.cpp", 'std::setlocale(LC_ALL, "");\n'),
     ("locale", "runtime/program/cli/a.cpp", 'std::locale::global(std::locale{""});\n'),
+    ("text", "plugins/lock/a.cpp", "std::from_chars(begin, end, number);\n"),
+    ("text", "runtime/sdk/a.cpp", "auto bytes = kj::decodeBase64(text);\n"),
+    ("text", "runtime/sdk/a.cpp", "auto text = absl::Base64Escape(bytes);\n"),
+    ("text", "runtime/base/a.cpp", "EVP_EncodeBlock(text, bytes, size);\n"),
+    ("text", "runtime/program/cli/a.cpp", "auto text = kj::encodeHex(bytes);\n"),
+    ("text", "actors/tree/a.cpp", 'text += "0123456789ABCDEF"[digit];\n'),
+    ("text", "actors/tree/a.cpp", 'text.find_first_not_of("0123456789abcdefABCDEF");\n'),
+    ("text", "actors/tree/a.cpp", 'if (text.starts_with("\\xEF\\xBB\\xBF")) skip(3);\n'),
+    ("text", "actors/tree/a.cpp", 'auto mark = "\\uFEFF";\n'),
     ("caf-adapter", "actors/tree/a.cpp", "void run(caf::execution_unit* unit);\n"),
     ("caf-adapter", "runtime/server/embed/a.cpp", "set_default_handler(drop);\n"),
     ("caf-adapter", "runtime/server/embed/a.cpp", "#if CAF_MAJOR_VERSION == 0\n"),
@@ -106,6 +115,11 @@ CLEAN = [
      "std::istringstream in{text};\nin.imbue(std::locale::classic());\nin >> number;\n"),
     ("runtime/sdk/lines.cpp", 'std::ifstream in{path};\ngetline(in, line);\nprintf("%02x", 1);\n'),
     ("runtime/program/cli/prompt.cpp", 'std::setlocale(LC_CTYPE, "");\nstd::ostringstream text;\n'),
+    *((path, 'std::from_chars(begin, end, number);\nauto digits = "0123456789abcdef";\n')
+      for path in ("runtime/base/io/text.cpp", "runtime/tooling/generator/a.cpp",
+                   "plugins/lock/test/b.cpp", "test/unit/c.cpp")),
+    ("runtime/sdk/words.cpp", '// from_chars, "\\xEF\\xBB\\xBF"\n'
+     'auto letters = "0123456789abcdefghijklmnopqrstuvwxyz" + to_base64(bytes);\n'),
     ("runtime/base/adapter/a.cpp", "#if CAF_MAJOR_VERSION == 0\ncaf::execution_unit* unit;\n"),
     ("runtime/server/embed/builtins.cpp", '#include "actors/tree/component.hpp"\n'),
     ("actors/gateway/rpc/b.cpp", '// ".sdk"\nfail("it has no child .sdk, so", built.sdk);\n'),
