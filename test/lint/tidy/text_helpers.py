@@ -6,8 +6,15 @@ from collections.abc import Iterator
 from source_tree import NOT_CODE, SourceFile
 
 HEADER = "troupe/base/text.hpp"
-# The tools in runtime/tooling link none of Troupe's libraries.
-EXEMPT = (f"runtime/include/{HEADER}", "runtime/base/io/text.cpp", "runtime/tooling/")
+EXEMPT = (
+    f"runtime/include/{HEADER}",
+    "runtime/base/io/text.cpp",
+    # This code links none of Troupe's libraries.
+    "runtime/tooling/",
+    "plugins/lock/client/include/troupe/client/fencing_token.hpp",
+    # This file reports U+FEFF inside a value, where it is an invisible character.
+    "runtime/base/config/tree_builder.cpp",
+)
 
 CALLS = (
     (re.compile(r"\bfrom_chars\b"), "parse_number or take_number"),
