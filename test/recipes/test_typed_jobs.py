@@ -90,7 +90,7 @@ tasks:
     def test_a_syntax_error_names_its_cause(self):
         for schedule in ("*/5 * * * *", "* * * * *", "@every 5m"):
             done = self.check(f"name: a\nschedule: {schedule}  # often\n", code=2)
-            self.assertIn(f'write "{schedule}"', done.stderr)
+            self.assertRegex(done.stderr, f"starts with [{schedule[0]}].* needs quotes")
         swallowed = "name: a\ntasks:\n  - name: b\n    command: 'true\n  - name: c\n"
         self.assertIn("a quote is not closed", self.check(swallowed, code=2).stderr)
 

@@ -98,7 +98,7 @@ std::string listed(const std::vector<std::string>& words, const char* last) {
 /// Removes a byte order mark and turns a lone CR into LF, so that the parser and the excerpts
 /// count lines and columns alike.
 void normalise_file(std::string& text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+  text.erase(0, text.size() - without_byte_order_mark(text).size());
   for (std::size_t i = 0; i < text.size(); ++i)
     if (text[i] == '\r' && text[i + 1] != '\n') text[i] = '\n';
 }

@@ -75,9 +75,8 @@ private:
     const auto& name = group.key.text;
     if (group.value.broken) return;
     if (!group.value.is_mapping()) {
-      std::string example;
-      for (const auto& member : members)
-        example += formatted("{}{}: ...", example.empty() ? "" : ", ", member);
+      const auto example =
+          joined(members, ", ", [](const std::string& member) { return member + ": ..."; });
       errors_.error(group.value.where, name + " is a group of options",
                     formatted("write {}: {{ {} }}", name, example));
       return;

@@ -145,36 +145,16 @@ struct formatter {
   std::string operator()(const sdk::address& value) const {
     return '"' + sdk::to_string(value) + '"';
   }
-  std::string operator()(const std::vector<std::string>& value) const {
-    std::string out;
-    for (const auto& word : value)
-      out += (out.empty() ? "" : ", ") + (*this)(word);
-    return out.empty() ? "[]" : formatted("[ {} ]", out);
+  template <class Item>
+  std::string operator()(const std::vector<Item>& value) const {
+    return value.empty() ? "[]" : formatted("[ {} ]", joined(value, ", ", *this));
   }
-  std::string operator()(const std::map<std::int64_t, sdk::address>& value) const {
-    std::string out;
-    for (const auto& [id, where] : value) {
-      out += formatted("{}{}: {}", out.empty() ? "" : ", ", id, (*this)(where));
-    }
-    return out.empty() ? "{}" : formatted("{{ {} }}", out);
-  }
-  std::string operator()(const std::vector<std::int64_t>& value) const {
-    std::string out;
-    for (const auto id : value)
-      out += (out.empty() ? "" : ", ") + std::to_string(id);
-    return out.empty() ? "[]" : formatted("[ {} ]", out);
-  }
-  std::string operator()(const std::map<std::int64_t, std::int64_t>& value) const {
-    std::string out;
-    for (const auto& [id, number] : value)
-      out += formatted("{}{}: {}", out.empty() ? "" : ", ", id, number);
-    return out.empty() ? "{}" : formatted("{{ {} }}", out);
-  }
-  std::string operator()(const std::vector<std::vector<std::int64_t>>& value) const {
-    std::string out;
-    for (const auto& group : value)
-      out += (out.empty() ? "" : ", ") + (*this)(group);
-    return out.empty() ? "[]" : formatted("[ {} ]", out);
+  template <class Item>
+  std::string operator()(const std::map<std::int64_t, Item>& value) const {
+    const auto shown = [this](const auto& entry) {
+      return formatted("{}: {}", entry.first, (*this)(entry.second));
+    };
+    return value.empty() ? "{}" : formatted("{{ {} }}", joined(value, ", ", shown));
   }
 };
 

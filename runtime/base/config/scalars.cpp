@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <span>
 
 #include <troupe/base/quantities.hpp>
@@ -84,12 +83,9 @@ parsed<std::int64_t> parse_integer(std::string_view text) {
     return complaint{quoted(text) + " begins with a zero, which could be read as octal",
                      (negative ? "write -" : "write ") + std::string(digits)};
   }
-  std::int64_t number = 0;
-  const auto result = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (result.ec != std::errc{}) {
-    return complaint{quoted(text) + " does not fit in a 64-bit integer", "write fewer digits"};
-  }
-  return number;
+  if (const auto number = parse_number<std::int64_t>(text.substr(0, text.find('.'))))
+    return *number;
+  return complaint{quoted(text) + " does not fit in a 64-bit integer", "write fewer digits"};
 }
 
 parsed<std::uint64_t> parse_size(std::string_view text) {

@@ -59,10 +59,9 @@ bool text_lines::indented_with_tab(const YAML::Mark& mark) const {
   return first != std::string_view::npos && line[first] == '\t';
 }
 
-bool text_lines::ends_dollar_bracket(const YAML::Mark& mark) const {
-  const auto before =
-      lines_[row_of(mark.line)].substr(0, static_cast<std::size_t>(std::max(mark.column, 0)) + 1);
-  return before.ends_with("${");
+std::string_view text_lines::text_through(const YAML::Mark& mark) const {
+  const auto column = static_cast<std::size_t>(std::max(mark.column, 0));
+  return lines_[row_of(mark.line)].substr(0, column + 1);
 }
 
 std::size_t text_lines::row_of(int line) const {

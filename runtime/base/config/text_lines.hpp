@@ -24,14 +24,11 @@ public:
   /// The place of a scalar: all of it, quotes included, as far as it stands on its first line.
   place of_scalar(const YAML::Mark& mark, std::string_view value) const;
 
-  /// The line of a position, without its line end.
-  std::string_view text_of(const YAML::Mark& mark) const { return lines_[row_of(mark.line)]; }
+  /// Returns the line of `mark`, up to and including the byte at `mark`.
+  std::string_view text_through(const YAML::Mark& mark) const;
 
   /// Whether the indentation of the line contains a tab.
   bool indented_with_tab(const YAML::Mark& mark) const;
-
-  /// Whether a `${` ends here, so that the bracket is one of a variable.
-  bool ends_dollar_bracket(const YAML::Mark& mark) const;
 
 private:
   std::size_t row_of(int line) const;

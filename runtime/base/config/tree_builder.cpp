@@ -2,9 +2,25 @@
 
 #include <troupe/base/text.hpp>
 
-#include "runtime/base/config/yaml_causes.hpp"
-
 namespace troupe::config {
+namespace {
+
+/// Text from a web page or a word processor has characters that would silently become part of an
+/// unquoted value.
+std::optional<diagnostic> find_pasted_character(std::string_view scalar, place where) {
+  // No-break space, zero-width space and zero-width no-break space.
+  for (const std::string_view invisible : {"\u00A0", "\u200B", "\uFEFF"})
+    if (scalar.starts_with(invisible) || scalar.ends_with(invisible))
+      return diagnostic{where, quoted(scalar) + " has a no-break space or an invisible character",
+                        "retype it, or put it in quotes if the character belongs to it"};
+  if ((scalar.starts_with("“") && scalar.ends_with("”")) ||
+      (scalar.starts_with("‘") && scalar.ends_with("’")))
+    return diagnostic{where, quoted(scalar) + " is in typographic quotes, which YAML takes as text",
+                      "replace them with straight quotes, or put straight quotes around them"};
+  return std::nullopt;
+}
+
+}  // namespace
 
 std::optional<place> tree_builder::unfinished() const {
   if (stack_.empty()) return std::nullopt;

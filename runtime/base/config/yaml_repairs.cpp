@@ -1,13 +1,13 @@
 #include "runtime/base/config/yaml_repairs.hpp"
 
-#include <charconv>
 #include <string_view>
 #include <vector>
 
-#include <absl/strings/str_cat.h>
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/exceptions.h>
 #include <yaml-cpp/parser.h>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
 
@@ -38,9 +38,7 @@ public:
 /// Returns the code unit of a `\uXXXX` escape at `position`, or 0.
 unsigned code_unit_at(std::string_view text, std::size_t position) {
   if (position + 6 > text.size() || text.substr(position, 2) != "\\u") return 0;
-  unsigned unit = 0;
-  const auto* const end = text.data() + position + 6;
-  return std::from_chars(end - 4, end, unit, 16).ptr == end ? unit : 0;
+  return parse_number<unsigned>(text.substr(position + 2, 4), 16).value_or(0);
 }
 
 /// Returns the code point of an escaped surrogate pair at `position`, or 0.
@@ -58,7 +56,7 @@ void rewrite_escapes(std::string& text, std::size_t start) {
   while (i < text.size() && text[i] != '"') {
     const auto escape = std::string_view{text}.substr(i, text[i] == '\\' ? 2 : 1);
     if (const auto code_point = surrogate_pair_at(text, i)) {
-      scalar += absl::StrCat("\\U", absl::Hex(code_point, absl::kZeroPad8));
+      scalar += "\\U" + hex_number(code_point, 8);
       i += 12;
       continue;
     }

@@ -1,10 +1,7 @@
 #include "runtime/server/compose/plan_load.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 
 #include "runtime/server/compose/plan_files.hpp"
 #include "runtime/server/compose/plan_from_tree.hpp"
@@ -198,21 +195,17 @@ load_result load_file(const std::string& path, const std::vector<std::string>& s
                   formatted("name the file in it, such as {}{}", path,
                             path.ends_with('/') ? "single.yaml" : "/single.yaml"));
   }
-  errno = 0;
-  std::ifstream file(path, std::ios::binary);
-  if (!file) {
-    return refuse(path, formatted("the file cannot be opened: {}", std::strerror(errno)),
-                  "give the path of a readable deployment file; share/troupe/configs has some");
+  auto text = read_text_file(path, config::yaml_limits{}.max_bytes);
+  if (!text) {
+    // The message begins with the path, and with a line number if it is about the contents.
+    const auto& message = text.error().message;
+    const auto place_end = message.find(": ", path.size());
+    return refuse(message.substr(0, place_end), message.substr(place_end + 2),
+                  place_end > path.size() ? ""
+                                          : "give the path of a readable deployment file; "
+                                            "share/troupe/configs has some");
   }
-  // A byte order mark and one byte more than allowed show that the file is too large.
-  std::string text(config::yaml_limits{}.max_bytes + 4, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (file.bad()) {
-    return refuse(path, formatted("the file cannot be read: {}", std::strerror(errno)),
-                  "check the file and its disk");
-  }
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return load_text(path, std::move(text), settings, variables, types, plugin_path, files, running,
+  return load_text(path, *std::move(text), settings, variables, types, plugin_path, files, running,
                    missing);
 }
 

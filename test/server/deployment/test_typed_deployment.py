@@ -79,16 +79,16 @@ class TypedDeployment(unittest.TestCase):
 
     def test_a_refusal_names_its_cause(self):
         for text, cause in (
-                (DEPLOYMENT + "  c: { type: gateway.rpc, listen: [::1]:2190 }\n", '"[::1]:2190"'),
-                (DEPLOYMENT + "  c:\n    listen: [::1]:2190\n", '"[::1]:2190"'),
+                (DEPLOYMENT + "  c: { type: gateway.rpc, listen: [::1]:2190 }\n", "IPv6"),
+                (DEPLOYMENT + "  c:\n    listen: [::1]:2190\n", "IPv6"),
                 (DEPLOYMENT.replace("./data", '"./data'), "file:4:13: error: this is not valid "
                                                           "YAML: a quote is not closed"),
                 (DEPLOYMENT.replace("./data", "\u201c./data\u201d"), "typographic quotes"),
                 (DEPLOYMENT.replace("./data", "./data\u00a0"), "no-break space"),
                 (DEPLOYMENT.replace("id: ", "id:\u00a0"), "no-break space"),
                 (f"```yaml\n{DEPLOYMENT}```\n", "code fence"),
-                ('// comment\n{"troupe":1}', "a comment must start with #"),
-                (DEPLOYMENT.encode("utf-16"), "UTF-16")):
+                ('// comment\n{"troupe":1}', "file:1:1: error"),
+                (DEPLOYMENT.encode("utf-16"), "the text is not UTF-8")):
             self.assertIn(cause, self.check(text, code=2))
 
     def test_zookeepers_format_is_recognised(self):

@@ -152,15 +152,15 @@ TEST_CASE("files that cannot be read are named with the reason", "[compose]") {
     return result.errors;
   };
   CHECK(errors("no/such/file.yaml") ==
-        "no/such/file.yaml: error: the file cannot be opened: No such file or directory\n"
+        "no/such/file.yaml: error: cannot read the file: No such file or directory\n"
         "      = hint: give the path of a readable deployment file; share/troupe/configs has some\n"
         "1 error; nothing was started\n");
   const auto folder = std::filesystem::temp_directory_path().string();
   CHECK(errors(folder).starts_with(folder + ": error: this is a directory"));
   CHECK(errors("/dev/null").starts_with("/dev/null: error: the file is empty"));
   // Opens for everybody, and fails to be read at its first byte, also for root.
-  CHECK(errors("/proc/self/mem").find("cannot be") != std::string::npos);
-  CHECK(errors("").starts_with(": error: the file cannot be opened"));
+  CHECK(errors("/proc/self/mem").find("cannot read") != std::string::npos);
+  CHECK(errors("").starts_with(": error: cannot read the file"));
 }
 
 TEST_CASE("an endless file is refused after its bound", "[compose]") {

@@ -40,19 +40,23 @@ TEST_CASE("escapes are decoded in double quotes only", "[config]") {
   }
 }
 
-TEST_CASE("a mistake that the parser notices later is reported in its own line", "[config]") {
+TEST_CASE("a typing mistake is an error with a position and a remedy", "[config]") {
   using namespace troupe::config;
-  using Catch::Contains;
-  const auto errors_with = [](const std::string& line) {
-    report errors;
-    const auto text = "a:\n  b: 1\n  " + line + "\n  c: 2\n  d: \"x\"\n  e: 'y'\n";
-    CHECK_FALSE(read_yaml(errors.add_source({"f", text}), errors));
-    return errors.text();
-  };
-  for (const auto* line : {"path: \"/etc", "path: '/etc"})
-    CHECK_THAT(errors_with(line), Contains("f:3:9: ") && Contains("a quote is not closed"));
-  for (const auto* line : {"path:/etc", "path=/etc", "pat = /etc"})
-    CHECK_THAT(errors_with(line), Contains("f:3:7: ") && Contains("a colon and a space"));
+  const auto [line, position, remedy] = GENERATE(table<std::string, std::string, std::string>(
+      {{"path: \"/etc", "f:5:7: ", "close a quote in an earlier line"},
+       {"path: '/etc", "f:3:9: ", "add the closing quote"},
+       {"path:/etc", "f:4:4: ", "also in the previous line"},
+       {"path=/etc", "f:4:4: ", "also in the previous line"},
+       {"path:\u00A0/etc", "f:3:8: ", "type an ordinary space"},
+       {"path: \"C:\\data\"", "f:3:14: ", "use single quotes"},
+       {"run: echo [x]: y", "f:3:16: ", "a colon and a space needs quotes"},
+       {"listen: [::1]:2190", "f:3:16: ", "an IPv6 address needs quotes"},
+       {"schedule: */5 * * * *", "f:3:13: ", "starts with * needs quotes"},
+       {"schedule: @daily", "f:3:13: ", "starts with @"}}));
+  report errors;
+  const auto text = "a:\n  b: 1\n  " + line + "\n  c: 2\n  d: \"x\"\n";
+  CHECK_FALSE(read_yaml(errors.add_source({"f", text}), errors));
+  CHECK_THAT(errors.text(), Catch::StartsWith(position) && Catch::Contains(remedy));
 }
 
 TEST_CASE("aliases count towards every limit", "[config]") {

@@ -144,7 +144,7 @@ TEST_CASE("embed: every mistake of a description is told at once, and nothing st
                     Catch::Contains("app.yaml:4:") && Catch::Contains("did you mean") &&
                         Catch::Contains("app.yaml:5:") && Catch::Contains("^"));
   CHECK_THROWS_WITH(embed::deployment(app.system, embed::yaml::file("no/such.yaml")),
-                    Catch::Contains("no/such.yaml") && Catch::Contains("cannot be opened"));
+                    Catch::Contains("no/such.yaml") && Catch::Contains("cannot read the file"));
   embed::settings added;
   added.overrides = {"tree.no_such_option=1"};
   CHECK_THROWS_WITH(embed::deployment(app.system, server("d"), added),
