@@ -268,8 +268,8 @@ def distinguished_name():
 
 def http_framing():
     write("http_framing", "pipelined",
-          b"PUT /a HTTP/1.1\r\nContent-Length: 2 \r\n\r\nhi"
-          b"PUT /b HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+          b"PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 2 \r\n\r\nhi"
+          b"PUT /b HTTP/1.1\r\nHost: b\r\nTransfer-Encoding: chunked\r\n\r\n"
           b"2;a=b\r\nhi\r\n0\r\nSum: 1\r\n\r\n")
 
 

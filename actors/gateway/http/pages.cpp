@@ -1,7 +1,7 @@
 #include "actors/gateway/http/pages.hpp"
 
 #include <algorithm>
-#include <cstdlib>
+#include <cstdint>
 #include <string_view>
 
 #include <nlohmann/json.hpp>
@@ -62,7 +62,7 @@ document component_document(const role::overview::component& one) {
 document trial_document(const role::overview::report& all) {
   const auto fact = [&](const char* name) { return fact_of(all, role::broadcast::name, name); };
   const auto number = [&](const char* name) {
-    return std::strtoull(fact(name).c_str(), nullptr, 10);
+    return parse_number<std::uint64_t>(fact(name)).value_or(0);
   };
   return {{"serving", fact("serving") == "true"},
           {"members", fact("zookeeper_members")},
@@ -133,8 +133,6 @@ const char* reason_phrase(unsigned status) noexcept {
     return "Method Not Allowed";
   case 429:
     return "Too Many Requests";
-  case 431:
-    return "Request Header Fields Too Large";
   case 501:
     return "Not Implemented";
   case 503:

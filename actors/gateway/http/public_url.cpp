@@ -6,7 +6,7 @@
 
 #include <kj/compat/url.h>
 
-#include "actors/gateway/http/api/headers.hpp"
+#include <troupe/base/text.hpp>
 
 namespace troupe::http {
 namespace {
@@ -34,7 +34,7 @@ std::optional<public_url> public_url::parse(const std::string& text) {
     const std::uint16_t default_port = scheme == "http" ? 80 : 443;
     const auto port = colon == std::string::npos
                           ? default_port
-                          : parse_integer<std::uint16_t>(authority.substr(colon + 1)).value_or(0);
+                          : parse_number<std::uint16_t>(authority.substr(colon + 1)).value_or(0);
     if ((scheme != "http" && scheme != "https") || !is_url_host(host) || port == 0)
       return std::nullopt;
     public_url result{host, scheme + "://" + host, {}};

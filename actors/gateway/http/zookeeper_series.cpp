@@ -1,8 +1,9 @@
 #include "actors/gateway/http/zookeeper_series.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iomanip>
+
+#include <troupe/base/text.hpp>
 
 #include "runtime/base/internal/classic_stream.hpp"
 
@@ -33,10 +34,7 @@ double total_of(std::string_view series, std::string_view metrics) {
     const auto line = metrics.substr(0, metrics.find('\n'));
     metrics.remove_prefix(std::min(line.size() + 1, metrics.size()));
     if (line.substr(0, line.find_first_of("{ ")) != series) continue;
-    const auto number = line.substr(line.rfind(' ') + 1);
-    double value = 0;
-    std::from_chars(number.data(), number.data() + number.size(), value);
-    total += value;
+    total += parse_number<double>(line.substr(line.rfind(' ') + 1)).value_or(0);
   }
   return total;
 }

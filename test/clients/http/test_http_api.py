@@ -147,7 +147,7 @@ class Tree(ApiCase):
 
     def test_expect_continue(self):
         with socket.create_connection(("127.0.0.1", self.api.port), timeout=30) as link:
-            link.sendall(f"PUT /v1{self.tree} HTTP/1.1\r\nContent-Length: 2\r\n"
+            link.sendall(f"PUT /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n"
                          "Expect: 100-continue\r\nConnection: close\r\n\r\n".encode())
             answer = link.makefile("rb")
             self.assertEqual(answer.readline(), b"HTTP/1.1 100 Continue\r\n")
@@ -294,9 +294,9 @@ class Tree(ApiCase):
                 self.assertEqual(link.makefile("rb").read().split()[1], status)
 
     def test_pipelined_requests(self):
-        requests = (f"PUT /v1{self.tree} HTTP/1.1\r\nContent-Length: 1\r\n\r\nx"
-                    "GET /health/live HTTP/1.1\r\n\r\n"
-                    f"GET /v1{self.tree} HTTP/1.1\r\nConnection: close\r\n\r\n")
+        requests = (f"PUT /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
+                    "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                    f"GET /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
         with socket.create_connection(("127.0.0.1", self.api.port), timeout=30) as link:
             link.sendall(requests.encode())
             answer = link.makefile("rb").read()
@@ -326,7 +326,8 @@ class Limits(ApiCase):
 
         def refusal():
             with socket.create_connection(("127.0.0.1", self.api.port), timeout=30) as unread:
-                unread.sendall(f"GET /v1{self.tree} HTTP/1.1\r\n\r\n".encode() * 40)
+                request = f"GET /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                unread.sendall(request.encode() * 40)
                 unread.recv(1)
                 response = self.api.get("/tree/")
                 return response.status == 429 and response.json
@@ -338,7 +339,8 @@ class Limits(ApiCase):
 
     def test_slow_body(self):
         with socket.create_connection(("127.0.0.1", self.api.port), timeout=30) as link:
-            link.sendall(f"PUT /v1{self.tree} HTTP/1.1\r\nContent-Length: 9\r\n\r\nhalf".encode())
+            link.sendall(f"PUT /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\n"
+                         "Content-Length: 9\r\n\r\nhalf".encode())
             answer = link.makefile("rb").read()
         self.assertEqual(json.loads(answer.partition(b"\r\n\r\n")[2])["status"], 408)
         self.assertEqual(self.api.get(self.tree).status, 404)

@@ -81,8 +81,8 @@ class Recipes(ApiCase):
 
     def test_connection_is_reused_after_a_wait(self):
         holder, token, _, waiting = self.queue_behind_a_holder()
-        waiting.sock.sendall(b"GET /v1/tree/?stat HTTP/1.1\r\nX-Padding: " + b"x" * 1000
-                             + b"\r\nConnection: close\r\n\r\n")
+        waiting.sock.sendall(b"GET /v1/tree/?stat HTTP/1.1\r\nHost: localhost\r\nX-Padding: "
+                             + b"x" * 1000 + b"\r\nConnection: close\r\n\r\n")
         holder.call("locks", "release", path=self.lock, token=token).ok()
         with waiting.sock.makefile("rb") as answers:
             self.assertEqual(re.findall(rb"HTTP/1.1 (\d+) ", answers.read()), [b"200", b"200"])

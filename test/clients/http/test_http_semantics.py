@@ -2,6 +2,7 @@
 """The HTTP port against RFC 9110 and 9112: framing, conditions and response headers."""
 
 import email.utils
+import gzip
 import re
 import socket
 
@@ -22,14 +23,15 @@ class Semantics(ApiCase):
     def put_then_get(self, rest):
         """Returns the statuses and the text of the responses to two pipelined requests."""
         answer = self.exchange(f"PUT /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\n{rest}"
-                               f"GET /v1{self.tree} HTTP/1.1\r\nConnection: close\r\n\r\n")
+                               f"GET /v1{self.tree} HTTP/1.1\r\nHost: localhost\r\n"
+                               "Connection: close\r\n\r\n")
         return re.findall(r"HTTP/1.1 (\d+) ", answer), answer
 
     def test_valid_framing(self):
         for rest in ("Content-Length: 5 \t\r\n\r\nhello",
                      "Content-Length: 5\r\n\r\nhello\r\n",
-                     "User-Agent: an old\r\n client\nContent-Length: 05\n\nhello",
-                     "Transfer-Encoding: Chunked \r\n\r\n5 \r\nhello\r\n0\r\n\r\n",
+                     "User-Agent: an old\r\n client\r\nContent-Length: 05\r\n\r\nhello",
+                     "Transfer-Encoding: Chunked \r\n\r\n5\r\nhello\r\n0\r\n\r\n",
                      CHUNKED + f'2;a=b\r\nhe\r\n3 ; c="{"d" * 5000}"\r\nllo\r\n0;e\r\n\r\n',
                      CHUNKED + f"{5:020}\r\nhello\r\n0\r\n\r\n",
                      CHUNKED + "5\r\nhello\r\n0\r\nChecksum: 1\r\nOther: 2\r\n\r\n"):
@@ -40,23 +42,30 @@ class Semantics(ApiCase):
                 self.assertTrue(answer.endswith("\r\n\r\nhello"), answer)
 
     def test_invalid_framing_ends_the_connection(self):
-        for rest, status in (("Content-Length: 5 5\r\n\r\nhello", "400"),
-                             ("Content-Length: +5\r\n\r\nhello", "400"),
-                             ("Content-Length : 5\r\n\r\nhello", "400"),
-                             ("Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n", "501"),
-                             (CHUNKED + "zz\r\n", "400"),
-                             (CHUNKED + "2\r\nhello\r\n0\r\n\r\n", "400")):
+        for rest in ("Content-Length: 5 5\r\n\r\nhello",
+                     "Content-Length: +5\r\n\r\nhello",
+                     "Content-Length : 5\r\n\r\nhello",
+                     "Content-Length: 5\n\nhello",
+                     "Host: localhost\r\n\r\n",
+                     "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
+                     f"Content-Length: 2\r\n{CHUNKED}5\r\nhello\r\n0\r\n\r\n",
+                     CHUNKED + "zz\r\n",
+                     CHUNKED + "2\r\nhello\r\n0\r\n\r\n"):
             with self.subTest(rest):
                 statuses, answer = self.put_then_get(rest)
-                self.assertEqual(statuses, [status], answer)
+                self.assertEqual(statuses, ["400"], answer)
                 self.assertEqual(self.api.get(self.tree).status, 404)
 
-    def test_chunks_override_a_length_and_end_the_connection(self):
-        statuses, answer = self.put_then_get(
-            f"Content-Length: 2\r\n{CHUNKED}5\r\nhello\r\n0\r\n\r\n")
-        self.assertEqual(statuses, ["201"], answer)
-        self.assertIn("\r\nConnection: close\r\n", answer)
-        self.assertEqual(self.api.get(self.tree).body, b"hello")
+    def test_http_1_1_needs_a_host(self):
+        answer = self.exchange("GET /health/live HTTP/1.1\r\n\r\n")
+        self.assertRegex(answer, r"(?s)^HTTP/1.1 400 .*exactly one Host header")
+
+    def test_an_encoded_body_is_refused(self):
+        coded = {"Content-Encoding": "gzip"}
+        self.assertEqual(self.api.put(self.tree, gzip.compress(b"hello"), coded).outcome,
+                         (415, "unsupported_media_type"))
+        self.assertEqual(self.api.get(self.tree, coded).status, 404)
+        self.api.put(self.tree, b"hello", {"Content-Encoding": "identity"}).ok()
 
     def test_date_and_location(self):
         created = self.api.put(self.tree + "/a%20%C3%A9-?parents&sequential")
@@ -65,7 +74,7 @@ class Semantics(ApiCase):
         sent = email.utils.parsedate_to_datetime(created.headers["Date"])
         self.assertGreaterEqual(sent.timestamp(), created.json["stat"]["ctime_ms"] // 1000)
         self.assertEqual(email.utils.format_datetime(sent, usegmt=True), created.headers["Date"])
-        for request in ("GET /health/live HTTP/1.0\r\n\r\n", "NONSENSE / HTTP/1.1\r\n\r\n"):
+        for request in ("GET /health/live HTTP/1.0\r\n\r\n", "NONSENSE / HTTP/1.0\r\n\r\n"):
             self.assertIn("\r\nDate: ", self.exchange(request))
 
     def test_conditional_reads_and_partial_writes(self):

@@ -76,7 +76,7 @@ class Pages(HttpCase):
             return b"".join(parts)
 
     def test_bad_requests(self):
-        for data in (b"GARBAGE\r\n\r\n", b"GET\r\n\r\n", b"GET / HTTP/1.1\r\nbroken\r\n\r\n",
+        for data in (b"GARBAGE\r\n\r\n", b"GET\r\n\r\n", b"GET / HTTP/1.0\r\nbroken\r\n\r\n",
                      b"\x00\x00\x00\x2c" + bytes(44)):
             with self.subTest(data=data):
                 answer = self.raw(data)
@@ -89,14 +89,14 @@ class Pages(HttpCase):
         self.assertTrue(self.http.answers())
 
     def test_large_body_is_not_kept(self):
-        answer = self.raw(b"POST /health HTTP/1.1\r\nContent-Length: 100000000\r\n\r\n"
-                          + b"a" * 3_000_000)
+        answer = self.raw(b"POST /health HTTP/1.1\r\nHost: localhost\r\n"
+                          b"Content-Length: 100000000\r\n\r\n" + b"a" * 3_000_000)
         self.assertTrue(not answer or answer.startswith(b"HTTP/1.1 405 "), answer[:100])
         self.assertTrue(self.http.answers())
 
     def test_the_server_closes_when_the_client_expects_it(self):
-        for head in (b"GET /health/live HTTP/1.0\r\n", b"GET /health/live  HTTP/1.0\r\nHost: a\r\n",
-                     b"GET /health/live HTTP/1.1\r\nConnection: TE, Close\r\n"):
+        for head in (b"GET /health/live HTTP/1.0\r\n", b"GET /health/live HTTP/1.0\r\nHost: a\r\n",
+                     b"GET /health/live HTTP/1.1\r\nHost: localhost\r\nConnection: TE, Close\r\n"):
             # The socket's timeout is below idle_timeout.
             with self.subTest(head=head), \
                     socket.create_connection(("127.0.0.1", self.http.port), timeout=20) as link:
@@ -115,8 +115,9 @@ class Pages(HttpCase):
                 self.assertIn(text, answer)
 
     def test_pipelined_requests_are_answered_in_order(self):
-        answer = self.raw(b"GET /health/live HTTP/1.1\r\n\r\nGET /nosuch HTTP/1.1\r\n\r\n"
-                          b"GET / HTTP/1.1\r\n\r\n")
+        answer = self.raw(b"GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                          b"GET /nosuch HTTP/1.1\r\nHost: localhost\r\n\r\n"
+                          b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
         self.assertEqual(re.findall(rb"HTTP/1.1 (\d+) ", answer), [b"200", b"404", b"200"])
 
 

@@ -72,7 +72,7 @@ class SlowClients(HttpCase):
                 link = all_deaf.enter_context(socket.socket())
                 link.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
                 link.connect(("127.0.0.1", self.http.port))
-                link.sendall(b"GET /metrics HTTP/1.1\r\n\r\n" * 300)
+                link.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n" * 300)
             wait_until(self.http.answers, "an answer beside clients that do not read")
             self.assertEqual(self.http.get("/metrics")[0], 200)
             self.wire().call(wire.exists("/"))

@@ -296,6 +296,7 @@ TEST_CASE("an error in a tokens file names the line and quotes nothing") {
        {"SECRET-SECRET-SECRET super:", "the identity must be"},
        {"SECRET-SECRET-SECRET digest:ann:SECRET", "not the password"},
        {"SECRET-SECRET-SECRET sasl:ci # build", "a comment"},
+       {"SECRET-SECRET-SECRET sasl:caf\xE9", "not UTF-8"},
        {"SECRET-FIRST-TOKEN sasl:other", "the same token"},
        {"sha256:SECRET sasl:ci", "64 hexadecimal digits"},
        {"sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 sasl:ci",

@@ -191,8 +191,9 @@ TEST_CASE("http gateway: a client that asks for the end of the connection gets i
 TEST_CASE("http gateway: a page skips a short body, and a long one ends the connection") {
   http_world world{8};
   const auto post = [&](std::size_t size) {
-    return world.send("POST /health HTTP/1.1\r\nContent-Length: " + std::to_string(size) +
-                      "\r\n\r\n" + std::string(size, 'x') + "GET /health/live HTTP/1.1\r\n\r\n");
+    return world.send("POST /health HTTP/1.1\r\nHost: localhost\r\nContent-Length: " +
+                      std::to_string(size) + "\r\n\r\n" + std::string(size, 'x') +
+                      "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n");
   };
   const auto small = post(1000), large = post(100'000);
   world.sim.run_for(2s);
@@ -207,8 +208,8 @@ TEST_CASE("http gateway: a pipeline that needs several turns is answered, and th
   http_world world{9};
   std::string requests;
   for (int i = 0; i < 200; ++i)
-    requests += "GET /health/live HTTP/1.1\r\n\r\n";
-  const auto idle = world.send(requests + "GET /nosuch HTTP/1.1\r\n\r\n\r\n");
+    requests += "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  const auto idle = world.send(requests + "GET /nosuch HTTP/1.1\r\nHost: localhost\r\n\r\n\r\n");
   const auto partial = world.send(requests + "GET /");
   world.sim.run_for(20s);
   CHECK(idle->received.find("HTTP/1.1 404 ") == partial->received.size());
@@ -233,7 +234,8 @@ TEST_CASE("http gateway: a stop does not wait for clients that keep their connec
 TEST_CASE("http gateway: a crash in the middle of an answer does no harm") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     http_world world{seed};
-    const auto asked = world.send("GET /status HTTP/1.1\r\n\r\nGET /metrics HTTP/1.1\r\n\r\n");
+    const auto asked = world.send("GET /status HTTP/1.1\r\nHost: localhost\r\n\r\nGET /metrics "
+                                  "HTTP/1.1\r\nHost: localhost\r\n\r\n");
     world.sim.run_for(nanoseconds{300'000 * static_cast<std::int64_t>(seed)});
     world.server.crash();
     world.sim.run_for(1s);

@@ -24,8 +24,8 @@ using namespace std::chrono_literals;
 using message_names = std::vector<std::string>;
 
 constexpr std::size_t ample_room = 1 << 20;
-constexpr const char* read_request = "GET /v1/tree/a HTTP/1.1\r\n\r\n";
-constexpr const char* watch_request = "GET /v1/watch/a HTTP/1.1\r\n\r\n";
+constexpr const char* read_request = "GET /v1/tree/a HTTP/1.1\r\nHost: localhost\r\n\r\n";
+constexpr const char* watch_request = "GET /v1/watch/a HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
 struct sent_messages {
   message_names names;
@@ -248,8 +248,8 @@ TEST_CASE("api record: a slow reader gets no byte after its output was released"
 
 TEST_CASE("api record: a large body waits for room, up to the timeout", "[http]") {
   gateway_rig rig;
-  const auto put =
-      "PUT /v1/tree/a HTTP/1.1\r\nContent-Length: 20000\r\n\r\n" + std::string(20'000, 'x');
+  const auto put = "PUT /v1/tree/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 20000\r\n\r\n" +
+                   std::string(20'000, 'x');
   rig.connect(put);
   rig.connect(put);
   const auto& refused = rig.connect(put);
@@ -264,7 +264,8 @@ TEST_CASE("api record: a large body waits for room, up to the timeout", "[http]"
 
 TEST_CASE("http connection: a body needs a minimum rate, and has no total time", "[http]") {
   gateway_rig rig;
-  const std::string head = "PUT /v1/tree/a HTTP/1.1\r\nContent-Length: 900000\r\n\r\n";
+  const std::string head =
+      "PUT /v1/tree/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 900000\r\n\r\n";
   const auto& trickling = rig.connect(head);
   const auto& steady = rig.connect(head);
   for (int second = 0; second < 9; ++second) {
@@ -295,7 +296,8 @@ TEST_CASE("http connection: a response needs a minimum rate, and has no total ti
 
 TEST_CASE("api record: status 100 invites only an acceptable body", "[http]") {
   gateway_rig rig;
-  const std::string head = "PUT /v1/tree/a HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: ";
+  const std::string head =
+      "PUT /v1/tree/a HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: ";
   CHECK(rig.connect(head + "9000000\r\n\r\n").take_output().starts_with("HTTP/1.1 413 "));
   CHECK(rig.run() == message_names{"gone"});
   const auto& client = rig.connect(head + "1\r\n\r\n");
@@ -307,9 +309,9 @@ TEST_CASE("api record: status 100 invites only an acceptable body", "[http]") {
 
 TEST_CASE("page record: requests share an overview, and each has its own timeout", "[http]") {
   gateway_rig rig;
-  const auto& early = rig.connect("GET /metrics HTTP/1.1\r\n\r\n");
+  const auto& early = rig.connect("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK(rig.run(3s) == message_names{"overview"});
-  const auto& late = rig.connect("GET /metrics HTTP/1.1\r\n\r\n");
+  const auto& late = rig.connect("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK(rig.run(1s).empty());
   CHECK(early.take_output().starts_with("HTTP/1.1 504 "));
   role::findings::report report;
@@ -327,7 +329,7 @@ TEST_CASE("backup record: a chunk follows the previous write, and an error cuts 
     rig.deliver(rig.sent.token, &request_record::on_backup, std::move(reply));
     return rig.run();
   };
-  const auto& client = rig.connect("GET /commands/snapshot HTTP/1.1\r\n\r\n", 0);
+  const auto& client = rig.connect("GET /commands/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n", 0);
   CHECK(rig.run() == message_names{"backup"});
   const handle<role::backup::read, role::backup::close> storage{rig.recorder};
   auto file = std::make_shared<const role::backup::file>(storage, 1, zxid{7}, 9);
@@ -344,10 +346,10 @@ TEST_CASE("http connection: a long pipeline leaves other connections a turn", "[
   gateway_rig rig;
   std::string requests;
   for (int i = 0; i < 200; ++i)
-    requests += "GET /health/live HTTP/1.1\r\n\r\n";
+    requests += "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n";
   rig.connect(requests);
   CHECK(rig.answers[2].value() < 200);
-  rig.connect("GET /%zz HTTP/1.1\r\n\r\n");
+  rig.connect("GET /%zz HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK(rig.answers[4].value() == 1);
   CHECK(rig.run().empty());
   CHECK(rig.answers[2].value() == 200);

@@ -9,10 +9,14 @@ namespace {
 
 constexpr std::string_view pipelined_requests =
     "\r\nPUT /a HTTP/1.1\r\nHost: a\r\n b\r\nContent-Length: 4 \r\n\r\n\r\n; "
-    "PUT /b HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+    "PUT /b HTTP/1.1\r\nHost: b\r\nTransfer-Encoding: chunked\r\n\r\n"
     "2 ;a=b\r\n\r\n\r\n1\r\nx\r\n0;c\r\nHost: trailer\r\n\r\n"
-    "POST /c?d=%20 HTTP/1.1\r\nAccept:\r\n a \r\nConnection: a, b\r\nContent-Length: 01\r\n\r\nx"
-    "GET /d HTTP/1.1\nHost: a b \n\n";
+    "POST /c?d=%20 HTTP/1.1\r\nHost:\r\n c \r\nConnection: a, b\r\nContent-Length: 01\r\n\r\nx"
+    "\r\nGET /d HTTP/1.0\r\n\r\n";
+
+std::string head_with(const std::string& fields) {
+  return "PUT / HTTP/1.1\r\nHost: a\r\n" + fields + "\r\n\r\n";
+}
 
 parsed_connection parse_checked(const std::string& input) {
   CHECK(parses_consistently(input));
@@ -41,71 +45,70 @@ TEST_CASE("request parser: white space, extensions and trailers are ignored", "[
     shown.push_back(head.method + '|' + head.target + '|' + head.headers.host.value_or("-") + '|' +
                     body);
   }
-  CHECK(shown == std::vector<std::string>{"PUT|/a|a b|\r\n; ", "PUT|/b|-|\r\nx",
-                                          "POST|/c?d=%20|-|x", "GET|/d|a b|"});
+  CHECK(shown == std::vector<std::string>{"PUT|/a|a b|\r\n; ", "PUT|/b|b|\r\nx",
+                                          "POST|/c?d=%20|c|x", "GET|/d|-|"});
 }
 
-TEST_CASE("request parser: heads that Beast alone would refuse", "[http]") {
-  CHECK(head_of("GET \t/a\x01%41  http/1.0\r\n\r\n").target == "/a\x01%41");
-  CHECK(head_of("GET /  http/1.0\r\n\r\n").is_http_1_0);
-  CHECK_FALSE(head_of("GET / HTTP/2.0\r\n\r\n").is_last());
-  CHECK(head_of("GET / HTTP/1.1\r\nConnection: \"a\", Close\r\n\r\n").asks_for_close);
-  CHECK(head_of("GET / HTTP/1.1\r\nUser-Agent: \x7f%41\r\n\r\n").headers.user_agent == "\x7f%41");
-  const std::string part(5000, 'x');
-  CHECK(head_of("GET / HTTP/1.1\r\nAccept: a\r\n " + part + "\r\n\r\n").headers.accept ==
-        "a " + part);
-}
-
-TEST_CASE("request parser: the headers that concern the connection", "[http]") {
-  CHECK(head_of("GET / HTTP/1.1\r\nHOST: a\r\nhost: b\r\n\r\n").headers.host == "a, b");
-  CHECK(head_of("GET / HTTP/1.1\r\nX-Real-IP: a\r\n\r\n").is_proxied());
+TEST_CASE("request parser: the headers that concern the connection or the body", "[http]") {
+  CHECK(head_of(head_with("ACCEPT: a\r\naccept: b")).headers.accept == "a, b");
+  CHECK(head_of(head_with("X-Real-IP: a")).is_proxied());
   CHECK(head_of("GET / HTTP/1.0\r\nConnection: close\r\n\r\n").is_proxied());
-  CHECK_FALSE(head_of("GET / HTTP/1.1\r\nConnection: close\r\n\r\n").is_proxied());
-  CHECK(head_of("PUT / HTTP/1.1\r\nExpect: 100-continue\r\n\r\n").expects_continue);
+  CHECK_FALSE(head_of(head_with("Connection: close")).is_proxied());
+  CHECK(head_of(head_with("Connection: TE, Close")).is_last());
+  // Java's HttpClient offers HTTP/2 like this.
+  CHECK_FALSE(head_of(head_with("Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c")).is_last());
+  CHECK(head_of(head_with("Expect: 100-continue")).expects_continue);
   CHECK_FALSE(head_of("PUT / HTTP/1.0\r\nExpect: 100-continue\r\n\r\n").expects_continue);
-  CHECK(head_of("PUT / HTTP/1.1\r\nContent-Length: 18446744073709551615\r\n\r\n").body_bytes ==
+  CHECK(head_of(head_with("Content-Length: 18446744073709551615")).body_bytes ==
         18446744073709551615U);
+  CHECK(
+      head_of(head_with("Content-Encoding: br\r\nContent-Encoding: identity")).has_content_coding);
+  CHECK_FALSE(head_of(head_with("Content-Encoding: Identity")).has_content_coding);
+}
+
+TEST_CASE("request parser: only HTTP/1.0 may omit Host, and no request has two", "[http]") {
+  CHECK(error_status_of("GET / HTTP/1.1\r\n\r\n") == 400);
+  CHECK(error_status_of(head_with("host: a")) == 400);
+  CHECK(error_status_of("GET / HTTP/1.0\r\nHost: a\r\nHost: b\r\n\r\n") == 400);
+  CHECK(head_of("GET / HTTP/1.1\r\nHost:\r\n\r\n").headers.host == "");
 }
 
 TEST_CASE("request parser: an ambiguous head never ends", "[http]") {
   for (const auto* const fields :
        {"Content-Length: -1", "Content-Length:", "Content-Length: 18446744073709551616",
         "Content-Length: 1\r\nContent-Length: 2", "Content-Length: 1\r\nContent-Length: 1",
-        "Content-Length: 1, 1", "X: a\rContent-Length: 1", "Content-Length: 1\r\n 2",
-        "Content-Length:\r\n 1", "Content-Length: 1\r\n ",
+        "Content-Length: 1, 1", "X: a\rContent-Length: 1", "X: a\nContent-Length: 1",
+        "Content-Length: 1\r\n 2", "Content-Length:\r\n 1", "Content-Length: 1\r\n ",
         "Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked", "Transfer-Encoding: identity",
-        "Content-Length : 1", "a(b: 1", "no-colon"}) {
+        "Transfer-Encoding: gzip, chunked", "Transfer-Encoding: chunked\r\nContent-Length: 1",
+        "Content-Length: 1\r\nTransfer-Encoding: chunked", "Content-Length : 1", "a(b: 1",
+        "no-colon"}) {
     CAPTURE(fields);
-    const auto result = parse_checked(std::string{"PUT / HTTP/1.1\r\n"} + fields + "\r\n\r\n");
+    const auto result = parse_checked(head_with(fields));
     CHECK(result.requests.empty());
     REQUIRE(result.error);
     CHECK(result.error->status == 400);
   }
-  CHECK(error_status_of("PUT / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n") == 501);
-  CHECK(error_status_of("GE / HTTP/1.1\r\n\r\n") == 501);
-  CHECK(error_status_of("GET /\r\n\r\n") == 400);
-  CHECK(error_status_of(std::string{"\x16\x03\0", 3}) == 400);
 }
 
-TEST_CASE("request parser: nothing follows a request with two lengths", "[http]") {
-  const auto result = parse_checked(
-      "PUT / HTTP/1.1\r\nContent-Length:9\r\nTransfer-Encoding:chunked\r\n\r\n0\r\n\r\n"
-      "GET / HTTP/1.1\r\n\r\n");
-  REQUIRE(result.requests.size() == 1);
-  CHECK(result.requests.front().is_complete);
-  CHECK(result.requests.front().body.empty());
+TEST_CASE("request parser: an invalid request line is refused", "[http]") {
+  CHECK(error_status_of("GE / HTTP/1.0\r\n\r\n") == 501);
+  for (const auto* const head :
+       {"GET /\r\n\r\n", "GET /a b HTTP/1.0\r\n\r\n", "PRI * HTTP/2.0\r\n\r\n", "GET / HTTP/1.0\n"})
+    CHECK(error_status_of(head) == 400);
+  CHECK(error_status_of(std::string{"\x16\x03\0", 3}) == 400);  // A TLS handshake begins so.
 }
 
 TEST_CASE("request parser: heads and chunk headers are bounded", "[http]") {
-  const std::string head = "PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
-  const std::string filler(request_parser::max_ignored_bytes + 1, 'x');
-  for (const auto& body : {"1;" + filler, "0\r\n" + filler, std::string(65, '0'),
-                           std::string{"1\n"}, std::string{"1 1\r\n"}, std::string{"0x\r\n"},
-                           std::string{"1\r\nab"}, "1" + std::string(16, '0') + "\r\n"})
+  const auto head = head_with("Transfer-Encoding: chunked");
+  const std::string filler(request_parser::max_ignored_bytes, 'x');
+  for (const auto& body : {"1;" + filler, "0\r\n" + filler, "1" + std::string(16, '0') + "\r\n"})
     CHECK(error_status_of(head + body) == 400);
-  CHECK(error_status_of(std::string(filler.size(), '\n')) == 400);
+  for (const auto* const body :
+       {"1\n", "1;a=\"\n\"\r\n", "1;a=\"\r\n", "1 1\r\n", "0x\r\n\r\n", "1\r\nab\r\n"})
+    CHECK(error_status_of(head + body) == 400);
   const auto head_of_size = [](std::size_t size) {
-    return "GET / HTTP/1.1\r\nX: " + std::string(size - 23, 'x') + "\r\n\r\n";
+    return "GET / HTTP/1.0\r\nX: " + std::string(size - 23, 'x') + "\r\n\r\n";
   };
   CHECK(error_status_of(head_of_size(request_parser::max_head_bytes)) == 0);
   CHECK(error_status_of(head_of_size(request_parser::max_head_bytes + 1)) == 431);
@@ -113,7 +116,7 @@ TEST_CASE("request parser: heads and chunk headers are bounded", "[http]") {
 
 TEST_CASE("request parser: a body may arrive byte by byte", "[http]") {
   const std::string body(100'000, 'x');
-  const auto result = parse_connection("PUT / HTTP/1.1\r\nContent-Length:100000\r\n\r\n" + body, 1);
+  const auto result = parse_connection(head_with("Content-Length:100000") + body, 1);
   CHECK(result.requests.at(0).body == body);
 }
 

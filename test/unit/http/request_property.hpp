@@ -53,8 +53,7 @@ inline parsed_connection parse_connection(std::string_view input, std::size_t re
   return result;
 }
 
-/// The size of the reads does not matter, although a whole head goes straight to Beast and a split
-/// one through the normaliser. A complete body has its declared size.
+/// The size of the reads does not matter, and a complete body has its declared size.
 inline bool parses_consistently(std::string_view input) {
   const auto whole = parse_connection(input, input.size());
   const auto has_declared_size = [](const parsed_request& request) {

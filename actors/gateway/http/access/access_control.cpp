@@ -4,8 +4,6 @@
 #include <span>
 #include <utility>
 
-#include <absl/strings/escaping.h>
-
 #include <troupe/base/identity_set.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
@@ -49,10 +47,10 @@ std::optional<gateways::credential> token_of(const api_headers& headers) {
   if (const auto bearer = credentials_of(headers, "Bearer"))
     return gateways::credential{std::string{token_scheme}, std::string{*bearer}};
   const auto basic = credentials_of(headers, "Basic");
-  gateways::credential login{"digest", ""};
-  if (!basic || !absl::Base64Unescape({basic->data(), basic->size()}, &*login.secret) ||
-      !login.has_token())
-    return std::nullopt;
+  auto secret = basic ? from_base64(*basic) : std::nullopt;
+  if (!secret) return std::nullopt;
+  gateways::credential login{"digest", *std::move(secret)};
+  if (!login.has_token()) return std::nullopt;
   return login;
 }
 

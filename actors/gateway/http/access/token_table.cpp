@@ -1,7 +1,6 @@
 #include "actors/gateway/http/access/token_table.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <utility>
 
@@ -19,13 +18,11 @@ constexpr std::string_view line_blanks = " \t\r";
 constexpr std::string_view hash_prefix = "sha256:";
 
 result<token_table::hash> parse_hash(std::string_view digits) {
-  const failure invalid{"sha256: must be followed by 64 hexadecimal digits"};
   token_table::hash hash{};
-  if (digits.size() != 2 * hash.size()) return invalid;
-  for (std::size_t i = 0; i < hash.size(); ++i) {
-    const auto* const pair = digits.data() + 2 * i;
-    if (std::from_chars(pair, pair + 2, hash[i], 16).ptr != pair + 2) return invalid;
-  }
+  const auto bytes = from_hex(digits);
+  if (!bytes || bytes->size() != hash.size())
+    return failure{"sha256: must be followed by 64 hexadecimal digits"};
+  std::ranges::copy(*bytes, hash.begin());
   // `sha256sum` of an unset shell variable gives this hash.
   if (hash == internal::sha256("") || hash == internal::sha256("\n"))
     return failure{"this is the hash of an empty token"};
@@ -71,8 +68,10 @@ result<identity> parse_identity(std::string_view text) {
 
 result<token_table> token_table::parse(std::string_view text) {
   if (text.size() >= max_file_bytes) return failure{"the file must be smaller than 64KiB"};
-  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
-  if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
+  const auto decoded = decode_text(text);
+  if (!decoded)
+    return failure{formatted("line {}: {}", decoded.error().line, encoding_error::message)};
+  text = *decoded;
   token_table table;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto line_end = std::min(text.find('\n'), text.size());

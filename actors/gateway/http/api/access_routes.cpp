@@ -79,10 +79,7 @@ std::vector<identity> identities_in(object_reader& fields) {
 }
 
 std::int32_t permissions_in(object_reader& fields) {
-  std::string words;
-  for (const auto& word : texts_in(fields, "permissions"))
-    words.append(words.empty() ? "" : ",").append(word);
-  const auto permissions = parse_grant_permissions(words);
+  const auto permissions = parse_grant_permissions(joined(texts_in(fields, "permissions"), ","));
   if (!permissions) throw fields.invalid("permissions", "must list read, write or admin");
   return *permissions;
 }

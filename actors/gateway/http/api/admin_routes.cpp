@@ -56,11 +56,11 @@ api_response members_response(const role::api::reply& reply) {
   std::getline(report, header);
   for (std::string id, role, state, lag, address, client_address;
        report >> id >> role >> state >> lag >> address >> client_address;) {
-    json member = {{"id", parse_integer<std::uint32_t>(id).value_or(0)},
+    json member = {{"id", parse_number<std::uint32_t>(id).value_or(0)},
                    {"role", role},
                    {"state", state},
                    {"address", address}};
-    if (const auto transactions = parse_integer<std::uint64_t>(lag)) member["lag"] = *transactions;
+    if (const auto transactions = parse_number<std::uint64_t>(lag)) member["lag"] = *transactions;
     if (client_address != "-") member["client_address"] = client_address;
     members.push_back(std::move(member));
   }
@@ -68,8 +68,8 @@ api_response members_response(const role::api::reply& reply) {
 }
 
 session_id parse_session_id(std::string_view text) {
-  const auto id = text.starts_with("0x") ? parse_integer<std::uint64_t>(text.substr(2), 16)
-                                         : parse_integer<std::uint64_t>(text);
+  const auto id = text.starts_with("0x") ? parse_number<std::uint64_t>(text.substr(2), 16)
+                                         : parse_number<std::uint64_t>(text);
   if (id.value_or(0) == 0)
     throw bad_request(
         "the session id must be a positive number, in decimal or in hexadecimal with 0x");
@@ -108,7 +108,7 @@ api_plan plan_session_list(const api_request& request) {
   manage_sessions action{manage_sessions::kind::list, {}, api_limits::page_names};
   if (const auto after = parameter(request, "after")) action.session = parse_session_id(*after);
   if (const auto limit = parameter(request, "limit")) {
-    action.limit = std::min(action.limit, parse_integer<std::uint32_t>(*limit).value_or(0));
+    action.limit = std::min(action.limit, parse_number<std::uint32_t>(*limit).value_or(0));
     if (action.limit == 0) throw bad_request("`limit` must be an integer from 1 to 4294967295");
   }
   api_plan plan{action, nullptr};
@@ -178,7 +178,7 @@ api_plan plan_members(const api_request& request) {
   api_plan plan{
       role::api::ask_leader{{member_request::kind::transfer, id ? std::to_string(*id) : ""}},
       [](const role::api::reply& reply) {
-        const auto heir = parse_integer<std::uint32_t>(leader_answer(only_result(reply)));
+        const auto heir = parse_number<std::uint32_t>(leader_answer(only_result(reply)));
         return json_response({{"id", heir.value_or(0)}});
       }};
   plan.administrative = true;
@@ -207,7 +207,7 @@ api_plan plan_du(const api_request& request, const std::string& path) {
   allow_parameters(request, {"limit"});
   manage_sessions action{.what = manage_sessions::kind::du, .path = path};
   if (const auto limit = parameter(request, "limit")) {
-    action.limit = parse_integer<std::uint32_t>(*limit).value_or(0);
+    action.limit = parse_number<std::uint32_t>(*limit).value_or(0);
     if (action.limit == 0) throw bad_request("`limit` must be an integer from 1 to 4294967295");
   }
   api_plan plan{std::move(action), document_response, path};

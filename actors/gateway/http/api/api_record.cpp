@@ -35,6 +35,12 @@ api_record::api_record(connection_parts& connection, request_head& head, target&
     : request_record(connection, head, std::move(requested)), api_(*gateway_.api),
       declared_bytes_(head.body_bytes), expects_continue_(head.expects_continue) {
   if (request_.method == "HEAD") request_.method = "GET";
+  if (head.has_content_coding && declared_bytes_ != 0) {
+    body_error_ = std::make_unique<api_error>(
+        api_error{415, "unsupported_media_type",
+                  "the server decodes no Content-Encoding; send the body uncompressed, or omit "
+                  "that header to store compressed bytes in a znode"});
+  }
 }
 
 api_record::~api_record() noexcept { cancel_call(); }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/escaping.h>
 #include <absl/strings/match.h>
 
 #include <troupe/base/session_password.hpp>
@@ -38,7 +37,7 @@ std::vector<zxid> last_zxids_of(const api_headers& headers) {
   if (!headers.last_zxid) return all;
   for (std::string_view rest = *headers.last_zxid; !rest.empty();) {
     const auto item = rest.substr(0, rest.find(','));
-    const auto value = parse_integer<std::uint64_t>(without_blanks(item));
+    const auto value = parse_number<std::uint64_t>(trim_blanks(item));
     if (!value || all.size() == api_limits::last_zxids) {
       throw bad_request(formatted("the header Troupe-Last-Zxid must be a value of Troupe-Zxid, or "
                                   "up to {} of them with commas between",
@@ -48,6 +47,18 @@ std::vector<zxid> last_zxids_of(const api_headers& headers) {
     rest.remove_prefix(std::min(item.size() + 1, rest.size()));
   }
   return all;
+}
+
+/// Converts between the standard and the URL-safe alphabet of base64 (RFC 4648), in both
+/// directions.
+std::string in_other_base64_alphabet(std::string text) {
+  for (auto& digit : text)
+    digit = digit == '+'   ? '-'
+            : digit == '-' ? '+'
+            : digit == '/' ? '_'
+            : digit == '_' ? '/'
+                           : digit;
+  return text;
 }
 
 }  // namespace
@@ -93,10 +104,10 @@ std::optional<std::string> basic_credentials(const api_headers& headers) {
   if (!headers.authorization) return std::nullopt;
   constexpr std::string_view scheme = "Basic ";
   const std::string_view value = *headers.authorization;
-  std::string credentials;
-  if (!equal_ignoring_case(value.substr(0, scheme.size()), scheme) ||
-      !absl::Base64Unescape(absl_view(value.substr(scheme.size())), &credentials) ||
-      credentials.find(':') == credentials.npos) {
+  auto credentials = equal_ignoring_case(value.substr(0, scheme.size()), scheme)
+                         ? from_base64(value.substr(scheme.size()))
+                         : std::nullopt;
+  if (!credentials || !credentials->contains(':')) {
     throw api_error{401, "auth_failed",
                     "the header Authorization must be 'Basic' and the base64 of user:password, "
                     "or 'Bearer' and a token"};
@@ -107,13 +118,13 @@ std::optional<std::string> basic_credentials(const api_headers& headers) {
 void translate_digest_authorization(api_headers& headers) {
   const std::string scheme = "digest ";
   if (headers.authorization && headers.authorization->starts_with(scheme))
-    headers.authorization =
-        "Basic " + absl::Base64Escape(headers.authorization->substr(scheme.size()));
+    headers.authorization = "Basic " + to_base64(headers.authorization->substr(scheme.size()));
 }
 
 std::string format_token(const role::api::session_token& token) {
-  return std::to_string(token.session.value) + "." + std::to_string(token.timeout.count()) + "." +
-         absl::WebSafeBase64Escape(token.password);
+  auto password = in_other_base64_alphabet(to_base64(token.password));
+  std::erase(password, '=');
+  return formatted("{}.{}.{}", token.session.value, token.timeout.count(), password);
 }
 
 std::optional<role::api::session_token> session_of(const api_headers& headers) {
@@ -122,14 +133,12 @@ std::optional<role::api::session_token> session_of(const api_headers& headers) {
   const auto first = text.find('.');
   const auto last = text.rfind('.');
   if (first != last) {
-    const auto id = parse_integer<std::uint64_t>(text.substr(0, first));
-    const auto timeout = parse_integer<std::uint32_t>(text.substr(first + 1, last - first - 1));
-    std::string password;
-    if (id && *id != 0 && timeout &&
-        absl::WebSafeBase64Unescape(absl_view(text.substr(last + 1)), &password) &&
-        password.size() == session_password_size)
+    const auto id = parse_number<std::uint64_t>(text.substr(0, first));
+    const auto timeout = parse_number<std::uint32_t>(text.substr(first + 1, last - first - 1));
+    auto password = from_base64(in_other_base64_alphabet(std::string{text.substr(last + 1)}));
+    if (id && *id != 0 && timeout && password && password->size() == session_password_size)
       return role::api::session_token{
-          {*id}, milliseconds{*timeout}, std::move(password), last_zxids_of(headers)};
+          {*id}, milliseconds{*timeout}, *std::move(password), last_zxids_of(headers)};
   }
   throw bad_request("the header Troupe-Session must be the `token` of POST /v1/sessions");
 }

@@ -1,7 +1,7 @@
 /// Parses and checks the API's request headers. The functions throw `api_error`.
 #pragma once
 
-#include <charconv>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,16 +10,6 @@
 #include "actors/gateway/http/api/message.hpp"
 
 namespace troupe::http {
-
-/// Returns nothing unless all of `text` is a number of this type.
-template <class Integer>
-std::optional<Integer> parse_integer(std::string_view text, int base = 10) {
-  Integer value{};
-  const auto* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value, base);
-  if (error != std::errc{} || stop != end) return std::nullopt;
-  return value;
-}
 
 /// Refuses a request that a page of another origin has made a browser send. A name in Host must be
 /// `localhost` or among `allowed_hosts`, which defeats DNS rebinding.

@@ -4,8 +4,6 @@
 #include <limits>
 #include <utility>
 
-#include <absl/strings/escaping.h>
-
 #include <troupe/base/json_keys.hpp>
 #include <troupe/base/text.hpp>
 
@@ -60,8 +58,8 @@ std::size_t count_keys(const json& value) {
 /// Reads a JSON integer or a string that holds one.
 template <class Integer>
 std::optional<Integer> integer_of(const json& value) {
-  if (value.is_string()) return parse_integer<Integer>(value.get_ref<const std::string&>());
-  if (value.is_number_integer()) return parse_integer<Integer>(value.dump());
+  if (value.is_string()) return parse_number<Integer>(value.get_ref<const std::string&>());
+  if (value.is_number_integer()) return parse_number<Integer>(value.dump());
   return std::nullopt;
 }
 
@@ -125,7 +123,7 @@ void put_data(json& object, std::string_view bytes) {
   if (is_utf8(bytes))
     object["data"] = bytes;
   else
-    object["data_base64"] = absl::Base64Escape({bytes.data(), bytes.size()});
+    object["data_base64"] = to_base64(bytes);
 }
 
 void check_data_size(std::size_t size, const api_limits& limits) {
@@ -206,12 +204,14 @@ blob object_reader::data(const api_limits& limits) {
   const auto* encoded = find("data_base64");
   if (plain && encoded) throw invalid("data_base64", "cannot be combined with data");
   if (plain && !plain->is_string()) throw invalid("data", "must be a string");
-  std::string bytes = plain ? plain->get<std::string>() : "";
-  if (encoded && (!encoded->is_string() ||
-                  !absl::Base64Unescape(encoded->get_ref<const std::string&>(), &bytes)))
-    throw invalid("data_base64", "must be a base64 string");
-  check_data_size(bytes.size(), limits);
-  return blob{std::string_view{bytes}};
+  std::optional<std::string> bytes;
+  if (!encoded)
+    bytes = plain ? plain->get<std::string>() : "";
+  else if (encoded->is_string())
+    bytes = from_base64(encoded->get_ref<const std::string&>());
+  if (!bytes) throw invalid("data_base64", "must be a base64 string");
+  check_data_size(bytes->size(), limits);
+  return blob{std::string_view{*bytes}};
 }
 
 std::optional<acl> object_reader::access_list(const char* name) {
@@ -238,9 +238,7 @@ std::optional<acl> object_reader::access_list(const char* name) {
 void object_reader::finish() const {
   for (auto field = object_.begin(); field != object_.end(); ++field) {
     if (std::ranges::find(known_, std::string_view{field.key()}) != known_.end()) continue;
-    std::string names;
-    for (const auto name : known_)
-      names += (names.empty() ? "" : ", ") + std::string{name};
+    const auto names = joined(known_, ", ");
     auto error = invalid(field.key(), names.empty() ? "is unknown; this route takes no fields"
                                                     : "is unknown; the fields are " + names);
     error.code = "unknown_field";

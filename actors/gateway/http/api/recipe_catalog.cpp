@@ -173,9 +173,8 @@ api_response recipe_catalog::console_page(const api_request& request) const {
 }
 
 api_response recipe_catalog::listing(const std::vector<role::recipe::mounted>& mounts) const {
-  std::string recipes;
-  for (const auto& [component, recipe] : components_)
-    recipes.append(recipes.empty() ? "" : ",").append(recipe->listed);
+  const auto recipes =
+      joined(components_, ",", [](const auto& entry) { return entry.second->listed; });
   auto configured = json::array();
   for (const auto& recipe : mounts)
     configured.push_back(

@@ -54,8 +54,8 @@ api_plan plan_watch(const api_request& request, const std::string& path) {
   const auto after =
       request.headers.last_event_id ? request.headers.last_event_id : parameter(request, "after");
   if (after) {
-    const auto value = after->starts_with("0x") ? parse_integer<std::uint64_t>(after->substr(2), 16)
-                                                : parse_integer<std::uint64_t>(*after);
+    const auto value = after->starts_with("0x") ? parse_number<std::uint64_t>(after->substr(2), 16)
+                                                : parse_number<std::uint64_t>(*after);
     if (!value)
       throw bad_request(
           "`after` and Last-Event-ID must each be a zxid, in decimal or in hexadecimal with 0x");
@@ -155,9 +155,7 @@ void allow_parameters(const api_request& request, std::initializer_list<std::str
   std::vector<std::string_view> unused{names};
   for (const auto& [name, value] : request.target.arguments) {
     if (std::erase(unused, std::string_view{name}) > 0) continue;
-    std::string allowed;
-    for (const auto known : names)
-      allowed += (allowed.empty() ? "" : ", ") + std::string{known};
+    const auto allowed = joined(names, ", ");
     throw bad_request(
         formatted("the query parameter '{}' is unknown or repeated; this request takes {}", name,
                   allowed.empty() ? "none" : allowed));
@@ -184,7 +182,7 @@ role::api::write write_action(const api_request& request, write_op op, bool crea
   const auto checksum = request_checksum(request);
   auto script = as_script(std::move(op));
   // Within a session, numbers also order the writes.
-  const auto number = request.headers.session ? parse_integer<std::uint64_t>(*key).value_or(0) : 0;
+  const auto number = request.headers.session ? parse_number<std::uint64_t>(*key).value_or(0) : 0;
   if (number != 0 && number >> (64 - checksum_bits) == 0) {
     script.fingerprint = (1U << checksum_bits) - 1;
     return {std::move(script), number << checksum_bits | checksum >> (64 - checksum_bits), true};

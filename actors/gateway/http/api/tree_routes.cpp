@@ -24,7 +24,7 @@ std::int32_t expected_version(const api_request& request) {
   std::string_view tag = *request.headers.if_match;
   if (tag.size() > 2 && tag.front() == '"' && tag.back() == '"')
     tag = tag.substr(1, tag.size() - 2);
-  const auto version = parse_integer<std::int32_t>(tag);
+  const auto version = parse_number<std::int32_t>(tag);
   if (version && *version != any_version) return *version;
   throw bad_request("If-Match must be one ETag of this API, such as \"3\", or *");
 }
@@ -39,7 +39,7 @@ bool lists_version(std::string_view list, std::int32_t version) {
 std::optional<zxid> expected_czxid(const api_request& request) {
   const auto text = parameter(request, "czxid");
   if (!text) return std::nullopt;
-  if (const auto value = parse_integer<std::uint64_t>(*text)) return zxid{*value};
+  if (const auto value = parse_number<std::uint64_t>(*text)) return zxid{*value};
   throw bad_request("`czxid` must be the decimal czxid of the znode's stat");
 }
 
@@ -53,14 +53,14 @@ write_op conditional(const api_request& request, Operation op) {
 }
 
 std::string tree_route_of(std::string_view path) {
-  constexpr std::string_view plain = "/-._~", digits = "0123456789ABCDEF";
+  constexpr std::string_view plain = "/-._~";
   std::string route = "/v1/tree";
   for (const char character : path) {
     const auto byte = static_cast<unsigned char>(character);
     if (ascii::is_alnum(byte) || plain.find(character) != plain.npos)
       route += character;
     else
-      route.append({'%', digits[byte / 16], digits[byte % 16]});
+      route += formatted("%{:02X}", unsigned{byte});
   }
   return route;
 }
@@ -76,7 +76,7 @@ api_plan plan_children(const api_request& request, const std::string& path) {
   allow_parameters(request, {"children", "prefix", "after", "limit", "consistency"});
   auto limit = api_limits::page_names;
   if (const auto text = parameter(request, "limit")) {
-    limit = std::min(limit, parse_integer<std::uint32_t>(*text).value_or(0));
+    limit = std::min(limit, parse_number<std::uint32_t>(*text).value_or(0));
     if (limit == 0) throw bad_request("`limit` must be a positive integer below 2^32");
   }
   return {

@@ -1,8 +1,10 @@
 #include "actors/gateway/http/connection/connection_identity.hpp"
 
-#include <charconv>
+#include <cstdint>
 #include <string_view>
 #include <utility>
+
+#include <troupe/base/text.hpp>
 
 namespace troupe::http {
 
@@ -53,8 +55,10 @@ bool connection_identity::note_other_user() {
 api_caller connection_identity::identify(const api_headers& headers) {
   auto identified = access_.identify(client_, headers);
   caller_ = identified.all;
-  if (const auto& token = headers.session)
-    std::from_chars(token->data(), token->data() + token->size(), session_.value);
+  if (headers.session) {
+    std::string_view token = *headers.session;
+    session_.value = take_number<std::uint64_t>(token).value_or(0);
+  }
   return identified;
 }
 

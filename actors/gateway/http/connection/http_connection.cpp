@@ -102,7 +102,6 @@ bool http_connection::read_head() {
 }
 
 bool http_connection::refuse(const parse_error& error) {
-  if (error.answer == parse_error::response::none) return close();
   socket_.text() += closing_response(error, gateway_.date());
   phase_ = phase::refusing;
   deadline_.set(gateway_.request_timeout);

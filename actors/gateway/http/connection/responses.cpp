@@ -5,21 +5,6 @@
 #include "actors/gateway/http/core/response_head.hpp"
 
 namespace troupe::http {
-namespace {
-
-std::string closing_page(const page& shown, const char* reason, std::string_view date) {
-  std::string out;
-  append_head(out, {.status = shown.status,
-                    .reason = reason,
-                    .body_bytes = shown.body.size(),
-                    .date = date,
-                    .closes = true});
-  if (shown.status == 429) append_field(out, "Retry-After", "1");
-  append_page_fields(out, shown, nullptr);
-  return out + shown.body;
-}
-
-}  // namespace
 
 void append_page_fields(std::string& out, const page& shown, const char* bearer_challenge) {
   append_field(out, "Content-Type", shown.media_type);
@@ -47,16 +32,23 @@ void append_api_fields(std::string& out, const api_response& response, std::stri
 }
 
 std::string closing_response(const api_error& error, std::string_view date) {
-  return closing_page({error.status, "application/problem+json", problem_json(error)},
-                      status_text(error.status), date);
+  const page shown{error.status, "application/problem+json", problem_json(error)};
+  std::string out;
+  append_head(out, {.status = shown.status,
+                    .reason = status_text(shown.status),
+                    .body_bytes = shown.body.size(),
+                    .date = date,
+                    .closes = true});
+  if (shown.status == 429) append_field(out, "Retry-After", "1");
+  append_page_fields(out, shown, nullptr);
+  return out + shown.body;
 }
 
 std::string closing_response(const parse_error& error, std::string_view date) {
-  const std::string reason{error.reason};
-  if (error.answer == parse_error::response::page)
-    return closing_page(error_page(error.status, reason), reason_phrase(error.status), date);
-  const auto* const code = error.status == 501 ? "unimplemented" : "bad_request";
-  return closing_response(api_error{error.status, code, reason}, date);
+  const auto* const code = error.status == 501   ? "unimplemented"
+                           : error.status == 431 ? "limit_exceeded"
+                                                 : "bad_request";
+  return closing_response(api_error{error.status, code, std::string{error.reason}}, date);
 }
 
 }  // namespace troupe::http

@@ -1,8 +1,9 @@
 #include "actors/gateway/http/core/request_head.hpp"
 
 #include <algorithm>
-#include <cstddef>
 #include <utility>
+
+#include <troupe/base/text.hpp>
 
 namespace troupe::http {
 namespace {
@@ -24,21 +25,6 @@ constexpr std::pair<std::string_view, std::optional<std::string> api_headers::*>
     {"x-requested-with", &api_headers::requested_with},
     {"last-event-id", &api_headers::last_event_id}};
 
-constexpr std::string_view known_methods[] = {
-    "GET",     "POST",   "PUT",       "DELETE",    "HEAD",       "PATCH",      "PURGE",
-    "OPTIONS", "TRACE",  "COPY",      "LOCK",      "MKCOL",      "MOVE",       "PROPFIND",
-    "SEARCH",  "UNLOCK", "PROPPATCH", "ACL",       "REPORT",     "MKACTIVITY", "CHECKOUT",
-    "MERGE",   "NOTIFY", "MSEARCH",   "SUBSCRIBE", "UNSUBSCRIBE"};
-
-bool lists_close(std::string_view options) {
-  while (!options.empty()) {
-    const auto option = options.substr(0, options.find(','));
-    if (is_token(without_blanks(option), "close")) return true;
-    options.remove_prefix(std::min(option.size() + 1, options.size()));
-  }
-  return false;
-}
-
 }  // namespace
 
 void request_head::add_field(std::string_view name, std::string_view value) {
@@ -51,8 +37,8 @@ void request_head::add_field(std::string_view name, std::string_view value) {
       field.emplace(value);
     return;
   }
-  if (is_token(name, "connection"))
-    asks_for_close = asks_for_close || lists_close(value);
+  if (is_token(name, "content-encoding"))
+    has_content_coding = has_content_coding || (!value.empty() && !is_token(value, "identity"));
   else if (is_token(name, "expect"))
     expects_continue = !is_http_1_0;
   else if (is_token(name, "forwarded") || is_token(name, "x-forwarded-for") ||
@@ -60,19 +46,8 @@ void request_head::add_field(std::string_view name, std::string_view value) {
     has_forwarding_header = true;
 }
 
-bool is_known_method(std::string_view method) noexcept {
-  return std::ranges::find(known_methods, method) != std::end(known_methods);
-}
-
 bool is_token(std::string_view text, std::string_view lower_case) noexcept {
-  return std::ranges::equal(text, lower_case, {}, [](char byte) {
-    return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
-  });
-}
-
-std::string_view without_blanks(std::string_view text) noexcept {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
+  return std::ranges::equal(text, lower_case, {}, ascii::to_lower);
 }
 
 }  // namespace troupe::http

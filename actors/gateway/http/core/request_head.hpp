@@ -25,18 +25,16 @@ struct request_head {
   std::optional<std::uint64_t> body_bytes = 0;  ///< Empty for a chunked body.
   bool is_http_1_0 = false;
   bool asks_for_close = false;
-  bool has_two_lengths = false;  ///< A chunked request also has Content-Length.
+  bool has_content_coding = false;  ///< Content-Encoding names a coding, such as gzip.
   bool has_forwarding_header = false;
   bool expects_continue = false;
 
-  /// Records a header that has no effect on framing. `is_http_1_0` must be set before.
+  /// Records a header that has no effect on where a request or its connection ends. `is_http_1_0`
+  /// must be set before.
   void add_field(std::string_view name, std::string_view value);
 
-  /// Whether the connection ends with this request. With two lengths, a proxy may have seen the
-  /// request's end in another place (RFC 9112, section 6.1).
-  [[nodiscard]] bool is_last() const noexcept {
-    return asks_for_close || is_http_1_0 || has_two_lengths;
-  }
+  /// Whether the connection ends with this request.
+  [[nodiscard]] bool is_last() const noexcept { return asks_for_close || is_http_1_0; }
   /// With its defaults, nginx adds no header, but speaks HTTP/1.0 and sends `Connection: close`.
   [[nodiscard]] bool is_proxied() const noexcept {
     return has_forwarding_header || (is_http_1_0 && asks_for_close);
@@ -47,19 +45,13 @@ struct request_head {
 
 /// Why the bytes of a connection are no request. The connection closes after the response.
 struct parse_error {
-  enum class response : std::uint8_t { problem, page, none };
-
   std::string_view reason;
   unsigned status = 400;
-  response answer = response::problem;
 
   bool operator==(const parse_error&) const = default;
 };
 
-[[nodiscard]] bool is_known_method(std::string_view method) noexcept;
 /// Compares without regard to the case of `text`.
 [[nodiscard]] bool is_token(std::string_view text, std::string_view lower_case) noexcept;
-/// Removes spaces and tabs from both ends.
-[[nodiscard]] std::string_view without_blanks(std::string_view text) noexcept;
 
 }  // namespace troupe::http

@@ -6,81 +6,106 @@
 #include <utility>
 
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/beast/http/rfc7230.hpp>
 #include <boost/version.hpp>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 namespace troupe::http {
 namespace {
 
 namespace beast = boost::beast;
 
-constexpr std::size_t max_size_digits = 64;
-constexpr parse_error invalid_chunk_size{"a chunk's size must be a hexadecimal number below 2^64"};
+constexpr parse_error invalid_request_line{
+    "the request line must be METHOD TARGET HTTP/1.1; write a space in the target as %20"};
+constexpr parse_error invalid_header{
+    "a header is invalid; write each as Name: value, on one line and without control characters"};
+constexpr parse_error invalid_framing{"send either one Content-Length with a decimal number below "
+                                      "2^64, or one Transfer-Encoding: chunked, on one line"};
+constexpr parse_error invalid_host{"send exactly one Host header; only HTTP/1.0 may omit it"};
+constexpr parse_error invalid_chunk{
+    "a chunk is invalid; send its size in hexadecimal, CRLF, that many bytes, and CRLF"};
 
 std::string_view std_view(beast::string_view text) { return {text.data(), text.size()}; }
 
+/// Whether `lines`, which end with CRLF, are a whole section. In a body, a section has the CRLF of
+/// the previous chunk and a size line. After the size 0, it has trailers up to an empty line.
+bool is_whole_section(std::string_view lines, bool is_head) {
+  if (lines.ends_with("\r\n\r\n")) return true;
+  if (is_head || lines == "\r\n") return false;
+  const auto start = lines.rfind('\n', lines.size() - 2) + 1;
+  auto last_line = lines.substr(start);
+  return start <= 2 && take_number<std::uint64_t>(last_line, 16) != 0U;
+}
+
 }  // namespace
 
-/// Parses one request. It refuses a head on which `head_normaliser` could disagree with Beast.
+/// Parses one request.
 class request_parser::beast_parser final : public beast::http::basic_parser<true> {
 public:
-  /// With `is_normal_form`, the head comes from `head_normaliser`.
-  explicit beast_parser(bool is_normal_form) : is_normal_form_(is_normal_form) {
+  beast_parser() {
     header_limit(std::numeric_limits<std::uint32_t>::max());
     // Boost 1.74 refuses every length if the limit is `none`.
     body_limit(std::numeric_limits<std::uint64_t>::max());
   }
 
-  /// Parses a whole head, a chunk's header or some data. Returns the size, or nothing on failure.
-  std::optional<std::size_t> parse(std::string_view input) {
+  /// Parses a whole section, or some data. Returns the parsed size, or the error.
+  result<std::size_t, parse_error> parse(std::string_view input) {
+    const bool is_body = is_header_done();
     input_end_ = input.data() + input.size();
     beast::error_code error;
     const auto size = put(boost::asio::const_buffer{input.data(), input.size()}, error);
-    return error ? std::nullopt : std::optional{size};
+    if (refusal_) return *refusal_;
+    if (!error) return size;
+    if (is_body) return invalid_chunk;
+    if (error == beast::http::error::bad_content_length ||
+        error == beast::http::error::bad_transfer_encoding)
+      return invalid_framing;
+    return has_request_line_ ? invalid_header : invalid_request_line;
   }
 
   request_head head;
-  bool ends_chunk = false;  ///< The latest data was the rest of its chunk.
+  bool awaits_chunk = false;  ///< The body continues with a section, not with data.
 
 private:
-  void on_request_impl(beast::http::verb /*known*/, beast::string_view method,
-                       beast::string_view target, int version, beast::error_code& error) override {
-    if (!is_known_method(std_view(method))) error = beast::http::error::bad_method;
+  void on_request_impl(beast::http::verb verb, beast::string_view method, beast::string_view target,
+                       int version, beast::error_code& /*error*/) override {
+    has_request_line_ = true;
+    if (verb == beast::http::verb::unknown)
+      refuse({"the method is unknown; use GET, HEAD, POST, PUT or DELETE", 501});
     head.method = std_view(method);
-    if (is_normal_form_)
-      head.target = head_normaliser::unescape(std_view(target));
-    else
-      head.target = std_view(target);
+    head.target = std_view(target);
     head.is_http_1_0 = version == 10;
   }
 
   void on_field_impl(beast::http::field field, beast::string_view name, beast::string_view value,
-                     beast::error_code& error) override {
-    const bool is_length = field == beast::http::field::content_length;
-    if (is_length || field == beast::http::field::transfer_encoding) {
-      if (!is_plain_framing(is_length, name.data(), std_view(value)))
-        error = beast::http::error::bad_value;
-    } else if (is_normal_form_) {
-      head.add_field(std_view(name), head_normaliser::unescape(std_view(value)));
-    } else {
+                     beast::error_code& /*error*/) override {
+    // Before Boost 1.90, trailers arrive here. They must not act as headers that no proxy has seen.
+    if (is_header_done()) return;
+    if (field == beast::http::field::host && head.headers.host) refuse(invalid_host);
+    if (field == beast::http::field::content_length)
+      check_framing(name, parse_number<std::uint64_t>(std_view(value)).has_value());
+    else if (field == beast::http::field::transfer_encoding)
+      check_framing(name, is_token(std_view(value), "chunked"));
+    else if (field != beast::http::field::connection)
       head.add_field(std_view(name), std_view(value));
-    }
+    else if (beast::http::token_list{value}.exists("close"))
+      head.asks_for_close = true;
   }
 
-  /// Beast also accepts lists, repeated lengths, unknown codings and folded lines.
-  bool is_plain_framing(bool is_length, const char* line_start, std::string_view value) {
-    const std::string_view rest{line_start, input_end_};
+  /// Beast also accepts lists, repeated lengths, unknown codings and folded lines. A proxy may end
+  /// such a request in another place, which would let a client smuggle a second request past it.
+  void check_framing(beast::string_view name, bool has_valid_value) {
+    const std::string_view rest{name.data(), input_end_};
     const auto next_line = rest.substr(rest.find('\n') + 1);
-    if (std::exchange(has_framing_, true) || next_line.starts_with(' ') ||
-        next_line.starts_with('\t'))
-      return false;
-    if (!is_length) return is_token(value, "chunked");
-    return value.size() <= max_size_digits &&
-           std::ranges::all_of(value, [](char byte) { return byte >= '0' && byte <= '9'; });
+    const bool is_folded = next_line.starts_with(' ') || next_line.starts_with('\t');
+    if (std::exchange(has_framing_, true) || is_folded || !has_valid_value) refuse(invalid_framing);
   }
 
   void on_header_impl(beast::error_code& /*error*/) override {
+    if (!head.headers.host && !head.is_http_1_0) refuse(invalid_host);
+    awaits_chunk = chunked();
     head.body_bytes = chunked() ? std::nullopt : std::optional{content_length().value_or(0)};
   }
 
@@ -88,9 +113,14 @@ private:
     return data.size();
   }
 
+  void on_chunk_header_impl(std::uint64_t /*size*/, beast::string_view /*extensions*/,
+                            beast::error_code& /*error*/) override {
+    awaits_chunk = false;
+  }
+
   std::size_t on_chunk_body_impl(std::uint64_t remaining, beast::string_view data,
                                  beast::error_code& /*error*/) override {
-    ends_chunk = data.size() == remaining;
+    awaits_chunk = data.size() == remaining;
     return data.size();
   }
 
@@ -98,18 +128,20 @@ private:
                         beast::error_code& /*error*/) override {}
   void on_body_init_impl(const boost::optional<std::uint64_t>& /*length*/,
                          beast::error_code& /*error*/) override {}
-  void on_chunk_header_impl(std::uint64_t /*size*/, beast::string_view /*extensions*/,
-                            beast::error_code& /*error*/) override {}
   void on_finish_impl(beast::error_code& /*error*/) override {}
 #if BOOST_VERSION >= 109000
-  /// Beast receives no trailers, because `take_chunk_byte` skips them.
   void on_trailer_field_impl(beast::http::field /*field*/, beast::string_view /*name*/,
                              beast::string_view /*value*/, beast::error_code& /*error*/) override {}
 #endif
 
-  const bool is_normal_form_;
+  void refuse(const parse_error& error) {
+    if (!refusal_) refusal_ = error;
+  }
+
   const char* input_end_ = nullptr;
+  bool has_request_line_ = false;
   bool has_framing_ = false;
+  std::optional<parse_error> refusal_;  ///< The first error that Beast itself does not find.
 };
 
 request_parser::request_parser() : beast_(std::make_unique<std::optional<beast_parser>>()) {}
@@ -121,124 +153,65 @@ request_head& request_parser::head() noexcept { return (*beast_)->head; }
 void request_parser::next() {
   TROUPE_CHECK(stage_ == stage::complete, "a request follows a complete one");
   stage_ = stage::head;
-  ignored_bytes_ = 0;
 }
 
 void request_parser::read_head(std::string_view& input) {
   TROUPE_CHECK(stage_ == stage::head, "a request has one head");
-  if (input.empty()) return;
-  if (!normaliser_) {
-    if (read_ordinary_head(input)) return begin_body();
-    normaliser_.emplace();
-  }
-  for (; !input.empty() && stage_ == stage::head; input.remove_prefix(1))
-    take_head_byte(input.front());
-}
-
-bool request_parser::read_ordinary_head(std::string_view& input) {
-  const auto size = beast_->emplace(false).parse(input.substr(0, max_head_bytes));
-  if (size) input.remove_prefix(*size);
-  return size.has_value();
-}
-
-bool request_parser::add_to_line(char byte) {
-  const bool follows_cr = std::exchange(after_cr_, byte == '\r');
-  if (byte == '\0' || (follows_cr && byte != '\n'))
-    fail({"a line has a zero byte, or a carriage return without a line feed; remove that byte"});
-  else if (byte == '\n' && !follows_cr && stage_ == stage::body)
-    fail({"the lines of a chunked body must end with CRLF"});
-  else if (byte == '\n')
-    return true;
-  else if (byte != '\r')
-    line_ += byte;
-  return false;
-}
-
-void request_parser::take_head_byte(char byte) {
-  const bool ends_line = add_to_line(byte);
-  if (stage_ == stage::failed) return;
-  if (head_bytes_ == 0 && line_.empty()) return count_ignored_byte();
-  if (++head_bytes_ > max_head_bytes)
-    return fail({"the head exceeds 128 KiB", 431, parse_error::response::none});
-  if (ends_line) end_head_line();
-}
-
-void request_parser::end_head_line() {
-  const auto line = std::exchange(line_, {});
-  if (const auto error = normaliser_->add_line(line)) return fail(*error);
-  if (!line.empty()) return;
-  // Only a header's name can still be invalid.
-  if (!beast_->emplace(true).parse(normaliser_->text()))
-    return fail(
-        {"The headers sent by your client are not valid.", 400, parse_error::response::page});
-  head().has_two_lengths = normaliser_->has_two_lengths();
-  normaliser_.reset();
-  begin_body();
-}
-
-void request_parser::begin_body() {
-  TROUPE_CHECK((*beast_)->is_header_done(), "a body follows a whole head");
-  stage_ = (*beast_)->is_done() ? stage::complete : stage::body;
-  part_ = head().body_bytes ? body_part::data : body_part::chunk_size;
-  is_first_chunk_ = true;
-  head_bytes_ = ignored_bytes_ = 0;
+  // Some clients send a line end after a body (RFC 9112, section 2.2).
+  if (partial_.empty())
+    input.remove_prefix(std::min(input.find_first_not_of("\r\n"), input.size()));
+  read_section(input);
 }
 
 std::string_view request_parser::read_body(std::string_view& input) {
   TROUPE_CHECK(stage_ == stage::body, "only an incomplete body is read");
-  for (; !input.empty() && stage_ == stage::body && part_ != body_part::data;
-       input.remove_prefix(1))
-    take_chunk_byte(input.front());
-  if (input.empty() || stage_ != stage::body) return {};
   auto& parser = **beast_;
+  if (parser.awaits_chunk) read_section(input);
+  if (input.empty() || stage_ != stage::body) return {};
   const auto size = parser.parse(input);
-  TROUPE_CHECK(size.value_or(0) > 0, "any bytes are valid data");
+  TROUPE_CHECK(size && *size > 0, "any bytes are valid data");
   if (parser.is_done()) stage_ = stage::complete;
-  if (parser.ends_chunk) part_ = body_part::chunk_end;
   const auto data = input.substr(0, *size);
   input.remove_prefix(*size);
   return data;
 }
 
-/// Beast would buffer extensions and trailers without a limit, and refuse some that are harmless.
-void request_parser::take_chunk_byte(char byte) {
-  const bool ends_line = add_to_line(byte);
-  if (stage_ == stage::failed) return;
-  if (part_ == body_part::chunk_end) {
-    if (!line_.empty())
-      return fail({"a chunk does not end at its declared size; correct the size"});
-    if (ends_line) part_ = body_part::chunk_size;
-  } else if (part_ == body_part::trailer) {
-    if (!line_.empty())
-      count_ignored_byte();
-    else if (ends_line)
-      stage_ = stage::complete;
-    if (ends_line) line_ = std::string{};
-  } else if (ends_line) {
-    end_chunk_size();
-  } else if (byte != '\r' && (ignored_bytes_ > 0 || byte == ';' || byte == ' ' || byte == '\t')) {
-    count_ignored_byte();
-  } else if (ignored_bytes_ == 0 && line_.size() > max_size_digits) {
-    fail(invalid_chunk_size);
+void request_parser::read_section(std::string_view& input) {
+  const bool is_head = stage_ == stage::head;
+  const auto max_bytes = is_head ? max_head_bytes : max_ignored_bytes;
+  const auto earlier_bytes = partial_.size();
+  auto text = input.substr(0, max_bytes - earlier_bytes);
+  if (earlier_bytes > 0) text = partial_.append(text);
+  auto end = text.find('\n', earlier_bytes);
+  for (; end != text.npos; end = text.find('\n', end + 1)) {
+    const auto lines = text.substr(0, end + 1);
+    if (lines.ends_with("\r\n") && !is_whole_section(lines, is_head)) continue;
+    text = lines;
+    break;
   }
+  const bool has_end = end != text.npos;
+  input.remove_prefix(text.size() - earlier_bytes);
+  // A TLS, native or ZooKeeper client at this port sends zero bytes, and would wait for an answer.
+  // Beast accepts a bare line feed in a chunk's extension, where a proxy may end the line.
+  if (text.substr(earlier_bytes).contains('\0') || (has_end && !text.ends_with("\r\n")))
+    fail({"a line has a zero byte, or does not end with CRLF; send plain HTTP/1.1"});
+  else if (has_end)
+    parse_section(text);
+  else if (text.size() == max_bytes && is_head)
+    fail({"the head exceeds 128 KiB; send fewer or shorter headers", 431});
+  else if (text.size() == max_bytes)
+    fail({"a chunk's extensions and trailers exceed 16 KiB; send fewer of them"});
+  else if (earlier_bytes == 0)
+    partial_ = text;
 }
 
-void request_parser::end_chunk_size() {
-  const auto line = std::exchange(line_, {});
-  auto digits = std::string_view{line}.substr(0, line.find(';'));
-  digits = digits.substr(0, digits.find_last_not_of(" \t") + 1);
-  // For Beast, the end of a chunk belongs to the next header, and an empty line to the last one.
-  std::string header = std::exchange(is_first_chunk_, false) ? "" : "\r\n";
-  header.append(digits).append("\r\n\r\n");
-  auto& parser = **beast_;
-  if (!parser.parse(header)) return fail(invalid_chunk_size);
-  part_ = parser.is_done() ? body_part::trailer : body_part::data;
-  ignored_bytes_ = 0;
-}
-
-void request_parser::count_ignored_byte() {
-  if (++ignored_bytes_ > max_ignored_bytes)
-    fail({"the empty lines, chunk extensions or trailers exceed 16 KiB; send fewer of them"});
+void request_parser::parse_section(std::string_view section) {
+  auto& parser = stage_ == stage::head ? beast_->emplace() : **beast_;
+  const auto size = parser.parse(section);
+  if (!size) return fail(size.error());
+  TROUPE_CHECK(*size == section.size(), "Beast ends a section where `is_whole_section` does");
+  stage_ = parser.is_done() ? stage::complete : stage::body;
+  if (!partial_.empty()) std::string{}.swap(partial_);
 }
 
 void request_parser::fail(parse_error error) {
