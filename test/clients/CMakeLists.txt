@@ -79,7 +79,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:access_file shell/test_access_file.py 120 TIER long)
   troupe_process_test(clients:tokens native/test_tokens.py 120
                       ENVIRONMENT "NATIVE_CLIENT_PROGRAM=$<TARGET_FILE:native_client>")
-  troupe_process_test(clients:option_warnings shell/test_option_warnings.py 120)
+  troupe_process_test(clients:literal literal/test_literal.py 180)
   troupe_process_test(clients:unknown_outcomes http/test_unknown_outcomes.py 120)
   troupe_process_test(clients:python_aio python/test_python_aio.py 180 TIER long
                       SPLIT default test_znodes_and_errors test_a_granted_acquire_leaves_no_lock
@@ -98,6 +98,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_helpers python/test_python_helpers.py 120
                       SPLIT integration test_a_path_prefix_behind_nginx)
   troupe_process_test(clients:python_hints python/test_python_hints.py 60)
+  troupe_process_test(clients:python_imports python/test_python_imports.py 60)
   troupe_process_test(clients:python_install python/test_python_install.py 120 TIER long
                       SPLIT integration test_git_url)
   troupe_process_test(clients:python_nesting python/test_python_nesting.py 120)

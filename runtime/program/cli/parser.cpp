@@ -95,6 +95,16 @@ public:
   argument_spec* needs(argument_spec* other) override {
     return self(option->needs(static_cast<argument_node*>(other)->option));
   }
+  argument_spec* needs_one_of(const std::vector<argument_spec*>& others) override {
+    // CLI11 runs the checks of a given option after it has read the whole line.
+    return self(option->check([this, others](const std::string&) {
+      if (std::ranges::any_of(others, &argument_spec::given)) return std::string{};
+      std::vector<std::string> names;
+      for (auto* const other : others)
+        names.push_back(static_cast<argument_node*>(other)->option->get_name());
+      throw CLI::RequiresError{option->get_name(), joined(names, " or ")};
+    }));
+  }
   [[nodiscard]] bool given() const override { return option->count() > 0; }
   argument_spec* only_before_program() override {
     precedes_program_ = true;
@@ -246,7 +256,9 @@ public:
   }
   command_spec* callback(std::function<void()> on_parsed) override {
     app_.callback([this, on_parsed = std::move(on_parsed)] {
-      if (runs_callback_ && on_parsed) on_parsed();
+      if (!runs_callback_ || !on_parsed) return;
+      has_run_callback_ = true;
+      on_parsed();
     });
     return this;
   }
@@ -256,6 +268,11 @@ public:
     runs_callback_ = runs;
     for (auto& each : children_)
       each.set_runs_callbacks(runs);
+  }
+
+  /// Counts all commands below this one too.
+  [[nodiscard]] bool has_run_callback() const {
+    return has_run_callback_ || std::ranges::any_of(children_, &command_node::has_run_callback);
   }
 
   [[nodiscard]] command_info describe() const {
@@ -364,6 +381,7 @@ private:
   completer completer_;
   max_wait_synonym max_wait_;
   bool runs_callback_ = true;
+  bool has_run_callback_ = false;
   std::string footer_;
   std::string group_;
   std::vector<std::string> examples_;
@@ -393,6 +411,10 @@ command_info parser::describe() const {
   root_->resolve_weak_aliases();
   return root_->describe();
 }
+
+command_info parser::describe_so_far() const { return root_->describe(); }
+
+bool parser::has_run_callback() const { return root_->has_run_callback(); }
 
 std::vector<std::string> parser::selected() const {
   std::vector<std::string> names;
@@ -438,6 +460,12 @@ parse_result parser::parse(std::vector<std::string> words) {
     return rejected({error.what(), usage_guidance(line.path)});
   } catch (const CLI::ExtrasError&) {
     return rejected(explain_usage(line, {}));
+  } catch (const CLI::RequiresError& error) {
+    const std::string_view reason = error.what();
+    return rejected(explain_usage(line, formatted("{}; add that, or leave out {}", reason,
+                                                  reason.substr(0, reason.find(' ')))));
+  } catch (const CLI::ExcludesError& error) {
+    return rejected(explain_usage(line, formatted("{}; leave out one of them", error.what())));
   } catch (const CLI::ParseError& error) {
     return rejected(explain_usage(line, error.what()));
   }

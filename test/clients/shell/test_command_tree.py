@@ -1,15 +1,14 @@
 #!/usr/bin/python3
 """Walks the whole command tree, so that a new command cannot omit what all commands share."""
 
-import dataclasses
 import functools
 import re
 
 import test_waits
 from support import servers
 from support.case import main
+from support.command_reference import commands, labels
 from support.commands import CommandCase
-from support.secure import run_troupe
 
 # For each recipe's command with a `list`: the arguments that create the object `sample`.
 SAMPLES = {
@@ -24,32 +23,6 @@ SAMPLES = {
     "topic": "publish sample 1",
     "trigger": "define sample /sample --queue sample",
 }
-
-
-@dataclasses.dataclass
-class Command:
-    words: list[str]
-    usage: str
-    options: list[str]  # Such as "-n,--count N".
-    subcommands: list[str]  # With their aliases.
-    help: str
-
-
-def labels(text: str, heading: str) -> list[str]:
-    section = text.partition(f"\n{heading}:\n")[2].partition("\n\n")[0]
-    return re.findall(r"(?m)^  (\S+(?: \S+)*)", section)
-
-
-@functools.cache
-def commands() -> list[Command]:
-    reference = run_troupe("help", "--format", "markdown").stdout
-    found = [
-        Command(name.split(), re.findall(r"(?m)^Usage: .*\n", text)[0], labels(text, "Options"),
-                re.findall(r"[\w-]+", " ".join(labels(text, "Subcommands"))), text)
-        for name, text in re.findall(r"(?ms)^#+ troupe ([^\n]+)\n\n```text\n(.*?)^```", reference)
-    ]
-    assert len(found) == reference.count("\nUsage: ") - 1 > 150
-    return found
 
 
 class EveryCommand(CommandCase):

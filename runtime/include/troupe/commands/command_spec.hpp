@@ -54,8 +54,11 @@ public:
   /// Lets a duration or a size be `-1`, for "no limit". Other negative values stay invalid.
   virtual argument_spec* or_unlimited() = 0;
 
+  /// An argument must take effect or be refused. If it has no effect beside another argument, or
+  /// without one, these three make that a usage error.
   virtual argument_spec* excludes(argument_spec* other) = 0;
   virtual argument_spec* needs(argument_spec* other) = 0;
+  virtual argument_spec* needs_one_of(const std::vector<argument_spec*>& others) = 0;
 
   /// Whether the parsed command line contains this argument.
   [[nodiscard]] virtual bool given() const = 0;
