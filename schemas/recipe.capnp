@@ -36,6 +36,11 @@ annotation jsonHidden @0xc81d5e2f7a4b9305 (field, param, method) :Void;
 annotation jsonRequired @0xc81d5e2f7a4b9308 (field, param) :Void;
 # A call in JSON must give this field. Use it where the default would fail or do harm.
 
+annotation jsonZeroes @0xc81d5e2f7a4b9320 (param) :Void;
+# For a list of an enum whose values are named like parameters. A call in JSON always has this list,
+# and adds each of those parameters that it gives as 0 or "". So a handler can tell them from
+# omitted ones.
+
 annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;
 # The method is useful only in a session that outlives the call. Results with capabilities imply it.
 

@@ -49,6 +49,11 @@ struct Target {
   label @1 :Text;
 }
 
+enum TargetPart {
+  percent @0;
+  label @1;
+}
+
 struct Entry {
   key @0 :Text;
   revision @1 :Int64;
@@ -106,22 +111,25 @@ interface Config {
 
   setSchema @7 (key :Text $Recipe.jsonRequired, schema :Text) -> (warnings :List(Text))
             $Recipe.sessionless;
-  # Requires the key's values to match a JSON Schema. An empty text removes the schema. `warnings`
-  # names the keywords that check nothing and look like mistakes, such as a misspelt one.
+  # Requires the key's values to match a JSON Schema. An empty text removes the schema. A keyword
+  # that would check nothing, such as a misspelt one, fails the call. `warnings` is always empty.
 
   stage @8 (call :Recipe.CallOptions, change :Change $Recipe.jsonInline,
             target :Target $Recipe.jsonInline, message :Text) -> (revision :Int64)
         $Recipe.sessionless;
   # Starts a rollout: only the targeted subscribers get the new value, and the znode is unchanged.
 
-  retarget @9 (key :Text $Recipe.jsonRequired, target :Target $Recipe.jsonInline, revision :Int64)
+  retarget @9 (key :Text $Recipe.jsonRequired, target :Target $Recipe.jsonInline, revision :Int64,
+               reset :List(TargetPart) $Recipe.jsonZeroes $Recipe.addedIn(9))
            -> () $Recipe.sessionless;
-  # Replaces the rollout's target. Here and in `promote` and `abort`, a `revision` other than zero
-  # must be the staged one.
+  # Changes the rollout's percentage or label, and keeps an omitted one. `reset` removes one, and so
+  # does 0 or "" in JSON. Here and in `promote` and `abort`, a `revision` other than zero must be
+  # the staged one.
 
-  promote @10 (call :Recipe.CallOptions, key :Text $Recipe.jsonRequired, revision :Int64)
-          -> (revision :Int64) $Recipe.sessionless;
-  # Makes the staged revision the current one.
+  promote @10 (call :Recipe.CallOptions, key :Text $Recipe.jsonRequired, revision :Int64,
+               force :Bool $Recipe.addedIn(9)) -> (revision :Int64) $Recipe.sessionless;
+  # Makes the staged revision the current one. Without `force`, it fails while a subscriber that got
+  # that revision has not acknowledged it.
 
   abort @11 (call :Recipe.CallOptions, key :Text $Recipe.jsonRequired, revision :Int64)
         -> (revision :Int64) $Recipe.sessionless;

@@ -60,8 +60,8 @@ interface Services {
            -> (id :Text, token :UInt64) $Recipe.sessionless;
   # Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that long.
   # It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is `tcp`,
-  # `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister`
-  # ends that, and a healthy instance stays healthy if its address, port and check are unchanged.
+  # `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained, also across a restart, and a
+  # healthy instance stays healthy if its address, port and check are unchanged.
   # To register again, pass the last token as `resumes`. The call then replaces no other
   # registration: while one has the id, it changes nothing and returns `resumes` as the token. It
   # fails with `no_node` after a recent `deregister` without a token.
@@ -69,8 +69,8 @@ interface Services {
   deregister @1 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired,
                  id :Text $Recipe.jsonRequired, token :UInt64)
              -> (removed :Bool) $Recipe.sessionless;
-  # Removes an instance. With `token`, it leaves a later registration of the same id alone.
-  # Without it, the id's running registrants stay unregistered.
+  # Removes an instance. With `token`, it leaves a later registration of the same id alone, and the
+  # id stays drained. Without it, the id's running registrants stay unregistered, and a drain ends.
 
   heartbeat @2 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired)
             -> () $Recipe.sessionless;
@@ -82,7 +82,8 @@ interface Services {
 
   drain @4 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired,
             draining :Bool = true) -> () $Recipe.sessionless;
-  # Takes an instance out of the traffic, or with `draining` false puts it back.
+  # Takes an instance out of the traffic, or with `draining` false puts it back. The drain of an
+  # absent instance lasts for a week, unless one of these calls ends it.
 
   reportFailure @5 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired,
                     id :Text $Recipe.jsonRequired) -> (ejected :Bool) $Recipe.sessionless;

@@ -12,7 +12,7 @@ interface Locks {
   # the same action; releasing needs none.
   #
   # A party is a session plus an owner, the client's name for a thread or task. Two claims of one
-  # party never block each other.
+  # party never block each other. A call in JSON without an owner is a party of its own.
 
   acquire @0 (call :Recipe.CallOptions, locks :List(WantedLock) $Recipe.jsonRequired,
               who :Claimant $Recipe.jsonInline, holding :List(Text) $Recipe.addedIn(8))
@@ -47,7 +47,7 @@ interface Locks {
                who :Claimant $Recipe.jsonInline)
            -> (outcome :AcquireOutcome $Recipe.jsonInline) $Recipe.stands $Recipe.needsSession;
   # Hands a lock to another party, with a new token and ahead of all waiters. A leader uses it to
-  # resign in favour of a candidate.
+  # resign in favour of a candidate. A call in JSON must name the receiver's `owner`.
 
   revoke @6 (call :Recipe.CallOptions, path :Text $Recipe.jsonRequired,
              token :UInt64 $Recipe.jsonRequired, force :Bool)

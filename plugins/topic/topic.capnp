@@ -34,6 +34,12 @@ struct Retention {
   maxAgeMs @2 :Int64;
 }
 
+enum Limit {
+  maxMessages @0;
+  maxBytes @1;
+  maxAgeMs @2;
+}
+
 struct Group {
   group @0 :Text;
   offset @1 :Int64;
@@ -107,18 +113,22 @@ interface Topics {
   # Lets the next consumer become active. A stale token changes nothing.
 
   seek @6 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired,
-           group :Text $Recipe.jsonRequired, to :Text, timeMs :Int64 = -1 $Recipe.timestamp)
+           group :Text $Recipe.jsonRequired, to :Text, timeMs :Int64 = -1 $Recipe.timestamp,
+           create :Bool $Recipe.addedIn(9))
        -> (offset :Int64) $Recipe.sessionless;
   # Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first message at
-  # or after `time_ms`. It creates a missing group, and fences the active consumer.
+  # or after `time_ms`. It fences the active consumer. A missing group fails with `no_node`, unless
+  # `create` is set.
 
   stats @7 (topic :Text $Recipe.jsonRequired)
         -> (stats :Stats $Recipe.jsonInline, groups :List(Group)) $Recipe.sessionless;
   # Returns the size of a topic, its retention, and each group's lag.
 
-  configure @8 (topic :Text $Recipe.jsonRequired, retention :Retention $Recipe.jsonInline)
+  configure @8 (topic :Text $Recipe.jsonRequired, retention :Retention $Recipe.jsonInline,
+                reset :List(Limit) $Recipe.jsonZeroes $Recipe.addedIn(9))
             -> () $Recipe.sessionless;
-  # Replaces a topic's retention, and creates the topic if it is missing.
+  # Changes limits of a topic's retention, keeps the omitted ones, and creates the topic if it is
+  # missing. `reset` returns a limit to the default, and so does 0 in JSON.
 
   list @9 (after :Text) -> (topics :List(Stats), next :Text) $Recipe.sessionless;
   # Returns up to 100 topics that the caller may read, following the name `after`.
