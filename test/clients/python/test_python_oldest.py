@@ -11,7 +11,7 @@ from support.case import main
 
 FOLDER = pathlib.Path(__file__).resolve().parent
 SUITES = ("install", "client", "aio", "aio_http", "applications", "fork", "helpers", "hints",
-          "nesting", "processes", "scripts", "waits", "worker")
+          "imports", "nesting", "processes", "scripts", "waits", "worker")
 
 
 @unittest.skipUnless(shutil.which("micromamba"), "micromamba is not installed")

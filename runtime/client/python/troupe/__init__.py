@@ -9,34 +9,14 @@
 
 import typing as _typing
 
-from . import _hints
-from . import testing as testing  # noqa: F401
+from . import _hints, _lazy
 from ._client import Client, Recipe, connect
-from ._config import Config, ConfigStatus, ConfigValue, Revision
-from ._core.mirror import Mirror
-from ._core.queues import QueueStats
-from ._core.runs import RunStatus
-from ._core.services import Balancer
-from ._core.subtree import MirroredZnode
-from ._core.terms import Term
 from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, JobFull, LockLost, LockTimeout,
                       MaxOutageExceeded, NoAuth, NodeExists, NoNode, NoResult, OutcomeUnknown,
                       Quarantined, RunCancelled, RunFailed, RunTimeout, SessionExpired, Stopped,
                       TaskCancelled, TlsError, Unavailable)
-from ._groups import Assignment, Group, Membership, MemberStatus, View
-from ._jobs import Job, Run
-from ._locks import HeldLock, Lock
-from ._picker import Instance
-from ._queues import Message, Queue
-from ._services import Service
 from ._session import Session
-from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync
-from ._task_errors import PermanentError, RetryLater
-from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
-from ._triggers import DeadLetter, Trigger, Triggers
 from ._values import Event, Stat, Znode
-from ._watch import Watch
-from ._worker import Task, Worker
 
 __all__ = [
     "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken",
@@ -52,5 +32,62 @@ __all__ = [
     "Watch", "Worker", "Znode", "connect",
 ]
 
-if not _typing.TYPE_CHECKING:
-    __getattr__ = _hints.module_getattr(__name__, "module")
+# The other names are imported at their first use. Both lists must have the same names.
+_LAZY_NAMES = {
+    "._config": "Config ConfigStatus ConfigValue Revision",
+    "._core.mirror": "Mirror",
+    "._core.queues": "QueueStats",
+    "._core.runs": "RunStatus",
+    "._core.services": "Balancer",
+    "._core.subtree": "MirroredZnode",
+    "._core.terms": "Term",
+    "._groups": "Assignment Group Membership MemberStatus View",
+    "._jobs": "Job Run",
+    "._locks": "HeldLock Lock",
+    "._picker": "Instance",
+    "._queues": "Message Queue",
+    "._services": "Service",
+    "._sync": "Barrier BarrierBroken Counter DoubleBarrier Latch RateLimit Sync",
+    "._task_errors": "PermanentError RetryLater",
+    "._topics": "Consumer GroupStats MessagesMissed Page Record Topic TopicStats",
+    "._triggers": "DeadLetter Trigger Triggers",
+    "._watch": "Watch",
+    "._worker": "Task Worker",
+}
+
+if _typing.TYPE_CHECKING:
+    from . import api as api  # noqa: F401
+    from . import testing as testing  # noqa: F401
+    from ._config import Config, ConfigStatus, ConfigValue, Revision
+    from ._core.mirror import Mirror
+    from ._core.queues import QueueStats
+    from ._core.runs import RunStatus
+    from ._core.services import Balancer
+    from ._core.subtree import MirroredZnode
+    from ._core.terms import Term
+    from ._groups import Assignment, Group, Membership, MemberStatus, View
+    from ._jobs import Job, Run
+    from ._locks import HeldLock, Lock
+    from ._picker import Instance
+    from ._queues import Message, Queue
+    from ._services import Service
+    from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync
+    from ._task_errors import PermanentError, RetryLater
+    from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
+    from ._triggers import DeadLetter, Trigger, Triggers
+    from ._watch import Watch
+    from ._worker import Task, Worker
+else:
+    _explain_missing = _hints.module_getattr(__name__, "module")
+
+    def __getattr__(name: str) -> object:
+        if name in ("api", "testing"):
+            return _lazy.load(f".{name}")
+        for module, names in _LAZY_NAMES.items():
+            if name in names.split():
+                value = globals()[name] = getattr(_lazy.load(module), name)
+                return value
+        return _explain_missing(name)
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__, "api", "testing"})

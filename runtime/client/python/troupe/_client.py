@@ -1,30 +1,21 @@
 """The blocking client."""
 
+import contextlib
 import functools
 import os
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Literal
 
-from ._config import Config
-from ._core import client, components, locks, watch
-from ._core.mirror import Mirror, OnChange
-from ._core.terms import Term
-from ._groups import Group
+import troupe  # It imports the class of a feature at the first use of its name.
+
+from . import _lazy
+from ._core import client, components
 from ._hints import hinted, hinted_arguments
-from ._jobs import Job
-from ._locks import Lock
-from ._queues import Queue
-from ._services import Service
 from ._session import Session, Sessions
-from ._sync import Sync
 from ._threads import ThreadPort, blocking, run
 from ._tls import File
-from ._topics import Topic
-from ._triggers import Triggers
-from ._values import Json, to_bytes
-from ._watch import Watch
-from ._worker import Around, TaskFunction, Worker
+from ._values import Event, Json, to_bytes
 
 
 @hinted_arguments("connect")
@@ -125,22 +116,25 @@ class Client:
     leader = blocking(client.Client.leader)
     invoke = blocking(client.Client.invoke)
 
-    def watch(self, path: str, *, recursive: bool = False, after: int | None = None) -> Watch:
+    def watch(self, path: str, *, recursive: bool = False,
+              after: int | None = None) -> "troupe.Watch":
         """Returns an iterator over the changes from now on, or after the zxid `after`."""
-        return Watch(run(watch.Watch(self._core._transport, self._sessions.core, path, recursive,
-                                     after)._start()))
+        core = _lazy.watch.Watch(self._core._transport, self._sessions.core, path, recursive, after)
+        return troupe.Watch(run(core._start()))
 
-    def mirror(self, path: str, *, on_change: OnChange | None = None) -> Mirror:
+    def mirror(self, path: str, *,
+               on_change: Callable[[list[Event]], object] | None = None) -> "troupe.Mirror":
         """Reads a subtree into memory, and keeps the copy current in the background.
 
         `on_change` gets the differences as a list of events: those of the first read, of each
         transaction, and of each new read. The copy has them by then, and waits for the function.
         """
-        return run(Mirror(self._core._transport, self._sessions.core, path, on_change)._start())
+        mirror = troupe.Mirror(self._core._transport, self._sessions.core, path, on_change)
+        return run(mirror._start())
 
     def lock(self, name: str, *, timeout: float | None = None,
              kind: Literal["exclusive", "read", "write"] = "exclusive", data: bytes | str = b"",
-             on_lost: Callable[[], object] | None = None) -> Lock:
+             on_lost: Callable[[], object] | None = None) -> "troupe.Lock":
         """Holds a lock during a `with` block. A relative name is below the lock recipe's mount.
 
         Entering raises LockTimeout after `timeout` seconds. If the lock is lost during the block,
@@ -152,30 +146,31 @@ class Client:
         `on_lost` runs in the event loop that entered the block, or else in a new one. A signal that
         interrupts an acquire or a release withdraws the claim, so the lock cannot stay held.
         """
-        claim = locks.Claim(*run(self._find_lock(name)), kind, to_bytes(data), timeout, on_lost,
-                            shares_session=True)
-        return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
+        claim = _lazy.locks.Claim(*run(self._find_lock(name)), kind, to_bytes(data), timeout,
+                                  on_lost, shares_session=True)
+        return troupe.Lock(functools.partial(_lazy.locks.hold, self._sessions.core.shared, claim))
 
     def semaphore(self, name: str, permits: int, *, count: int = 1, timeout: float | None = None,
-                  data: bytes | str = b"", on_lost: Callable[[], object] | None = None) -> Lock:
+                  data: bytes | str = b"",
+                  on_lost: Callable[[], object] | None = None) -> "troupe.Lock":
         """Holds `count` of a semaphore's `permits` during a `with` block, as `lock` does."""
-        claim = locks.Claim(*run(self._find_lock(name)), "", to_bytes(data), timeout,
-                            on_lost, permits, count, shares_session=True)
-        return Lock(functools.partial(locks.hold, self._sessions.core.shared, claim))
+        claim = _lazy.locks.Claim(*run(self._find_lock(name)), "", to_bytes(data), timeout,
+                                  on_lost, permits, count, shares_session=True)
+        return troupe.Lock(functools.partial(_lazy.locks.hold, self._sessions.core.shared, claim))
 
     def election(self, name: str, value: bytes | str = b"", *, timeout: float | None = None,
                  on_lost: Callable[[], object] | None = None,
-                 stop: threading.Event | None = None) -> Lock:
+                 stop: threading.Event | None = None) -> "troupe.Lock":
         """Leads an election during a `with` block. It is like `lock`, but never raises LockLost.
 
         The candidate has a session of its own. Without `timeout`, it waits across outages. Setting
         `stop` makes a standby raise Stopped, and makes the leader's `lost` true.
         """
-        claim = locks.Claim(*run(self._find_lock(name)), "leader", to_bytes(value), timeout,
-                            on_lost)
-        return Lock(functools.partial(locks.lead, self._sessions.core, claim, stop))
+        claim = _lazy.locks.Claim(*run(self._find_lock(name)), "leader", to_bytes(value), timeout,
+                                  on_lost)
+        return troupe.Lock(functools.partial(_lazy.locks.lead, self._sessions.core, claim, stop))
 
-    def observe(self, name: str) -> Iterator[Term]:
+    def observe(self, name: str) -> Iterator["troupe.Term"]:
         """Yields an election's current term, and each new term or value, until `close`."""
         terms = self._core.observe(name)
         try:
@@ -188,8 +183,9 @@ class Client:
                recipe: str | None = None, secrets_dir: str | os.PathLike[str] | None = None,
                name_prefix: str = "", resources: Mapping[str, int] | None = None,
                load: float | Callable[[], float] = 0, processes: bool = False,
-               around: Around | None = None,
-               max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
+               around: Callable[["troupe.Task"], contextlib.AbstractContextManager[object]]
+               | None = None, max_tasks_per_child: int | None = None,
+               ) -> Callable[[Callable[["troupe.Task"], Any]], "troupe.Worker"]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
         With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
@@ -209,44 +205,44 @@ class Client:
         closes the thread's connections.
         """
         component = self._choose(recipe, components.TASKS)
-        return lambda function: Worker(self._sessions.core, component, function, slots, labels,
-                                       jobs, secrets_dir, name_prefix, resources, load, processes,
-                                       around, max_tasks_per_child)
+        return lambda function: troupe.Worker(
+            self._sessions.core, component, function, slots, labels, jobs, secrets_dir, name_prefix,
+            resources, load, processes, around, max_tasks_per_child)
 
-    def job(self, name: str, *, recipe: str | None = None) -> Job:
+    def job(self, name: str, *, recipe: str | None = None) -> "troupe.Job":
         """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
-        return Job(self._core.job(name, recipe=recipe))
+        return troupe.Job(self._core.job(name, recipe=recipe))
 
-    def queue(self, name: str, *, recipe: str | None = None) -> Queue:
+    def queue(self, name: str, *, recipe: str | None = None) -> "troupe.Queue":
         """Returns a work queue of the component `recipe`. The first put creates it."""
-        return Queue(self._core.queue(name, recipe=recipe))
+        return troupe.Queue(self._core.queue(name, recipe=recipe))
 
-    def topic(self, name: str, *, recipe: str | None = None) -> Topic:
+    def topic(self, name: str, *, recipe: str | None = None) -> "troupe.Topic":
         """Returns a topic of the component `recipe`. The first publish creates it."""
-        return Topic(self._sessions, self._choose(recipe, components.TOPICS), name)
+        return troupe.Topic(self._sessions, self._choose(recipe, components.TOPICS), name)
 
-    def group(self, name: str, *, recipe: str | None = None) -> Group:
+    def group(self, name: str, *, recipe: str | None = None) -> "troupe.Group":
         """Returns a group of the component `recipe`. The first member creates it."""
-        return Group(self._sessions, self._choose(recipe, components.GROUPS), name)
+        return troupe.Group(self._sessions, self._choose(recipe, components.GROUPS), name)
 
     @property
-    def config(self) -> Config:
+    def config(self) -> "troupe.Config":
         """The configuration values. Among several components, `config(recipe=NAME)` selects one."""
-        return Config(self._sessions, self._choose(None, components.CONFIG))
+        return troupe.Config(self._sessions, self._choose(None, components.CONFIG))
 
-    def service(self, name: str, *, recipe: str | None = None) -> Service:
+    def service(self, name: str, *, recipe: str | None = None) -> "troupe.Service":
         """Returns a service of the component `recipe`. The first registration creates it."""
-        return Service(self._core.service(name, recipe=recipe))
+        return troupe.Service(self._core.service(name, recipe=recipe))
 
     @property
-    def triggers(self) -> Triggers:
+    def triggers(self) -> "troupe.Triggers":
         """The trigger rules. Among several components, `triggers(recipe=NAME)` selects one."""
-        return Triggers(self._sessions.shared, self._choose(None, components.TRIGGERS))
+        return troupe.Triggers(self._sessions.shared, self._choose(None, components.TRIGGERS))
 
     @property
-    def sync(self) -> Sync:
+    def sync(self) -> "troupe.Sync":
         """Barriers, latches, counters and rate limits. `sync(recipe=NAME)` selects a component."""
-        return Sync(self._sessions.shared, self._choose(None, components.SYNC))
+        return troupe.Sync(self._sessions.shared, self._choose(None, components.SYNC))
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

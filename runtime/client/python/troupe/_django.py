@@ -3,7 +3,6 @@
 Nothing here imports Django: it uses only the modules that the application has loaded.
 """
 
-import asyncio
 import concurrent.futures
 import contextlib
 import sys
@@ -11,6 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from ._core.port import Port
+from ._event_loop import running_loop
 from ._fork import Origin
 from ._log import log
 
@@ -78,7 +78,7 @@ def drop_broken_connections(port: Port) -> None:
                 if database.errors_occurred and database.connection and not database.is_usable():
                     database.close()
 
-    if _handler() is not None and asyncio._get_running_loop() is not None:
+    if _handler() is not None and running_loop() is not None:
         port.spawn(sys.modules["asgiref.sync"].sync_to_async(close)(), "troupe-django")
 
 

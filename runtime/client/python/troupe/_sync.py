@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import uuid
 from collections.abc import Callable, Iterator
 from typing import Literal
 
@@ -13,6 +12,7 @@ from ._core.components import Component
 from ._core.transport import MAX_WAIT_MS
 from ._errors import Error
 from ._session import Session
+from ._values import unique_key
 
 Encoding = Literal["ascii", "i32be", "i64be"]
 Overflow = Literal["error", "saturate", "wrap"]
@@ -64,7 +64,7 @@ class DoubleBarrier:
         generation: the other members get BarrierBroken at the end of their blocks.
         """
         session = self._session()  # A member must not continue in the client's next session.
-        call = Calls(lambda: session, self._component, name=self._name, member=uuid.uuid4().hex)
+        call = Calls(lambda: session, self._component, name=self._name, member=unique_key())
         try:
             for wait_ms in polls(timeout):
                 if (entered := call("enter", parties=self._parties, wait_ms=wait_ms))["entered"]:

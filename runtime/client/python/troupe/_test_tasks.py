@@ -4,7 +4,7 @@ import base64
 from collections.abc import Mapping
 from typing import Any
 
-from . import _worker
+from . import _lazy, _worker
 from ._core import task as core
 from ._core.job_requests import Key, key_text, run_name
 from ._core.port import Port
@@ -56,9 +56,8 @@ def aio_task(parameters: object = None, *, key: Key = "test", tenant: Key = "", 
              secrets: Mapping[str, str] | None = None,
              results: Mapping[str, object] | None = None) -> core.Task:
     """Like `task`, for an `async` function."""
-    from .aio._port import AsyncioPort  # `import troupe` does not load `troupe.aio`.
-    return _make(AsyncioPort(), parameters, key, tenant, attempt, payload, item, env, secrets,
-                 results)
+    port = _lazy.load(".aio._port").AsyncioPort()
+    return _make(port, parameters, key, tenant, attempt, payload, item, env, secrets, results)
 
 
 def _make(port: Port, parameters: object, key: Key, tenant: Key, attempt: int, payload: object,

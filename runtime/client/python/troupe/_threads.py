@@ -1,19 +1,19 @@
 """Runs the coroutines of `_core` in the calling thread, with blocking sockets."""
 
-import asyncio
 import contextlib
 import functools
 import inspect
 import select
 import socket
-import ssl
 import threading
 from collections.abc import Awaitable, Callable
 from typing import Any, Concatenate, ParamSpec, cast
 
+from . import _lazy
 from ._core.http1 import Head, ResponseParser
 from ._core.port import Address, Event, Member, Result, Work, hosts_of
 from ._errors import Error
+from ._event_loop import running_loop
 from ._fork import Origin, PerProcess, detach_socket, reset_in_children
 
 Parameters = ParamSpec("Parameters")
@@ -40,7 +40,7 @@ def blocking(method: Callable[Concatenate[Any, Parameters], Work[Result]],
 
 class _Connection:
     def __init__(self, member: Member, address: Address, timeout: float,
-                 tls: ssl.SSLContext | None) -> None:
+                 tls: "_lazy.ssl.SSLContext | None") -> None:
         self.member = member
         self._socket = socket.create_connection(address, timeout)
         try:
@@ -64,8 +64,9 @@ class _Connection:
 
     async def send(self, request: bytes, response: ResponseParser) -> None:
         self._response = response
+        tls_errors = (_lazy.ssl.SSLEOFError,) if self.member.uses_tls else ()
         # The server may refuse a large body without reading it. Its response says why.
-        with contextlib.suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError, *tls_errors):
             self._socket.sendall(request)
 
     async def responds_within(self, seconds: float) -> bool:
@@ -82,7 +83,7 @@ class _Connection:
         timeout = self._socket.gettimeout()
         self._socket.setblocking(False)
         try:
-            with contextlib.suppress(ssl.SSLWantReadError):
+            with contextlib.suppress(_lazy.ssl.SSLWantReadError):
                 self._receive(response)
         finally:
             self._socket.settimeout(timeout)
@@ -196,20 +197,14 @@ class _Job:
         self._thread.join()
 
 
-def _running_loop() -> asyncio.AbstractEventLoop | None:
-    try:
-        return asyncio.get_running_loop()
-    except RuntimeError:
-        return None
-
-
-async def _notify(callback: Callable[[], object], loop: asyncio.AbstractEventLoop | None) -> None:
+async def _notify(callback: Callable[[], object], loop: Any) -> None:
     """Runs a coroutine in the event loop that has passed the callback, or else in a new one."""
     async def complete(pending: Awaitable[object]) -> None:
         await pending
 
     if not inspect.isawaitable(result := callback()):
         return
+    asyncio = _lazy.load("asyncio")
     if loop is not None and loop.is_running():
         asyncio.run_coroutine_threadsafe(complete(result), loop).result()
     else:
@@ -221,13 +216,14 @@ class ThreadPort:
 
     handles_signals = True
     max_calls: int | None = None  # The application's threads are the limit.
+    cancelled_errors: tuple[type[BaseException], ...] = ()
 
     async def resolve(self, name: str, timeout: float) -> list[str]:
         """Only the system's resolver limits the time."""
         return hosts_of(socket.getaddrinfo(name, None, type=socket.SOCK_STREAM))
 
     async def connect(self, member: Member, address: Address, timeout: float,
-                      tls: ssl.SSLContext | None) -> _Connection:
+                      tls: "_lazy.ssl.SSLContext | None") -> _Connection:
         return _Connection(member, address, timeout, tls)
 
     async def run_blocking(self, function: Callable[[], Result]) -> Result:
@@ -266,7 +262,7 @@ class ThreadPort:
         return result
 
     def notifier(self, callback: Callable[[], object]) -> Callable[[], Awaitable[object]]:
-        return functools.partial(_notify, callback, _running_loop())
+        return functools.partial(_notify, callback, running_loop())
 
     def is_cancellation(self, error: BaseException) -> bool:
         return False

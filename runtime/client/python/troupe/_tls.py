@@ -1,7 +1,8 @@
 """The client's TLS settings, and explanations of failed handshakes."""
 
 import os
-import ssl
+
+from . import _lazy
 
 File = str | os.PathLike[str]
 
@@ -11,7 +12,7 @@ def is_switched_off() -> bool:
 
 
 def new_context(ca: File | None, certificate: File | None, key: File | None,
-                password: str | None) -> ssl.SSLContext:
+                password: str | None) -> "_lazy.ssl.SSLContext":
     """Verifies servers and their host names, with `ca`, TROUPE_TLS_CA or the system's CAs."""
     origin = "tls_ca"
     if ca is None and not is_switched_off():
@@ -23,7 +24,7 @@ def new_context(ca: File | None, certificate: File | None, key: File | None,
     if any("-----BEGIN" in str(file) for file in (ca, certificate, key)):
         raise ValueError("PEM text was given in place of a file's name; write it to a file")
     try:
-        context = ssl.create_default_context(cafile=ca)
+        context = _lazy.ssl.create_default_context(cafile=ca)
     except OSError as error:
         raise ValueError(f"{origin}: cannot load PEM certificates from {ca}: {error}") from error
     if certificate is not None:
@@ -39,10 +40,10 @@ def new_context(ca: File | None, certificate: File | None, key: File | None,
 
 def rejection(error: Exception) -> str | None:
     """Explains an error by which either side has rejected the handshake, else returns None."""
-    if isinstance(error, ssl.SSLCertVerificationError):
+    if message := getattr(error, "verify_message", None):  # An SSLCertVerificationError.
         advice = ("connect by a name that the certificate contains"
-                  if "mismatch" in error.verify_message else "check tls_ca")
-        return f"the server's certificate is not trusted ({error.verify_message}); {advice}"
+                  if "mismatch" in message else "check tls_ca")
+        return f"the server's certificate is not trusted ({message}); {advice}"
     reason = getattr(error, "reason", None) or ""
     if reason == "WRONG_VERSION_NUMBER":
         return "the port does not speak TLS; use http://, or set its option `tls`"

@@ -3,6 +3,7 @@
 import base64
 import dataclasses
 import json
+import os
 import urllib.parse
 from typing import Any
 
@@ -76,6 +77,11 @@ def bytes_in(fields: Json, name: str) -> bytes:
     if f"{name}_base64" in fields:
         return base64.b64decode(fields[f"{name}_base64"])
     return to_bytes(fields.get(name, ""))
+
+
+def unique_key() -> str:
+    """Returns 32 random hexadecimal digits. The module `uuid` is slow to import."""
+    return os.urandom(16).hex()
 
 
 def wait_seconds(wait_ms: float) -> float:

@@ -1,10 +1,10 @@
 """The addresses behind one URL, and the order in which new connections try them."""
 
 import ipaddress
-import ssl
 import time
 import urllib.parse
 
+from .. import _lazy
 from .._tls import rejection
 from .port import Address, Connection, Member, Port
 
@@ -28,7 +28,7 @@ class Addresses:
         self._known = _rotated(self._known, 1)
 
     async def connect(self, member: Member, timeout: float,
-                      tls: ssl.SSLContext | None) -> Connection:
+                      tls: "_lazy.ssl.SSLContext | None") -> Connection:
         """Looks up the name, and connects to the first address that accepts. Raises OSError."""
         await self._look_up(timeout / 3 if self._known else self._lookup_timeout)
         order = self._known
@@ -38,7 +38,7 @@ class Addresses:
         return connection
 
     async def connect_spare(self, member: Member, skip: int, timeout: float,
-                            tls: ssl.SSLContext | None) -> Connection:
+                            tls: "_lazy.ssl.SSLContext | None") -> Connection:
         """Starts `skip` addresses further on. It changes no order, and repeats no lookup."""
         if not self._known:
             await self._look_up(timeout)
@@ -56,7 +56,7 @@ class Addresses:
         self._known = [each for each in dict.fromkeys(self._known + found) if each in found]
 
     async def _connect_any(self, member: Member, order: list[str], timeout: float,
-                           tls: ssl.SSLContext | None) -> tuple[int, Connection]:
+                           tls: "_lazy.ssl.SSLContext | None") -> tuple[int, Connection]:
         deadline = time.monotonic() + timeout
         failure: OSError = TimeoutError("timed out")
         for index, host in enumerate(order):

@@ -1,25 +1,20 @@
 """The part of a client that is the same with and without asyncio."""
 
-import uuid
 from collections.abc import Sequence
 
+from .. import _lazy
 from .._errors import NoNode, OlderServer, TlsError
 from .._lifecycle import INTERRUPTIONS, Limits
 from .._log import log
 from .._login import Login
 from .._tls import File, new_context
-from .._values import Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes, znode_target
-from ..api import Call
+from .._values import (Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes,
+                       unique_key, znode_target)
+from .api_call import Call
 from .components import QUEUES, SERVICES, TASKS, Component, Components
-from .jobs import Job
 from .port import Port
-from .queues import Queue, Unclaimed
-from .registrations import Registrations
 from .runner import Runner
-from .scheduler import Scheduler
-from .services import Service
 from .session import Sessions
-from .terms import Terms
 from .transport import JSON_CONTENT, Request, Response, Transport
 from .wrong_address import WRONG_ADDRESS
 
@@ -50,10 +45,10 @@ class Client:
     def __init__(self, transport: Transport, limits: Limits) -> None:
         self._transport = transport
         self._sessions = Sessions(transport, limits)
-        self._registrations = Registrations(self._sessions)
-        self._unclaimed: list[Unclaimed] = []
+        self._registrations: list[_lazy.registrations.Registrations] = []  # Only the first counts.
+        self._unclaimed: list[_lazy.queues.Unclaimed] = []
         self._components = Components(transport)
-        self._schedulers: dict[Component, Scheduler] = {}
+        self._schedulers: dict[Component, _lazy.scheduler.Scheduler] = {}
 
     async def _open(self, waits: bool) -> None:
         """Opens the first session. Even if it `waits`, a wrong port or certificate is an error."""
@@ -171,7 +166,7 @@ class Client:
             return (await self._write(request)).body
         if call.keyed or call.needs_session:
             session = await self._sessions.shared()
-            return (await session._send(request, uuid.uuid4().hex if call.keyed else None)).body
+            return (await session._send(request, unique_key() if call.keyed else None)).body
         return (await self._transport.send(request)).body
 
     async def leader(self, name: str) -> bytes | None:
@@ -181,23 +176,25 @@ class Client:
         return next((bytes_in(claim, "data") for claim in claims
                      if claim["holds"] and not claim["ghost"]), None)
 
-    def observe(self, name: str) -> Terms:
+    def observe(self, name: str) -> "_lazy.terms.Terms":
         """Returns an iterator over an election's current term, and each new term or value."""
-        return Terms(self._sessions, self._components.find_lock, name)
+        return _lazy.terms.Terms(self._sessions, self._components.find_lock, name)
 
-    def job(self, name: str, *, recipe: str | None = None) -> Job:
+    def job(self, name: str, *, recipe: str | None = None) -> "_lazy.jobs.Job":
         """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
         component = self._components.choose(recipe, TASKS)
         scheduler = self._schedulers.get(component) or self._schedulers.setdefault(
-            component, Scheduler(self._transport, self._sessions, component))
-        return Job(scheduler, name)
+            component, _lazy.scheduler.Scheduler(self._transport, self._sessions, component))
+        return _lazy.jobs.Job(scheduler, name)
 
-    def queue(self, name: str, *, recipe: str | None = None) -> Queue:
+    def queue(self, name: str, *, recipe: str | None = None) -> "_lazy.queues.Queue":
         """Returns a work queue of the component `recipe`. The first put creates it."""
         component = self._components.choose(recipe, QUEUES)
-        return Queue(self._sessions, component, name, self._unclaimed)
+        return _lazy.queues.Queue(self._sessions, component, name, self._unclaimed)
 
-    def service(self, name: str, *, recipe: str | None = None) -> Service:
+    def service(self, name: str, *, recipe: str | None = None) -> "_lazy.services.Service":
         """Returns a service of the component `recipe`. The first registration creates it."""
         component = self._components.choose(recipe, SERVICES)
-        return Service(self._sessions, self._registrations, component, name)
+        if not self._registrations:
+            self._registrations.append(_lazy.registrations.Registrations(self._sessions))
+        return _lazy.services.Service(self._sessions, self._registrations[0], component, name)

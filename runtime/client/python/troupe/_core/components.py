@@ -9,7 +9,7 @@ import urllib.parse
 
 from .._errors import Error, Unavailable
 from .._values import Json
-from ..api import Call
+from .api_call import Call
 from .transport import Request, Transport
 
 

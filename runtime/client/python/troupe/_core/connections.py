@@ -1,12 +1,12 @@
 """The connections to the members of an ensemble, and the choice of the current member."""
 
 import dataclasses
-import ssl
 import threading
 import time
 import urllib.parse
 from collections.abc import Sequence
 
+from .. import _lazy
 from .._errors import Closed
 from .._fork import PerProcess
 from .._tls import new_context
@@ -38,7 +38,7 @@ class Connections:
     A URL may stand for several servers: a name with several addresses, or a load balancer.
     """
 
-    def __init__(self, port: Port, urls: Sequence[str], tls: ssl.SSLContext | None,
+    def __init__(self, port: Port, urls: Sequence[str], tls: "_lazy.ssl.SSLContext | None",
                  timeout: float) -> None:
         self._port = port
         self.members = list(dict.fromkeys(parse_member(url.strip(), tls is not None)
@@ -96,7 +96,7 @@ class Connections:
         return self._register(connection, cancel, is_stream=False)
 
     async def connect_with(self, member: Member, timeout: float,
-                           tls: ssl.SSLContext) -> Connection:
+                           tls: "_lazy.ssl.SSLContext") -> Connection:
         """Returns a connection with other TLS settings, which the caller must close."""
         return await self._addresses[member.url].connect_spare(member, 0, timeout, tls)
 

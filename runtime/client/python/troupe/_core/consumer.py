@@ -3,7 +3,6 @@
 import inspect
 import threading
 import traceback
-import uuid
 from collections.abc import Callable
 
 from .._errors import Closed, Error, Fenced, Stopped
@@ -11,7 +10,7 @@ from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
 from .._log import log
 from .._task_errors import PermanentError, RetryLater
-from .._values import Json
+from .._values import Json, unique_key
 from .calls import POLL_S, Calls, milliseconds
 from .holdings import (MAX_STALL_S, Delivery, Extension, Holdings, Phase, Release, Request,
                        Settings, Take, Turn)
@@ -253,7 +252,7 @@ class Consumer:
 
         The main thread must not open the session, because a signal handler may need it meanwhile.
         """
-        session, key = self._sessions.shared.last, uuid.uuid4().hex
+        session, key = self._sessions.shared.last, unique_key()
         if session is None or session.lost:
             self._spawn(self._take(take))
             return
@@ -283,7 +282,7 @@ class Consumer:
         async def attempt() -> list[Delivery]:
             if failures:
                 raise failures.pop()
-            return await self._call_take(take, await self._taking_session(), uuid.uuid4().hex)
+            return await self._call_take(take, await self._taking_session(), unique_key())
 
         failures = [] if failure is None else [failure]
         try:

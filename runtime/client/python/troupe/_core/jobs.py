@@ -3,14 +3,13 @@
 import datetime
 import functools
 import os
-import uuid
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from .._errors import Error, JobFull, OutcomeUnknown, Unavailable
 from .._hints import hinted
 from .._log import log
-from .._values import Json
+from .._values import Json, unique_key
 from .bulk_start import BulkStart, Item, KeyOf, TenantOf
 from .components import name_of
 from .job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key, definition, start_fields
@@ -118,7 +117,7 @@ class Job:
         a datetime with a time zone. The job's parameters also replace empty ones, with a warning,
         unless `allow_empty` is set. JobFull means that the job has no room for another run.
         """
-        run = self.run(uuid.uuid4().hex if key is None else key)
+        run = self.run(unique_key() if key is None else key)
         fields = start_fields(parameters, priority, allow_empty, tenant, delay, at)
         reply = await self._scheduler.definitions.start_run(self.name, lambda: self._request_start(
             run, {"job": self.name, "key": run.key, **fields}, is_key_random=key is None))

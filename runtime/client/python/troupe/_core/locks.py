@@ -6,7 +6,6 @@ import functools
 import math
 import threading
 import time
-import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 from .._errors import Error, LockLost, LockTimeout, OutcomeUnknown, SessionExpired, Stopped
@@ -14,7 +13,7 @@ from .._fork import PerProcess
 from .._hints import hinted
 from .._log import log
 from .._signals import CHECK_INTERVAL_S
-from .._values import Json, to_bytes
+from .._values import Json, to_bytes, unique_key
 from .arguments import check_wait
 from .nesting import enclosing_znodes
 from .port import Event
@@ -247,7 +246,7 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
     """Returns the grant. After an exception, the claim is gone or is being withdrawn."""
     deadline = time.monotonic() + (math.inf if timeout is None else timeout)
     # An owner of its own makes each block exclude the session's other blocks.
-    request: Json = {"owner": uuid.uuid4().hex, "data": claim.data}
+    request: Json = {"owner": unique_key(), "data": claim.data}
     if claim.permits is None:
         method, request["locks"] = "acquire", [{"path": claim.path, "kind": claim.kind}]
     else:
@@ -258,7 +257,7 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
     nested: Json = {"holding": holding} if holding else {}
     while True:
         wait_ms = math.ceil(min(max(deadline - time.monotonic(), 0) * 1000, MAX_CLAIM_WAIT_MS))
-        key, request["wait_ms"] = uuid.uuid4().hex, wait_ms
+        key, request["wait_ms"] = unique_key(), wait_ms
         try:
             granted = await session._call(claim.component, method, request | nested, key)
             return dict(granted.json()["locks"][0])

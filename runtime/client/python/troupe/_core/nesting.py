@@ -4,26 +4,19 @@ A thread's id does not tell that: a pool may enter a block in one thread and lea
 A lock therefore counts only while the function with its `with` statement is on the caller's stack.
 """
 
-import asyncio
 import contextlib
 import dis
 import sys
 from collections.abc import Iterator
 from types import FrameType
 
+from .._event_loop import current_task
 from .._fork import PerProcess
 
 ENTERING = ("SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH")  # The instructions up to Python 3.13.
 
 # The task and the znodes of each open block of a frame, the innermost last.
 _blocks: PerProcess[dict[FrameType, list[tuple[object, list[str]]]]] = PerProcess(dict)
-
-
-def _current_task() -> object:
-    try:
-        return asyncio.current_task()
-    except RuntimeError:  # The thread runs no event loop.
-        return None
 
 
 def statement_frame() -> FrameType | None:
@@ -43,7 +36,7 @@ def holding(frame: FrameType | None, znodes: list[str]) -> Iterator[None]:
     if frame is None:
         yield
         return
-    blocks, block = _blocks(), (_current_task(), znodes)
+    blocks, block = _blocks(), (current_task(), znodes)
     blocks.setdefault(frame, []).append(block)
     try:
         yield
@@ -56,7 +49,7 @@ def holding(frame: FrameType | None, znodes: list[str]) -> Iterator[None]:
 def enclosing_znodes() -> list[str]:
     """Returns the znodes of the blocks that cannot end before the caller returns."""
     # A task that starts eagerly runs on the stack of the task that has created it.
-    blocks, task = _blocks(), _current_task()
+    blocks, task = _blocks(), current_task()
     found: list[str] = []
     frame = sys._getframe().f_back if blocks else None
     while frame is not None:

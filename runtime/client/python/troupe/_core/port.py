@@ -3,11 +3,11 @@
 import contextlib
 import dataclasses
 import socket
-import ssl
 import urllib.parse
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from typing import Any, NamedTuple, Protocol, TypeVar
 
+from .. import _lazy
 from .http1 import Head, ResponseParser
 
 Result = TypeVar("Result")
@@ -122,12 +122,14 @@ class Port(Protocol):
     handles_signals: bool
     #: The limit of concurrent calls that do not wait on purpose, or None.
     max_calls: int | None
+    #: asyncio's CancelledError, if the port has tasks.
+    cancelled_errors: tuple[type[BaseException], ...]
 
     async def resolve(self, name: str, timeout: float) -> list[str]:
         """Returns the name's IP addresses. Raises OSError."""
 
     async def connect(self, member: Member, address: Address, timeout: float,
-                      tls: ssl.SSLContext | None) -> Connection:
+                      tls: "_lazy.ssl.SSLContext | None") -> Connection:
         """TLS uses the member's name, not the address. Raises OSError."""
 
     async def run_blocking(self, function: Callable[[], Result]) -> Result:

@@ -1,16 +1,14 @@
 """Work queues of the queue recipe."""
 
-import asyncio
 import contextlib
 import dataclasses
-import uuid
 from collections.abc import Callable, Iterable
 
 from .._errors import Error, OutcomeUnknown
 from .._fork import Origin
 from .._hints import hinted
 from .._log import log
-from .._values import Json
+from .._values import Json, unique_key
 from .arguments import check_visibility, warn
 from .calls import Calls, batch, milliseconds, polls
 from .components import Component
@@ -103,7 +101,7 @@ class Queue:
         request = {"max": count, "visibility_ms": milliseconds(visibility),
                    "release_with_session": release_with_session}
         for wait_ms in polls(wait):
-            session, key = await self._sessions.shared(), uuid.uuid4().hex
+            session, key = await self._sessions.shared(), unique_key()
             terms = (self._component, self.name, session, visibility, release_with_session)
             if left := [entry for entry in self._unclaimed if entry.terms == terms][:count]:
                 self._unclaimed[:] = [entry for entry in self._unclaimed if entry not in left]
@@ -111,7 +109,7 @@ class Queue:
             try:
                 if messages := await self._take(session, request, wait_ms, key):
                     return messages
-            except asyncio.CancelledError:
+            except self._port.cancelled_errors:
                 await self._port.clean_up(self._recover(session, request, key, terms))
                 raise
         return []

@@ -3,13 +3,12 @@
 import math
 import threading
 import time
-import uuid
 from collections.abc import Callable
 
 from .._errors import Error, MaxOutageExceeded, Unavailable
 from .._lifecycle import INTERRUPTIONS, Intent, Outage
 from .._log import log
-from .._values import Json
+from .._values import Json, unique_key
 from .awaited_runs import AwaitedRuns, Call, Key, Kind, Wait
 from .calls import milliseconds
 from .reads import Reads
@@ -35,7 +34,7 @@ class RunMonitor:
         self._port = sessions.port
         self._reads = reads
         self._mutex = threading.Lock()  # For the next four members.
-        self._runs = AwaitedRuns(uuid.uuid4().hex)
+        self._runs = AwaitedRuns(unique_key())
         self._outage = self._new_outage()
         self._polls_until = -math.inf
         self._arrival = self._port.event()  # Ends a pause of the polling.

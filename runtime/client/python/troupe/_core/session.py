@@ -8,14 +8,13 @@ import re
 import threading
 import time
 import urllib.parse
-import uuid
 import weakref
 
 from .._errors import AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired
 from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
-from .._values import Json, encode_json, wait_seconds
+from .._values import Json, encode_json, unique_key, wait_seconds
 from .grants import is_grant
 from .idling import prolonged
 from .own_job import with_own_job_flag
@@ -133,7 +132,7 @@ class Session:
         # Rarer keepalives would notice a silent member later than short polls do.
         if self.timeout <= self._transport.timeout:
             request = prolonged(request, self._transport.disturbed_at)
-        return await self._send(request, key or uuid.uuid4().hex)
+        return await self._send(request, key or unique_key())
 
     async def _repeat(self, component: str, method: str, parameters: Json, key: str) -> Response:
         """Sends a call whose earlier attempts may still arrive."""
@@ -279,7 +278,7 @@ class Sessions:
         doubt: Error | None = None
         if (session := self.shared.last) is not None and not session.lost:
             try:
-                return (await session._send(request, uuid.uuid4().hex)).json()
+                return (await session._send(request, unique_key())).json()
             except OutcomeUnknown as error:
                 doubt = error
             except SessionExpired as error:
@@ -307,7 +306,7 @@ class Sessions:
 
     async def _send_sessionless(self, request: Request, timeout: float | None) -> Json:
         request = dataclasses.replace(
-            request, headers=request.headers | {"Idempotency-Key": uuid.uuid4().hex})
+            request, headers=request.headers | {"Idempotency-Key": unique_key()})
         return (await self._transport.send(with_own_job_flag(request), timeout=timeout)).json()
 
     def refuse_new(self) -> list[Session]:

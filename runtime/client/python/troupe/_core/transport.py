@@ -1,15 +1,14 @@
 """Requests with retries and failover."""
 
-import asyncio
 import contextlib
 import dataclasses
 import json
 import math
 import random
-import ssl
 import time
 from collections.abc import Callable, Iterator, Sequence
 
+from .. import _lazy
 from .._errors import (AuthFailed, Closed, Error, OutcomeUnknown, SessionExpired, TlsError,
                        Unavailable, error_from)
 from .._fork import Origin
@@ -204,7 +203,7 @@ class Transport:
     """Adds the credentials to requests, and repeats them until a member serves them."""
 
     def __init__(self, port: Port, urls: Sequence[str], login: Login, timeout: float,
-                 tls: ssl.SSLContext | None = None) -> None:
+                 tls: "_lazy.ssl.SSLContext | None" = None) -> None:
         self.port = port
         self.connections = Connections(port, urls, tls, timeout)
         self.login = login
@@ -270,9 +269,9 @@ class Transport:
         try:
             probe = await self.connections.connect_with(
                 dataclasses.replace(member, uses_tls=True), PROBE_TIMEOUT_S,
-                ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
+                _lazy.ssl.SSLContext(_lazy.ssl.PROTOCOL_TLS_CLIENT))
         except OSError as error:
-            return isinstance(error, ssl.SSLCertVerificationError)
+            return isinstance(error, _lazy.ssl.SSLCertVerificationError)
         probe.close()
         return True
 
@@ -383,7 +382,7 @@ class Exchange:
     def noting_cancellation(self, timeout: float) -> Iterator[None]:
         try:
             yield
-        except asyncio.CancelledError:
+        except self._transport.port.cancelled_errors:
             if not self.request.wait:
                 self._connections.abandoned(self.member, self.start, timeout)
             raise

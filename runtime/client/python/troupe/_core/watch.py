@@ -1,6 +1,5 @@
 """A watch: a stream of server-sent events that resumes on any member."""
 
-import asyncio
 import collections
 import json
 import time
@@ -106,7 +105,8 @@ class _Receiver:
                 if self._after is not None:  # A keepalive may interrupt the contents.
                     return
             except BaseException as error:
-                if stream.connection is None or not isinstance(error, asyncio.CancelledError):
+                is_cancelled = isinstance(error, transport.port.cancelled_errors)
+                if stream.connection is None or not is_cancelled:
                     self._drop_stream()
                 if not isinstance(error, FAILURES):
                     raise

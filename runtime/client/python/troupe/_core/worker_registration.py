@@ -3,7 +3,6 @@
 import os
 import re
 import socket
-import uuid
 from collections.abc import Callable
 from pathlib import Path
 
@@ -11,7 +10,7 @@ from .._errors import Closed, Error, NoAuth, OlderServer
 from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS
 from .._log import log
-from .._values import Json
+from .._values import Json, unique_key
 from .components import Component, name_of
 from .session import RenewedSession, Session, Sessions
 from .task_command import CommandCheck, JobCheck
@@ -24,7 +23,7 @@ PREFIX = r"[A-Za-z0-9_-]{1,40}"
 
 
 def _unique_name(prefix: str) -> str:
-    return f"{prefix}-{os.getpid()}-{uuid.uuid4().hex[:6]}"
+    return f"{prefix}-{os.getpid()}-{unique_key()[:6]}"
 
 
 class Registration:

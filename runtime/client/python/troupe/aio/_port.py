@@ -85,6 +85,7 @@ class AsyncioPort:
 
     handles_signals = False  # The application owns its event loop and its signals.
     max_calls: int | None = 32
+    cancelled_errors: tuple[type[BaseException], ...] = (asyncio.CancelledError,)
 
     def __init__(self) -> None:
         self.jobs: PerProcess[set[asyncio.Future[Any]]] = PerProcess(set)

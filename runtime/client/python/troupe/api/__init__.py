@@ -7,7 +7,8 @@ With an asyncio client, the same methods are coroutines. The manual is
 docs/use/generating-clients.md in Troupe's repository.
 """
 
-from ._calls import AsyncCaller, Call, Caller, CallerT, Calls, Request, method, recipe, route
+from .._core.api_call import Call
+from ._calls import AsyncCaller, Caller, CallerT, Calls, Request, method, recipe, route
 from ._codec import Empty, empty_list
 
 __all__ = ["AsyncCaller", "Call", "Caller", "CallerT", "Calls", "Empty", "Request",

@@ -10,22 +10,9 @@ import urllib.parse
 from collections.abc import Callable, Coroutine
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast, overload
 
+from .._core.api_call import Call
 from .._values import Json, encode_json, wait_seconds
 from ._codec import decode, encode
-
-
-@dataclasses.dataclass(frozen=True)
-class Call:
-    """One request to the HTTP API."""
-
-    method: str
-    target: str  #: The escaped path and query.
-    body: bytes | None  #: JSON.
-    needs_session: bool  #: The route fails without a session.
-    keyed: bool  #: The route takes an Idempotency-Key, which makes a retry safe.
-    wait: float  #: The seconds that the server may wait before it answers.
-    #: If it is set, `target` has only the default name, and the client finds the component.
-    recipe_type: str = ""
 
 
 class Caller(Protocol):
