@@ -40,6 +40,7 @@ troupe_add_plugin(
   STRUCTS_NAMESPACE troupe::configuration
   CONSOLE_PAGE console/page.ts
   LIBRARIES ${validator_libraries}
+  COMMAND_NAMES config
   COMMANDS commands/config_commands.cpp commands/key_watcher.cpp commands/rollout_target.cpp
            commands/value_files.cpp core/line_diff.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json

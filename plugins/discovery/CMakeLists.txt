@@ -22,6 +22,7 @@ troupe_add_plugin(
   STRUCTS_NAMESPACE troupe::services
   CONSOLE_PAGE console/page.ts
   LIBRARIES discovery_znodes
+  COMMAND_NAMES service
   COMMANDS commands/service_commands.cpp
   TESTS test/deregistrations_test.cpp test/discovery_test.cpp test/pauses_test.cpp
         test/probe_turns_test.cpp test/fuzz/instance_fuzz.cpp)

@@ -17,6 +17,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::groups
   CONSOLE_PAGE console/page.ts
+  COMMAND_NAMES group
   COMMANDS commands/group_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/group_test.cpp test/state_test.cpp)

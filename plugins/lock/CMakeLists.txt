@@ -71,6 +71,7 @@ troupe_add_plugin(
   STRUCTS_NAMESPACE troupe::locks
   CONSOLE_PAGE console/page.ts
   LIBRARIES OpenSSL::Crypto Troupe::lock_client
+  COMMAND_NAMES lock locks observe
   COMMANDS commands/lock_calls.cpp commands/lock_list.cpp commands/lock_names.cpp
            commands/lock_verbs.cpp commands/term_output.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json plugin_lock_structs

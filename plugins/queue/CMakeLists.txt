@@ -17,6 +17,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::queues
   CONSOLE_PAGE console/page.ts
+  COMMAND_NAMES queue
   COMMANDS client/consumer_core.cpp commands/consumer.cpp commands/queue_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json plugin_queue_structs
   TESTS test/queue_test.cpp test/queue_faults_test.cpp test/curator_frame_test.cpp

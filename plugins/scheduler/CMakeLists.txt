@@ -31,6 +31,7 @@ troupe_add_plugin(
   STRUCTS_NAMESPACE troupe::tasks
   CONSOLE_PAGE console/page.ts
   LIBRARIES absl::time nlohmann_json::nlohmann_json
+  COMMAND_NAMES tasks job jobs worker
   COMMANDS ${commands}
   COMMAND_LIBRARIES yaml-cpp plugin_scheduler_structs
   TESTS ${tests})

@@ -15,6 +15,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::sync
   CONSOLE_PAGE console/page.ts
+  COMMAND_NAMES barrier counter latch ratelimit
   COMMANDS commands/sync_commands.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/sync_test.cpp)

@@ -15,6 +15,7 @@ troupe_add_plugin(
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::topics
   CONSOLE_PAGE console/page.ts
+  COMMAND_NAMES topic
   COMMANDS commands/topic_commands.cpp commands/topic_consumer.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/topic_test.cpp)

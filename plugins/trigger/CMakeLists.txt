@@ -21,6 +21,7 @@ troupe_add_plugin(
   STRUCTS_NAMESPACE troupe::triggers
   LIBRARIES nlohmann_json::nlohmann_json OpenSSL::Crypto
   CONSOLE_PAGE console/page.ts
+  COMMAND_NAMES trigger
   COMMANDS commands/trigger_commands.cpp
   TESTS test/finding_ledger_test.cpp test/path_pattern_test.cpp test/receiver_test.cpp
         test/webhook_signer_test.cpp test/fuzz/trigger_parsers_fuzz.cpp)

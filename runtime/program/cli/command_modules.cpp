@@ -1,14 +1,17 @@
 #include "runtime/program/cli/command_modules.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <filesystem>
 #include <map>
 #include <optional>
 #include <ostream>
+#include <string_view>
 
 #include <troupe/base/text.hpp>
 
 #include "runtime/program/cli/parser.hpp"
+#include "runtime/program/cli/plugin_defaults.hpp"
 #include "runtime/server/plugin/library.hpp"
 
 namespace troupe::cli {
@@ -28,6 +31,14 @@ std::map<std::string, std::string> find_modules(const plugin::search_path& where
     }
   }
   return found;
+}
+
+bool may_declare(const std::string& file_name, const typed_command& command) {
+  for (const auto entry : split(plugin_command_names, " ")) {
+    if (entry.starts_with(file_name + ','))
+      return std::ranges::count(split(entry, ","), std::string_view{command.name}) > 0;
+  }
+  return !command.is_reserved;
 }
 
 result<command_module, plugin::refusal> open_module(const std::string& path) {
@@ -55,6 +66,7 @@ struct trial_parser {
 }  // namespace
 
 std::vector<command_module> load_command_modules(const plugin::search_path& where,
+                                                 const std::optional<typed_command>& only,
                                                  const command_module& built_in,
                                                  std::ostream& err) {
   const auto warn = [&err](const plugin::refusal& reason) {
@@ -64,6 +76,7 @@ std::vector<command_module> load_command_modules(const plugin::search_path& wher
   std::vector<command_module> modules;
   std::optional<trial_parser> trial;
   for (const auto& [name, path] : find_modules(where)) {
+    if (only && !may_declare(name, *only)) continue;
     auto opened = open_module(path);
     if (!opened) {
       warn({opened.error().message,

@@ -47,6 +47,8 @@ public:
   /// Adds `--version`, which prints `text` as if it were help.
   void set_version(const std::string& text, const std::string& help);
   [[nodiscard]] command_info describe() const;
+  /// Like `describe`, but adds no weak aliases, so later commands can still take their names.
+  [[nodiscard]] command_info describe_so_far() const;
 
   /// Parses the words, and runs the callbacks of the selected commands.
   parse_result parse(std::vector<std::string> words);
@@ -54,6 +56,8 @@ public:
   parse_result validate(std::vector<std::string> words);
   /// Returns the names of the command and the subcommands that the last line selected.
   [[nodiscard]] std::vector<std::string> selected() const;
+  /// Whether `parse` has begun to run a command. An error can come before or after that.
+  [[nodiscard]] bool has_run_callback() const;
 
 private:
   friend void take_help_flag(command_spec& command, bool& into);

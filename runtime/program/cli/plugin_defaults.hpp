@@ -7,6 +7,9 @@ namespace troupe::cli {
 /// YAML. Maps the name of each plugin with a DEFAULT_COMPONENT to that entry of `components`.
 extern const char* const default_components_yaml;
 
+/// Has a word `FILE,COMMAND,...` for the command module of each plugin with COMMAND_NAMES.
+extern const char* const plugin_command_names;
+
 /// The environment variables that hold the default PATH and TOKEN of `multi guard`. Both are empty
 /// if no plugin declares them.
 extern const char* const guard_path_variable;

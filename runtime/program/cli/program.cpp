@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <exception>
+#include <optional>
 #include <ostream>
+#include <sstream>
 
 #include <troupe/base/text.hpp>
 #include <troupe/version.hpp>
@@ -180,17 +182,33 @@ void add_new_plugin(command_spec& app, new_plugin_request& request, const surrou
   command.callback([&] { code = new_plugin(request, around); });
 }
 
+/// Returns nothing if the line needs the commands of all plugins. `reserved` has the commands that
+/// no plugin can replace.
+std::optional<typed_command> single_command_of(const std::vector<std::string>& words,
+                                               const command_info& reserved) {
+  const auto line = read_typed_line(reserved, words);
+  const bool is_reserved = line.path.size() > 1;
+  if ((!is_reserved && line.positionals.empty()) || has_noun_as_path(line)) return std::nullopt;
+  const std::string name = is_reserved ? line.path[1]->name : line.positionals.front();
+  if (name == "check" || name == "help" || name == "shell" || name == completion_request)
+    return std::nullopt;
+  return typed_command{name, is_reserved};
+}
+
 /// A server process loads no command modules.
 std::vector<command_module> modules_for(const std::vector<std::string>& words,
-                                        const command_spec& program, const surroundings& around) {
-  if (!around.loads_commands || (!words.empty() && words.front() == "run")) return {};
+                                        const std::optional<typed_command>& only,
+                                        const command_spec& program, const surroundings& around,
+                                        std::ostream& warnings) {
+  if (!around.loads_commands) return {};
+  if (!words.empty() && (words.front() == "run" || words.front() == "--version")) return {};
   const auto built_in = [&program](command_host& host) {
     shell::declare_names(host.root);
     for (const auto& name : program.subcommand_names())
       if (host.root.find_subcommand(name) == nullptr) host.root.add_subcommand(name);
   };
-  return load_command_modules(plugin::search_path::of_program({}, around.variables), built_in,
-                              around.err);
+  return load_command_modules(plugin::search_path::of_program({}, around.variables), only, built_in,
+                              warnings);
 }
 
 int report(const parse_result& result, const surroundings& around) {
@@ -199,7 +217,13 @@ int report(const parse_result& result, const surroundings& around) {
   return is_help ? exit_ok : exit_usage;
 }
 
-int parse_and_do(int argc, const char* const* argv, const surroundings& around) {
+/// The commands to declare. Loading and declaring all of them takes longer than a short command.
+enum class declared_commands { needed, all };
+
+/// With `needed`, returns nothing, and has no effect, if the line selects no command that it can
+/// run. The line may ask for help, have a mistake, or use a plugin's extension of another command.
+std::optional<int> parse_and_do(const std::vector<std::string>& words, declared_commands declared,
+                                const surroundings& around) {
   parser commands{"Troupe: a coordination service composed from actors", "troupe"};
   commands.set_version(formatted("troupe {}", troupe::version), "Print the version");
   auto& app = commands.root();
@@ -276,39 +300,46 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
   add_tree_commands(app, tree, modules, around, code);
 
   try {
-    const std::vector<std::string> words{argv + std::min(argc, 1), argv + argc};
-    modules = modules_for(words, app, around);
+    std::optional<typed_command> only;
+    if (declared == declared_commands::needed)
+      only = single_command_of(words, commands.describe_so_far());
+    std::ostringstream warnings;
+    modules = modules_for(words, only, app, around, warnings);
+    if (only && !warnings.view().empty()) return std::nullopt;
+    around.err << warnings.view();
     command_host host{
         app, [&](const job& wanted) { code = work_on_tree(tree, wanted, around); },
         [&](const standalone_job& wanted) { code = work_standalone(tree, wanted, around); },
         [&](file_checker checker) { checkers.push_back(std::move(checker)); }};
     for (const auto& declare : modules)
       declare(host);
-    add_top_verb(app, host.take);
-    add_du_verb(app, host.take);
-    declare_reload(app, host.take_standalone);
-    history::add_changes_verb(app, host.take);
-    undo::declare_undo(app, host.take);
-    access_control::declare_commands(app, host.take);
-    doctor::declare_doctor(host);
-    doctor::declare_recipe(host);
-    security::declare_init(app, [&](const standalone_job& wanted) {
-      refuse_tree_options(app, "init", true);
-      code = work_standalone(tree, wanted, around);
-    });
-    migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {
-      refuse_tree_options(app, "migrate", true);
-      code = work_standalone(tree, wanted, around);
-    });
-    migrate::declare_follow(app, [&](const deployment_request& request) {
-      refuse_tree_options(app, "follow");
-      code = migrate::follow(request, around);
-    });
     std::function<int()> deferred;
-    declare_help(
-        commands, [&](std::function<int()> work) { deferred = std::move(work); }, around.out,
-        around.err);
-    declare_completion(app, around.out);
+    if (!only || !only->is_reserved) {
+      add_top_verb(app, host.take);
+      add_du_verb(app, host.take);
+      declare_reload(app, host.take_standalone);
+      history::add_changes_verb(app, host.take);
+      undo::declare_undo(app, host.take);
+      access_control::declare_commands(app, host.take);
+      doctor::declare_doctor(host);
+      doctor::declare_recipe(host);
+      security::declare_init(app, [&](const standalone_job& wanted) {
+        refuse_tree_options(app, "init", true);
+        code = work_standalone(tree, wanted, around);
+      });
+      migrate::declare_migrate(app, around, [&](const standalone_job& wanted) {
+        refuse_tree_options(app, "migrate", true);
+        code = work_standalone(tree, wanted, around);
+      });
+      migrate::declare_follow(app, [&](const deployment_request& request) {
+        refuse_tree_options(app, "follow");
+        code = migrate::follow(request, around);
+      });
+      declare_help(
+          commands, [&](std::function<int()> work) { deferred = std::move(work); }, around.out,
+          around.err);
+      declare_completion(app, around.out);
+    }
     if (!words.empty() && words.front() == completion_request) {
       const bool wants_names = around.variables(server_names_variable) == "1";
       print_completions(commands, {words.begin() + 1, words.end()},
@@ -316,7 +347,10 @@ int parse_and_do(int argc, const char* const* argv, const surroundings& around) 
       return exit_ok;
     }
     const auto result = commands.parse(words);
-    if (result.what != parse_result::kind::parsed) return report(result, around);
+    if (result.what != parse_result::kind::parsed) {
+      if (only && !commands.has_run_callback()) return std::nullopt;
+      return report(result, around);
+    }
     if (code == exit_refused)
       around.err << hint_for_noun_as_path(read_typed_line(commands.describe(), words));
     return deferred ? deferred() : code;
@@ -337,7 +371,10 @@ void add_deployment_options(command_spec& command, deployment_request& request) 
 }
 
 int main_program(int argc, const char* const* argv, const surroundings& around) {
-  const int code = parse_and_do(argc, argv, around);
+  const std::vector<std::string> words{argv + std::min(argc, 1), argv + argc};
+  auto outcome = parse_and_do(words, declared_commands::needed, around);
+  if (!outcome) outcome = parse_and_do(words, declared_commands::all, around);
+  const int code = outcome.value_or(exit_failure);
   if (around.out.flush()) return code;
   around.err << "troupe: standard output could not be written, so the output is incomplete; check "
                 "for a full disk or a closed pipe\n";

@@ -2,6 +2,7 @@
 """Commands that plugins add to `troupe` and `troupe shell`, and the default lock mount."""
 
 import pathlib
+import re
 import subprocess
 
 from kazoo.client import KazooClient
@@ -48,7 +49,7 @@ class ThirdPartyCommands(CommandCase):
     def test_a_module_that_redefines_a_command_is_left_out(self):
         for name in ("get", "run", "quit"):
             self.environment["GREETER_NAME"] = name
-            done = self.troupe("ls", "/")
+            done = self.troupe("shell", stdin="ls /\n")
             self.assertIn(f'troupe_greeter_commands.so: the command "{name}" exists', done.stderr)
             self.assertIn("zookeeper", done.stdout)
 
@@ -72,8 +73,33 @@ class ThirdPartyCommands(CommandCase):
     def test_a_file_that_is_no_module_is_reported(self):
         (self.home / "troupe_broken_commands.so").write_text("not a library")
         self.environment["TROUPE_PLUGIN_PATH"] = str(self.home)
-        self.assertIn("troupe_broken_commands.so is not a shared library",
-                      self.troupe("ls", "/").stderr)
+        for words, code in ((["help"], 0), (["locks"], 0), (["broken"], 2)):
+            self.assertEqual(self.troupe(*words, code=code).stderr.count(
+                "troupe_broken_commands.so is not a shared library"), 1)
+        self.assertEqual(self.troupe("ls", "/").stderr, "")
+
+    def test_a_plugin_extends_a_built_in_command(self):
+        self.assertEqual(self.troupe("member", "wave").stdout, "hello\n")
+
+
+class LoadedModules(CommandCase):
+
+    def loaded(self, *words, code=0):
+        """Returns the plugins whose command modules the dynamic loader opens for a line."""
+        self.environment["LD_DEBUG"] = "files"
+        return set(re.findall(r"troupe_(\w+)_commands\.so", self.troupe(*words, code=code).stderr))
+
+    def test_a_built_in_command_loads_no_plugin(self):
+        for line in ("get /", "--timeout 20s ls /", "status", "du /zookeeper", "--version"):
+            self.assertEqual(self.loaded(*line.split()), set(), line)
+        self.assertEqual(self.loaded("get", "/none", code=3), set())
+
+    def test_a_plugins_command_loads_only_that_plugin(self):
+        for line, plugin in (("config list", "config"), ("locks", "lock"), ("queue ls", "queue"),
+                             ("--json job list", "scheduler"), ("service list", "discovery"),
+                             ("group list", "group"), ("counter add loads", "sync"),
+                             ("topic list", "topic"), ("trigger list", "trigger")):
+            self.assertEqual(self.loaded(*line.split()), {plugin}, line)
 
 
 class DefaultMounts(CommandCase):

@@ -46,7 +46,7 @@ struct command_host {
 #define TROUPE_COMMANDS_SYMBOL "troupe_commands"
 
 /// Exports a function of type `void(troupe::cli::command_host&)`. Use it once per module, in the
-/// global namespace. The function runs for every command line, so it should only declare commands.
+/// global namespace. The function can run several times, so it should only declare commands.
 #define TROUPE_COMMANDS(declare)                                                                   \
   extern "C" __attribute__((visibility("default"))) const troupe_plugin_info troupe_commands{      \
       {'T', 'R', 'O', 'U', 'P', 'E', 'P', 'L'},                                                    \

@@ -138,11 +138,14 @@ usage_report explain_unknown_command(const typed_line& line) {
                    : "")};
 }
 
-std::string hint_for_noun_as_path(const typed_line& line) {
+bool has_noun_as_path(const typed_line& line) {
   const auto* const first = line.positional_at(0);
-  if (first == nullptr || first->name != "PATH" || line.positionals.empty() ||
-      line.positionals.front().starts_with('/'))
-    return {};
+  return first != nullptr && first->name == "PATH" && !line.positionals.empty() &&
+         !line.positionals.front().starts_with('/');
+}
+
+std::string hint_for_noun_as_path(const typed_line& line) {
+  if (!has_noun_as_path(line)) return {};
   const auto forms = forms_for_line(line);
   if (forms.empty()) return {};
   return with_suggestions(formatted("`{}` takes a path", command_name(line.path)), forms, line.path)

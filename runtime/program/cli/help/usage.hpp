@@ -22,6 +22,9 @@ usage_report explain_usage(const typed_line& line, const std::string& reason);
 /// Explains that the line's first positional word is no subcommand.
 usage_report explain_unknown_command(const typed_line& line);
 
+/// Whether the command's first argument is a PATH, and the line has a word without a leading slash.
+bool has_noun_as_path(const typed_line& line);
+
 /// For a line that parses but is refused, such as kubectl's `get members`: returns the lines that
 /// suggest the noun's own command, or an empty string.
 std::string hint_for_noun_as_path(const typed_line& line);

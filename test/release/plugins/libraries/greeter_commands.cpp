@@ -27,13 +27,15 @@ void add_greeter_commands(cli::command_host& host) {
     });
   });
 
-  host.root.add_subcommand("wave", "Greet without a server")
-      ->callback([take = host.take_standalone] {
-        take([](cli::standalone_workplace& at) {
-          at.show.text("greeting", "hello");
-          return cli::exit_ok;
+  for (auto* const parent : {&host.root, host.root.find_subcommand("member")}) {
+    parent->add_subcommand("wave", "Greet without a server")
+        ->callback([take = host.take_standalone] {
+          take([](cli::standalone_workplace& at) {
+            at.show.text("greeting", "hello");
+            return cli::exit_ok;
+          });
         });
-      });
+  }
 }
 
 }  // namespace
