@@ -16,6 +16,7 @@ from runner.backlog import BACKLOG
 from runner.backup import BACKUP
 from runner.bulk_jobs import BULK_JOBS
 from runner.catching_up import CATCHING_UP
+from runner.client_start import CLIENT_START
 from runner.consumers import QUEUE_CONSUMERS
 from runner.cycles import CYCLES
 from runner.discovery import DISCOVERY
@@ -57,7 +58,7 @@ PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
-SINGLE |= USAGE | BACKLOG | TURNS | WAITING | BULK_JOBS
+SINGLE |= USAGE | BACKLOG | TURNS | WAITING | BULK_JOBS | CLIENT_START
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
@@ -91,6 +92,7 @@ def arguments():
                "`fixed-rate`: the latency of writes at a fixed arrival rate; "
                "`threads`: processor time per read and thread, without and with I/O threads; "
                "`cycles`: processor time of a queue cycle and a lock cycle; "
+               "`client-start` compares `troupe get` with etcdctl, and `import troupe` with kazoo; "
                "`consume-cost` compares `queue consume` with a shell loop; "
                "`python-cost` compares Python's consumers with those of release 0.6.0; "
                "`access-instructions` counts those that access control adds; "

@@ -24,6 +24,7 @@ from runner import (catching_up, consumers, discovery, embedded, envelope, ephem
                     submit_paths, tables)
 from runner.backlog import backlog_costs
 from runner.bulk_jobs import bullmq
+from runner.client_start import python_start
 from runner.cycles import cycles
 from runner.distant_join import distant_join
 from runner.ensembles import BareEnsemble, TroupeEnsemble
@@ -194,6 +195,12 @@ def test_http_lock(folder):
     """The lock cycle over HTTP. The rest of that workload needs wrk and etcd."""
     figures = http_api.http_lock(folder, Tiny(), ["troupe"])
     expect_page_rows(figures, "http-lock")
+    expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
+
+
+def test_client_start(folder):
+    """The imports. The commands need etcd."""
+    figures = python_start(folder, Tiny())
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
 
