@@ -61,6 +61,8 @@ struct CounterStatus {
   encoding @2 :Encoding;
   problem @3 :Text;
   # Why the counter cannot be read. Empty if it can.
+  held @4 :Bool $Recipe.addedIn(9);
+  # A restore holds the counter, so `add` and `reserve` fail.
 }
 
 struct RateLimitStatus {
@@ -132,8 +134,10 @@ interface Sync {
   # Deletes a latch. Unless it has opened, its waiting calls fail with `no_node`.
 
   getCounter @12 (name :Text $Recipe.jsonRequired, encoding :Encoding)
-             -> (value :Int64, encoding :Encoding) $Recipe.sessionless;
-  # Returns a counter's value. A missing or empty znode is zero.
+             -> (value :Int64, encoding :Encoding, held :Bool $Recipe.addedIn(9))
+             $Recipe.sessionless;
+  # Returns a counter's value. A missing or empty znode is zero. While a restore holds the counter,
+  # `add` and `reserve` fail with `fenced`.
 
   add @13 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, encoding :Encoding,
            delta :Int64 = 1, min :Int64 = -9223372036854775808, max :Int64 = 9223372036854775807,
@@ -143,7 +147,7 @@ interface Sync {
 
   setCounter @14 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, encoding :Encoding,
                   value :Int64 $Recipe.jsonRequired) -> (previous :Int64) $Recipe.sessionless;
-  # Replaces a counter's value.
+  # Replaces a counter's value, and ends a restore's hold on it.
 
   compareAndSet @15 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, encoding :Encoding,
                      expected :Int64 $Recipe.jsonRequired, value :Int64 $Recipe.jsonRequired)
@@ -188,15 +192,20 @@ interface Sync {
   # Returns up to 100 latches that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
-  listCounters @25 (after :Text) -> (counters :List(CounterStatus), next :Text)
+  listCounters @25 (after :Text)
+               -> (counters :List(CounterStatus), next :Text, holding :Bool $Recipe.addedIn(9))
                $Recipe.sessionless;
   # Returns up to 100 counters that the caller may read, following the name `after`.
-  # Unless `next` is empty, pass it as `after` to continue.
+  # Unless `next` is empty, pass it as `after` to continue. `holding` says that a restore holds
+  # every counter that has not been set since, also a missing one.
 
   listRateLimits @26 (after :Text) -> (limits :List(RateLimitStatus), next :Text)
                  $Recipe.sessionless;
   # Returns up to 100 rate limits that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
+
+  releaseCounters @27 (call :Recipe.CallOptions) -> (released :Bool) $Recipe.sessionless;
+  # Ends a restore's hold on all counters. `released` is false if there was none.
 }
 
 struct StoredDoubleBarrier {
@@ -215,6 +224,8 @@ struct StoredCounter {
   czxid @0 :UInt64;
   # Of the counter's znode. The record does not apply to a later znode with the same name.
   encoding @1 :Encoding;
+  setAfterRestore @2 :UInt32;
+  # The epoch of the restore whose hold `set_counter` has ended.
 }
 
 struct StoredBucket {
