@@ -16,9 +16,9 @@
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.compiler.release>17</maven.compiler.release>
-    <jackson.version>2.21.9</jackson.version>
-    <compiler.version>3.13.0</compiler.version>
-    <jar.version>3.4.1</jar.version>
+    <jackson.version>2.23.1</jackson.version>
+    <compiler.version>3.16.0</compiler.version>
+    <jar.version>3.5.1</jar.version>
   </properties>
 
   <dependencies>

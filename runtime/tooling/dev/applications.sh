@@ -2,6 +2,8 @@
 # Part of ./dev: real applications on Troupe. Their downloads are too large for CI.
 : "${root:?}"
 
+solr_version=10.0.0
+
 # Sets TROUPE_CHDB to the npm package of embedded ClickHouse, unless it names one.
 provide_chdb() {
   local prefix=$root/build/applications/chdb
@@ -17,28 +19,30 @@ provide_chdb() {
 }
 
 # Sets TROUPE_SOLR to Solr's distribution, unless it names one. It includes Kafka and ZooKeeper.
+# Solr needs Java 21, which Debian 12 lacks, so the download has a Java too, in `solr_java`.
 provide_solr() {
-  local prefix=$root/build/applications/solr
+  local prefix=$root/build/applications/solr-$solr_version
   export TROUPE_SOLR=${TROUPE_SOLR:-$prefix/libexec/apache-solr}
+  solr_java=java
+  [[ $TROUPE_SOLR != "$prefix"/* ]] || solr_java=$prefix/bin/java
   if [[ $TROUPE_SOLR == "$prefix"/* && ! -d $TROUPE_SOLR ]]; then
     command -v micromamba >/dev/null ||
-      die "install micromamba, or set TROUPE_SOLR to the full distribution of Solr 9.10.1"
+      die "install micromamba, or set TROUPE_SOLR to the full distribution of Solr 10"
     say "setup: installing Solr into $prefix"
-    # The tests use Debian's Java, so they need none of the package's dependencies.
+    # The tests need none of Java's libraries for graphics.
     micromamba create --quiet --yes --no-deps --prefix "$prefix" --override-channels \
-      --channel conda-forge apache-solr=9.10.1 >&2
+      --channel conda-forge "apache-solr=$solr_version" openjdk=25 >&2
   fi
   [[ -d $TROUPE_SOLR/cross-dc-manager ]] ||
-    die "$TROUPE_SOLR has no cross-dc-manager; set TROUPE_SOLR to the full distribution of" \
-      "Solr 9.10.1"
+    die "$TROUPE_SOLR has no cross-dc-manager; set TROUPE_SOLR to the full distribution of Solr 10"
   TROUPE_SOLR=$(realpath "$TROUPE_SOLR")
 }
 
 # Prints the jars of Solr's ZooKeeper 3.9.4, with the logger that the tests configure.
 zookeeper_classpath() {
   local IFS=: jars=(
-    "$TROUPE_SOLR"/server/solr-webapp/webapp/WEB-INF/lib/{zookeeper,netty,commons-io,snappy}-*.jar
-    "$TROUPE_SOLR"/server/lib/ext/metrics-core-*.jar /usr/share/java/slf4j-{api,simple}.jar)
+    "$TROUPE_SOLR"/server/solr-webapp/webapp/WEB-INF/lib/{zookeeper,netty,commons-io,snappy,metrics-core}-*.jar
+    /usr/share/java/slf4j-{api,simple}.jar)
   printf '%s\n' "${jars[*]}"
 }
 
@@ -50,7 +54,8 @@ test_application() {
     TROUPE_ZOOKEEPER_CLASSPATH=$(zookeeper_classpath) \
       "${with_harness[@]:?}" "$root/test/conformance/test_follow.py"
   else
-    "${with_harness[@]:?}" "$root/test/conformance/applications/test_$1.py"
+    CONFORMANCE_JAVA=${solr_java:-} \
+      "${with_harness[@]:?}" "$root/test/conformance/applications/test_$1.py"
   fi
 }
 

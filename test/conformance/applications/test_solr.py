@@ -24,12 +24,14 @@ class SolrNode(servers.Server):
 
     def command(self):
         self.data_dir.mkdir(exist_ok=True)
-        return java({"zkHost": self.troupe.hosts, "zkClientTimeout": 10_000, "host": "127.0.0.1",
-                     "jetty.port": self.port, "solr.jetty.host": "127.0.0.1",
+        return java({"zkHost": self.troupe.hosts, "zkClientTimeout": 10_000,
+                     "solr.host.advertise": "127.0.0.1", "solr.host.bind": "127.0.0.1",
+                     "solr.port.listen": self.port,
                      "jetty.home": SOLR / "server", "jetty.base": SOLR / "server",
                      "solr.install.dir": SOLR, "solr.solr.home": self.data_dir,
-                     "solr.log.dir": self.folder, "java.io.tmpdir": self.folder,
-                     "solr.default.confdir": SOLR / "server/solr/configsets/_default/conf"},
+                     "solr.logs.dir": self.folder, "java.io.tmpdir": self.folder,
+                     "solr.configset.default.confdir":
+                     SOLR / "server/solr/configsets/_default/conf"},
                     "-jar", SOLR / "server/start.jar", "--module=http")
 
     def request(self, target, body=None):
