@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from source_tree import SourceFile
 
 ADAPTER = ("runtime/base/adapter/", "runtime/include/troupe/adapter/",
-           "plugins/group/client/tcp/broker_adapter.hpp")
+           "plugins/group/client/tcp/broker_adapter.hpp", "runtime/tooling/cmake/caf_0_17/")
 # Sources of earlier releases stay as they were, and the envelope exists only on CAF 0.17.
 EXEMPT = ("test/unit/reactor/envelope_test.cpp",)
 

@@ -196,7 +196,8 @@ class SecondRelease(ApplicationCase):
         shutil.copytree(ROOT / "configs/shows" / release, source / "shows", dirs_exist_ok=True,
                         copy_function=shutil.copy)
         run("cmake", "-G", "Ninja", "-S", source, "-B", source / "build",
-            f"-DCMAKE_PREFIX_PATH={self.folder}/prefix", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror")
+            f"-DCMAKE_PREFIX_PATH={self.folder}/prefix",
+            "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror -D_GLIBCXX_ASSERTIONS")
         run("cmake", "--build", source / "build", "--parallel", "1", "--target", "box_office")
         run(self.folder / "prefix/bin/troupe", "check", self.file(1),
             "--plugin-path", source / "build/plugins")

@@ -3,8 +3,8 @@
 Installs the build folder BUILD below a temporary prefix and works with that alone:
 
 * ``headers``: every installed header compiles by itself; a plugin with a schema builds and loads,
-  those that were compiled with another standard library mode or a sanitizer are refused, by the
-  values of their own compile;
+  and so does one with the standard library's assertions; those that were compiled with a sanitizer
+  are refused, by the values of their own compile;
 * ``example``: plugins/queue_handler, copied elsewhere, builds and passes its tests; the prefix is moved;
   a composition of the installed program uses the plugin, is killed in the middle of its work, and
   after the next start every item has exactly one outcome.
@@ -161,9 +161,8 @@ def test_headers(build, work):
     check("plugin plain       3.2.1  A toy" in text, "a plugin with a schema is loaded")
     check(run("env", f"TROUPE_PLUGIN_PATH={plugins}", troupe, "wave") == "hello\n",
           "a plugin that is built outside the tree adds a command")
-    text = run(troupe, "describe", "--plugin", "checked", "--plugin-path", plugins, expect=2)
-    check('debug mode: the plugin has "_GLIBCXX_ASSERTIONS", the program has "none"' in text,
-          "a plugin of another standard library mode is refused")
+    check("checked.toy" in run(troupe, "describe", "--plugin", "checked", "--plugin-path", plugins),
+          "a plugin with the standard library's assertions is loaded")
     for name in ("address", "thread"):
         text = run(troupe, "describe", "--plugin", name, "--plugin-path", plugins, expect=2)
         check(f'sanitizers: the plugin has "{name}", the program has "none"' in text,

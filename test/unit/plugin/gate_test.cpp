@@ -52,11 +52,7 @@ TEST_CASE("the fingerprint is that of this compile", "[plugin]") {
                                     std::to_string(CAF_MINOR_VERSION) + '.' +
                                     std::to_string(CAF_PATCH_VERSION));
   CHECK(std::string{sdk::fingerprint.standard_library}.starts_with("libstdc++ "));
-#if defined(_GLIBCXX_ASSERTIONS)
-  CHECK(std::string{sdk::fingerprint.stdlib_checks} == "_GLIBCXX_ASSERTIONS");
-#else
   CHECK(std::string{sdk::fingerprint.stdlib_checks} == "none");
-#endif
 #if defined(__SANITIZE_ADDRESS__)
   CHECK(std::string{sdk::fingerprint.sanitizers} == "address");
 #endif

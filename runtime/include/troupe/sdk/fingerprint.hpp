@@ -41,10 +41,9 @@
 #error "Troupe supports only libstdc++ and libc++"
 #endif
 
+// _GLIBCXX_ASSERTIONS changes no layout, so each side may choose it for itself.
 #if defined(_GLIBCXX_DEBUG)
 #define TROUPE_LIBRARY_CHECKS "_GLIBCXX_DEBUG"
-#elif defined(_GLIBCXX_ASSERTIONS)
-#define TROUPE_LIBRARY_CHECKS "_GLIBCXX_ASSERTIONS"
 #else
 #define TROUPE_LIBRARY_CHECKS "none"
 #endif
