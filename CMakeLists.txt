@@ -57,6 +57,7 @@ add_custom_target(fuzz_programs)
 # What `cmake --install` needs.
 add_custom_target(installed_files)
 add_dependencies(installed_files program_and_plugins)
+include(cxx_runtime)
 include(libraries)
 
 add_subdirectory(schemas)
@@ -82,10 +83,16 @@ if(TROUPE_TESTS)
 endif()
 
 if(TROUPE_WITH_SERVER)
-  install(DIRECTORY "${TROUPE_DEPLOYMENT_DIR}/"
-          DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" FILES_MATCHING PATTERN "*.yaml")
-  install(DIRECTORY configs/kubernetes configs/monitoring USE_SOURCE_PERMISSIONS
-          DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/configs" PATTERN "*.yaml" EXCLUDE)
+  # Running an example in the source tree leaves these folders behind.
+  set(leftovers PATTERN __pycache__ EXCLUDE PATTERN build EXCLUDE PATTERN data EXCLUDE)
+  set(installed_configs "${CMAKE_INSTALL_DATADIR}/troupe/configs")
+  install(DIRECTORY "${TROUPE_DEPLOYMENT_DIR}/" DESTINATION "${installed_configs}"
+          FILES_MATCHING PATTERN "*.yaml" ${leftovers})
+  # The examples' pages are installed with the manual, to which they link.
+  install(DIRECTORY configs/ DESTINATION "${installed_configs}" USE_SOURCE_PERMISSIONS
+          DIRECTORY_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE
+                                WORLD_READ WORLD_EXECUTE
+          PATTERN "*.yaml" EXCLUDE PATTERN README.md EXCLUDE ${leftovers})
 endif()
 if(PROJECT_IS_TOP_LEVEL AND TROUPE_WITH_PROGRAM)
   include(runtime/tooling/packaging/package.cmake)

@@ -20,6 +20,8 @@ target_include_directories(
   PRIVATE "${PROJECT_SOURCE_DIR}")
 target_include_directories(troupe_client SYSTEM
                            PUBLIC "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/include>")
+# CMake adds a link directory to the run path, here for the programs of a parent project.
+target_link_directories(troupe_client INTERFACE "$<BUILD_INTERFACE:${TROUPE_RUNTIME_DIR}>")
 target_link_libraries(troupe_client PUBLIC PkgConfig::CAPNP Threads::Threads
                       PRIVATE troupe_client_schemas OpenSSL::SSL OpenSSL::Crypto
                               nlohmann_json::nlohmann_json)
@@ -35,7 +37,8 @@ set_target_properties(
   troupe_struct_generator
   PROPERTIES OUTPUT_NAME troupe-structs
              EXPORT_NAME struct_generator
-             RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib/troupe")
+             INSTALL_RPATH "$ORIGIN"
+             RUNTIME_OUTPUT_DIRECTORY "${TROUPE_RUNTIME_DIR}")
 add_dependencies(installed_files troupe_struct_generator)
 install(TARGETS troupe_struct_generator EXPORT TroupeTargets
         RUNTIME DESTINATION "${CMAKE_INSTALL_LIBDIR}/troupe" COMPONENT development)
@@ -60,7 +63,8 @@ install(EXPORT TroupeTargets NAMESPACE Troupe:: DESTINATION "${package_folder}"
         COMPONENT development)
 set(package_modules FindCAF.cmake TroupePlugin.cmake plugin_exports.map command_exports.map
                     TroupeTestCases.cmake embed_schemas.cmake embed_files.cmake TroupeStructs.cmake
-                    linked_plugin.cpp.in capnp_prelude.cmake capnp_prelude.hpp TroupeRequire.cmake)
+                    linked_plugin.cpp.in capnp_prelude.cmake capnp_prelude.hpp TroupeRequire.cmake
+                    TroupeCompiler.cmake)
 list(TRANSFORM package_modules PREPEND tooling/cmake/)
 install(FILES ${package_modules} "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfig.cmake"
               "${CMAKE_CURRENT_BINARY_DIR}/TroupeConfigVersion.cmake"
@@ -97,8 +101,7 @@ sources_below(sources base/adapter server/embed base/observe server/reactor sdk)
 add_library(troupe SHARED ${sources})
 troupe_public_library(troupe server)
 target_include_directories(troupe PRIVATE "${PROJECT_SOURCE_DIR}")
-# libstdc++ turns its assertions on in unoptimised code. CAF 0.17 fails them, and a server refuses a
-# plugin whose checks differ from its own.
+# libstdc++ would otherwise turn its assertions on in unoptimised code, which compiles more slowly.
 target_compile_definitions(troupe INTERFACE _GLIBCXX_NO_ASSERTIONS)
 # The public headers need only these; our own tests look inside and need all.
 target_link_libraries(troupe PUBLIC troupe_client CAF::core $<BUILD_INTERFACE:troupe_dependencies>
@@ -229,7 +232,6 @@ set_target_properties(
   troupe_program
   PROPERTIES OUTPUT_NAME troupe
              BUILD_WITH_INSTALL_RPATH ON
-             # The Debian package has its libstdc++ in the second folder.
              INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR};$ORIGIN/../${CMAKE_INSTALL_LIBDIR}/troupe")
 add_dependencies(program_and_plugins troupe_program)
 install(TARGETS troupe_program RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")

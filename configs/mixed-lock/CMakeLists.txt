@@ -5,9 +5,10 @@ project(mixed_lock VERSION 0.9.0 LANGUAGES CXX)
 
 if(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
   find_package(Troupe 0.9 REQUIRED)
+  set(CMAKE_CXX_STANDARD 23)
   set(CMAKE_CXX_EXTENSIONS OFF)
+  set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 endif()
 
 add_executable(native_turns native_turns.cpp)
-target_compile_features(native_turns PRIVATE cxx_std_20)
 target_link_libraries(native_turns PRIVATE Troupe::troupe)

@@ -5,7 +5,9 @@ project(parcels VERSION 0.9.0 LANGUAGES CXX)
 
 if(NOT TARGET Troupe::troupe) # otherwise this is Troupe's own tree
   find_package(Troupe 0.9 REQUIRED)
+  set(CMAKE_CXX_STANDARD 23)
   set(CMAKE_CXX_EXTENSIONS OFF)
+  set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 endif()
 
 add_executable(parcels parcels.cpp)

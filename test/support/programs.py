@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -37,6 +38,13 @@ def find(name):
 
 def needs(*names):
     return unittest.skipUnless(all(map(find, names)), f"{' or '.join(names)} is not installed")
+
+
+def cxx_library(binary):
+    """Returns the path under which the loader finds libstdc++ for a program or a library."""
+    listing = subprocess.check_output(["ldd", binary], text=True, env={"PATH": os.defpath})
+    found = re.search(r"libstdc\+\+\S* => (.*) \(0x", listing)
+    return found and pathlib.Path(found[1]).parent.resolve() / "libstdc++.so.6"
 
 
 def shipped(name, replacements):

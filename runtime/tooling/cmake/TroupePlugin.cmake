@@ -1,6 +1,6 @@
 # troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] [LIBRARIES ...] [TESTS ...]
 #                   [COMMANDS ...] [COMMAND_LIBRARIES ...] [CONSOLE_PAGE FILE]
-#                   [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN]
+#                   [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN] [COMMAND_NAMES ...]
 #                   [STRUCTS_NAMESPACE NAMESPACE])
 #
 # Makes libtroupe_NAME.so, a plugin that exports nothing but its constant, from SOURCES and the
@@ -23,10 +23,12 @@
 # CONSOLE_PAGE is a TypeScript or JavaScript module with the page of the plugin's recipes in the web
 # console (troupe/console.d.ts). esbuild bundles it with its imports, and the library embeds it.
 #
-# Two arguments take effect only if the plugin is built together with the `troupe` program.
+# Three arguments take effect only if the plugin is built together with the `troupe` program.
 # DEFAULT_COMPONENT is an entry of `components`, which a deployment made from a zoo.cfg gets.
 # GUARD_VARIABLES are the two environment variables in which `troupe NAME` passes a path and a
 # fencing token to its child. `troupe multi guard` takes its defaults from them.
+# COMMAND_NAMES are the top-level commands that COMMANDS add or extend, with their aliases. The
+# program then loads the module for no other command.
 #
 # TESTS are Catch2 sources that become the program plugin_NAME_tests, with SOURCES linked in, and
 # one ctest entry per case. Targets: plugin_NAME, plugin_NAME_code (the objects), plugin_NAME_tests.
@@ -39,17 +41,23 @@ include("${CMAKE_CURRENT_LIST_DIR}/TroupeRequire.cmake")
 include("${CMAKE_CURRENT_LIST_DIR}/TroupeStructs.cmake")
 
 function(troupe_add_plugin name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "CONSOLE_PAGE;DEFAULT_COMPONENT;STRUCTS_NAMESPACE"
-                        "SOURCES;SCHEMAS;LIBRARIES;TESTS;COMMANDS;COMMAND_LIBRARIES;GUARD_VARIABLES")
+  cmake_parse_arguments(
+    PARSE_ARGV 1 arg "" "CONSOLE_PAGE;DEFAULT_COMPONENT;STRUCTS_NAMESPACE"
+    "SOURCES;SCHEMAS;LIBRARIES;TESTS;COMMANDS;COMMAND_LIBRARIES;COMMAND_NAMES;GUARD_VARIABLES")
   if(arg_UNPARSED_ARGUMENTS OR NOT arg_SOURCES)
     message(FATAL_ERROR "usage: troupe_add_plugin(NAME SOURCES ... [SCHEMAS ...] "
                         "[LIBRARIES ...] [TESTS ...] [COMMANDS ...] [COMMAND_LIBRARIES ...] "
                         "[CONSOLE_PAGE FILE] [DEFAULT_COMPONENT YAML] [GUARD_VARIABLES PATH TOKEN] "
-                        "[STRUCTS_NAMESPACE NAMESPACE])")
+                        "[COMMAND_NAMES ...] [STRUCTS_NAMESPACE NAMESPACE])")
   endif()
   if(NOT name MATCHES "^[a-z][a-z0-9_-]*$")
     message(FATAL_ERROR "troupe_add_plugin: \"${name}\" is not a plugin's name; "
                         "it is a lower-case letter and then a-z, 0-9, _ and -")
+  endif()
+
+  # The search for modules adds flags that clangd rejects, and a step for each source.
+  if(NOT DEFINED CMAKE_CXX_SCAN_FOR_MODULES)
+    set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
   endif()
 
   if(arg_SCHEMAS AND NOT TARGET plugin_${name}_structs)
@@ -121,6 +129,11 @@ function(troupe_add_plugin name)
     set_property(TARGET troupe_startup APPEND_STRING
                  PROPERTY PLUGINS_BY_COMPONENT "{\"${CMAKE_MATCH_1}\", \"${name}\"}, ")
   endif()
+  if(arg_COMMAND_NAMES AND TARGET troupe_plugin_defaults)
+    list(JOIN arg_COMMAND_NAMES "," names)
+    set_property(TARGET troupe_plugin_defaults APPEND_STRING
+                 PROPERTY COMMAND_NAMES "troupe_${name}_commands.so,${names} ")
+  endif()
   if(arg_GUARD_VARIABLES AND TARGET troupe_plugin_defaults)
     list(POP_FRONT arg_GUARD_VARIABLES path token)
     set_target_properties(
@@ -136,7 +149,7 @@ endfunction()
 
 function(_troupe_add_objects name target)
   add_library(${target} OBJECT ${ARGN})
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_compile_features(${target} PUBLIC cxx_std_23)
   target_include_directories(${target} PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
   target_compile_definitions(${target} PRIVATE "TROUPE_PLUGIN_NAME=\"${name}\""
                                                "TROUPE_PLUGIN_VERSION=\"${PROJECT_VERSION}\"")

@@ -50,6 +50,6 @@ function(troupe_add_structs target)
   target_compile_options(${target} PRIVATE ${TROUPE_COLD_CODE_OPTIONS})
   target_include_directories(${target} SYSTEM PUBLIC "$<BUILD_INTERFACE:${root}>")
   target_link_libraries(${target} PUBLIC Troupe::client)
-  set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON
+  set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_SCAN_FOR_MODULES OFF
                                              TROUPE_STRUCTS_HEADER "${stem}.hpp")
 endfunction()

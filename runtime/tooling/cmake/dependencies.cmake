@@ -27,6 +27,7 @@ _troupe_require_package(server spdlog libspdlog-dev)
 _troupe_require_package(server zstd libzstd-dev)
 _troupe_require_package(server ZLIB zlib1g-dev)
 _troupe_require_package(server absl libabsl-dev)
+include_directories(BEFORE SYSTEM "${CMAKE_CURRENT_LIST_DIR}/abseil")
 _troupe_require_package(server simdjson libsimdjson-dev)
 # Only its core: gateway.http serves the metrics.
 _troupe_require_package(server prometheus-cpp prometheus-cpp-dev)

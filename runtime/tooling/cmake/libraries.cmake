@@ -37,9 +37,10 @@ function(troupe_public_library target name)
   cmake_parse_arguments(PARSE_ARGV 2 arg "DEVELOPMENT;SEPARATE" "" "")
   add_library(Troupe::${name} ALIAS ${target})
   string(REPLACE "_" "-" file ${target})
-  set_target_properties(${target} PROPERTIES EXPORT_NAME ${name} OUTPUT_NAME ${file}
-                                             INSTALL_RPATH "$ORIGIN" BUILD_WITH_INSTALL_RPATH ON)
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  set_target_properties(
+    ${target} PROPERTIES EXPORT_NAME ${name} OUTPUT_NAME ${file}
+                         INSTALL_RPATH "$ORIGIN;$ORIGIN/troupe" BUILD_WITH_INSTALL_RPATH ON)
+  target_compile_features(${target} PUBLIC cxx_std_23)
   # No program interposes these functions, so calls inside a library can be direct and inlined.
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-fno-semantic-interposition>)
   target_link_options(${target} PRIVATE $<$<CONFIG:Release>:LINKER:-Bsymbolic-functions>)

@@ -1,18 +1,11 @@
 # How everything is compiled: language, optimisation, warnings, sanitizers, linker.
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set(min_compiler_version 16)
-else()
-  set(min_compiler_version 22)
-endif()
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS min_compiler_version)
-  message(FATAL_ERROR "Troupe needs GCC 16 or clang 22, but ${CMAKE_CXX_COMPILER} has version "
-                      "${CMAKE_CXX_COMPILER_VERSION}. Name a newer compiler in the environment "
-                      "variable CXX, and configure an empty build directory instead of "
-                      "${CMAKE_BINARY_DIR}.")
+include(TroupeCompiler)
+_troupe_check_compiler(compiler_problem)
+if(compiler_problem)
+  message(FATAL_ERROR "${compiler_problem}")
 endif()
 
-# The installed headers stay C++20, so that plugins and applications can keep their standard.
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -37,14 +30,11 @@ if(PROJECT_IS_TOP_LEVEL)
     # Debian 12's valgrind, which counts the benchmark's instructions, cannot read clang's DWARF 5.
     string(APPEND CMAKE_CXX_FLAGS_RELEASE " -fdebug-default-version=4")
   endif()
-  # Without -D_GLIBCXX_ASSERTIONS: CAF 0.17.6 dereferences an empty shared_ptr whenever it spawns a
-  # function without arguments. The null check of UBSan is off below for the same reason; a null
-  # pointer that is really used still ends in AddressSanitizer's report.
   # -Og compiles a fifth faster than -O1, and this build is the longest part of all tests.
   set(CMAKE_CXX_FLAGS_DEBUG "-Og -g1 -fno-omit-frame-pointer")
 endif()
 
-# libstdc++ would otherwise turn its assertions on in unoptimised code; see above.
+# libstdc++ would otherwise turn its assertions on in unoptimised code, which compiles more slowly.
 add_compile_definitions(_GLIBCXX_NO_ASSERTIONS)
 
 # Members on different processors must compute the same results. Unlike x86-64, the others have an
@@ -65,13 +55,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
                       -Wno-error=stringop-overread -Wno-error=free-nonheap-object)
   # GCC reports loops over Cap'n Proto's lists, which hold their parent by value.
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-dangling-reference>)
-  # Debian's abseil includes <ciso646>, which has a #warning.
-  add_compile_options(-Wno-cpp)
 else()
   # KJ's logging macros rely on it.
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-gnu-zero-variadic-macro-arguments>)
-  # Debian's abseil includes <ciso646>, which has a #warning.
-  add_compile_options("-Wno-#warnings")
   # Otherwise ccache cannot reuse a precompiled header.
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
@@ -85,6 +71,7 @@ if(TROUPE_WERROR)
 endif()
 
 if(TROUPE_SANITIZE)
+  # A null pointer that is really used ends in AddressSanitizer's report.
   add_compile_options("-fsanitize=${TROUPE_SANITIZE}" -fno-sanitize-recover=all
                       -fno-sanitize=null)
   # These checks instrument every use of a pointer and take a quarter of the compile time.

@@ -14,8 +14,12 @@ require_commit() {
     die "the git history lacks the release commit $1; run: git fetch --unshallow"
 }
 
-# install_whole SOURCE PREFIX
-install_whole() { CI=false "$1/dev" install "$2"; }
+# install_whole SOURCE PREFIX: release 0.8.0 does not find the compiler's libstdc++ by itself.
+install_whole() {
+  mkdir -p "$2/lib/troupe"
+  ln -sf "$("${CXX:-c++}" -print-file-name=libstdc++.so.6)" "$2/lib/troupe/"
+  LD_LIBRARY_PATH=$2/lib/troupe${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} CI=false "$1/dev" install "$2"
+}
 
 # install_without_recipes SOURCE PREFIX: for the older release, which needs Debian's compiler.
 install_without_recipes() {

@@ -1,10 +1,11 @@
 """Copies the manual so that its links work without the source tree.
 
-usage: install_manual.py SOURCE_TREE DESTINATION
+usage: install_manual.py SOURCE_TREE SHARE
 
-The content of docs/ and the changelog go to the top of DESTINATION. Other files that a page links
-to go to DESTINATION/source, and the links of such pages are followed too. A link to a directory,
-or to the code of the implementation or of a test, becomes text that gives the path.
+The content of docs/ and the changelog go to SHARE/doc/troupe. The pages of configs/ go to
+SHARE/troupe/configs, where CMake installs the examples' other files. Other files that a page links
+to go to SHARE/doc/troupe/source, and the links of such pages are followed too. A link to a
+directory, or to the code of the implementation or of a test, becomes text that gives the path.
 """
 
 import os
@@ -25,12 +26,15 @@ RELEASED_FOLDERS = {"runtime/base/adapter/": "runtime/adapter/",
 
 
 def installed_path(path: str) -> str:
+    """Returns a path below SHARE."""
     if path.startswith("docs/") or path == "CHANGELOG.md":
-        return path.removeprefix("docs/")
+        return f"doc/troupe/{path.removeprefix('docs/')}"
+    if path.startswith("configs/"):
+        return f"troupe/{path}"
     for folder, released in RELEASED_FOLDERS.items():
         if path.startswith(folder):
-            return f"source/{released}{path.removeprefix(folder)}"
-    return f"source/{path}"
+            return f"doc/troupe/source/{released}{path.removeprefix(folder)}"
+    return f"doc/troupe/source/{path}"
 
 
 def is_shipped(root: pathlib.Path, path: str) -> bool:
@@ -58,20 +62,20 @@ def relink(root: pathlib.Path, page: str) -> tuple[str, set[str]]:
     return MARKUP.sub(replace, (root / page).read_text(encoding="utf-8")), needed
 
 
-def install(root: pathlib.Path, destination: pathlib.Path) -> None:
+def install(root: pathlib.Path, share: pathlib.Path) -> None:
     pending = {"CHANGELOG.md", *(path.relative_to(root).as_posix()
                                  for path in (root / "docs").rglob("*") if path.is_file())}
     done = set()
     while pending:
         path = pending.pop()
         done.add(path)
-        output = destination / installed_path(path)
+        output = share / installed_path(path)
         output.parent.mkdir(parents=True, exist_ok=True)
         if path.endswith(".md"):
             text, needed = relink(root, path)
             output.write_text(text, encoding="utf-8")
             pending |= needed - done
-        else:
+        elif not path.startswith("configs/"):
             output.write_bytes((root / path).read_bytes())
 
 

@@ -20,7 +20,7 @@ install(FILES "${package_files}/troupe.service" "${package_files}/troupe-zookeep
         DESTINATION "${unit_folder}" COMPONENT service EXCLUDE_FROM_ALL)
 install(CODE "execute_process(
                 COMMAND python3 -B \"${package_files}/install_manual.py\" \"${PROJECT_SOURCE_DIR}\"
-                        \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/doc/troupe\"
+                        \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share\"
                 COMMAND_ERROR_IS_FATAL ANY)"
         COMPONENT service EXCLUDE_FROM_ALL)
 # The libraries' sources have the same paths below share/troupe as in a clone, as configs/ has.
@@ -63,21 +63,6 @@ install(FILES ${debian_documents} DESTINATION share/doc/libtroupe-dev
         COMPONENT development_service EXCLUDE_FROM_ALL)
 install(FILES ${debian_documents} DESTINATION share/doc/python3-troupe
         COMPONENT python EXCLUDE_FROM_ALL)
-
-# Debian's libstdc++ is older than the compiler's. The file keeps its full name, from which the
-# program learns whether the host's is newer.
-separate_arguments(compiler_flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
-execute_process(COMMAND "${CMAKE_CXX_COMPILER}" ${compiler_flags} -print-file-name=libstdc++.so.6
-                OUTPUT_VARIABLE cxx_library OUTPUT_STRIP_TRAILING_WHITESPACE)
-file(REAL_PATH "${cxx_library}" cxx_library)
-cmake_path(GET cxx_library FILENAME cxx_name)
-install(FILES "${cxx_library}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/troupe"
-        COMPONENT service EXCLUDE_FROM_ALL)
-install(CODE "set(folder \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/troupe\")
-              execute_process(COMMAND \"${CMAKE_STRIP}\" \"\${folder}/${cxx_name}\"
-                              COMMAND_ERROR_IS_FATAL ANY)
-              file(CREATE_LINK ${cxx_name} \"\${folder}/libstdc++.so.6\" SYMBOLIC)"
-        COMPONENT service EXCLUDE_FROM_ALL)
 
 if(NOT TROUPE_COMPLETE) # The packaged deployment loads all recipes.
   return()
@@ -127,7 +112,8 @@ if(debian_release STREQUAL "13")
   string(APPEND CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS ", tzdata-legacy")
 endif()
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "libsasl2-modules, libsasl2-modules-gssapi-mit")
-set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "rclone")
+# Python runs the examples.
+set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS "python3, rclone")
 set(CPACK_COMPONENT_SERVER_DESCRIPTION
     "Coordination service for ZooKeeper's clients\n\
  A server that applications use for small consistent data, watches, sessions,\n\

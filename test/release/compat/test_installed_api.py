@@ -19,9 +19,22 @@ from support.release import (DEADLINE_S, FROZEN_0_8, PROGRAM_LEVEL, Server, expe
                              missing_names)
 from support.servers import ROOT, wait_until
 
-EMBEDDED = ROOT / "configs/embedded"
 WITH_SCHEDULER = not os.environ.get("TROUPE_WITHOUT_SCHEDULER")
 OTHER_COMPILER = "clang++-22" if os.environ["TROUPE_COMPILER_ID"] == "GNU" else "g++"
+FIND_TROUPE = """cmake_minimum_required(VERSION 3.25)
+project(user LANGUAGES CXX)
+find_package(Troupe ${WANTED} REQUIRED)
+"""
+SPAWN = """#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <caf/event_based_actor.hpp>
+#include <cstdio>
+int main() {
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  system.spawn([] { std::puts("spawned"); });
+}
+"""
 
 
 def run(*command, timeout_s=240):
@@ -43,9 +56,11 @@ class InstalledApi(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         folder = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="troupe-compat-"))
-        cls.work = pathlib.Path(folder)
+        cls.work = pathlib.Path(folder).resolve()
         cls.prefix = cls.work / "prefix"
-        run("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", cls.prefix)
+        cls.configs = cls.prefix / "share/troupe/configs"
+        run("cmake", "--install", os.environ["TROUPE_BUILD"], "--prefix", cls.work / "first")
+        (cls.work / "first").rename(cls.prefix)
 
     def build(self, project, *options, target="all"):
         if not programs.find(OTHER_COMPILER):
@@ -61,6 +76,36 @@ class InstalledApi(unittest.TestCase):
         paths = [str(path.relative_to(self.prefix)) for path in self.prefix.rglob("*")]
         self.assertIn("include/troupe/client/lock.hpp", paths)
         self.assertEqual(without_scheduler(missing_names("paths", paths)), set())
+
+    def test_the_moved_prefix_has_its_own_libstdcxx(self):
+        library = self.prefix / "lib/troupe/libstdc++.so.6"
+        self.assertEqual(library.resolve(strict=True).parent, library.parent)
+        for name in ("bin/troupe", "lib/troupe/troupe-structs", "lib/libtroupe-client.so"):
+            self.assertEqual(programs.cxx_library(self.prefix / name), library)
+
+    def test_the_examples_are_installed(self):
+        for name in ("orders/manage.py", "orders/shop/__init__.py", "http-clients/go.mod",
+                     "nginx/troupe.conf", "kubernetes/chart/Chart.yaml"):
+            self.assertTrue((self.configs / name).is_file(), name)
+        self.assertTrue(os.access(self.configs / "parcels/centre.py", os.X_OK))
+
+    def test_a_function_without_arguments_spawns_under_libstdcxx_assertions(self):
+        project = self.work / "hardened"
+        project.mkdir()
+        (project / "CMakeLists.txt").write_text(
+            FIND_TROUPE + "add_executable(spawn spawn.cpp)\n"
+            "target_link_libraries(spawn PRIVATE Troupe::server)\n")
+        (project / "spawn.cpp").write_text(SPAWN)
+        folder = self.build(project, "-DCMAKE_CXX_FLAGS=-D_GLIBCXX_ASSERTIONS")
+        self.assertEqual(run(folder / "spawn"), "spawned\n")
+
+    def test_find_package_refuses_an_old_compiler(self):
+        project = self.work / "old_compiler"
+        project.mkdir()
+        (project / "CMakeLists.txt").write_text(FIND_TROUPE)
+        with self.assertRaisesRegex(AssertionError, r"(?s)needs\s+GCC\s+16.*version\s+12\."):
+            self.build(project, "-DCMAKE_CXX_COMPILER=g++",
+                       "-DCMAKE_CXX_FLAGS=-U__GNUC__ -D__GNUC__=12")
 
     @unittest.skipUnless(WITH_SCHEDULER, "single.yaml needs the scheduler")
     def test_run_finds_the_installed_deployment_file(self):
@@ -82,7 +127,14 @@ class InstalledApi(unittest.TestCase):
 
     def test_the_typed_plugin_and_its_client_build_and_work(self):
         source = ROOT / "plugins/example"
-        folder = self.build(source, "-DTROUPE_PLUGIN_TESTS=OFF")
+        # libstdc++'s assertions are on, as they are with -fhardened.
+        folder = self.build(source, "-DTROUPE_PLUGIN_TESTS=OFF",
+                            "-DCMAKE_CXX_FLAGS=-D_GLIBCXX_ASSERTIONS")
+        self.assertEqual(programs.cxx_library(folder / "meet"),
+                         folder / "troupe-runtime/libstdc++.so.6")
+        commands = run("ninja", "-C", folder, "-t", "commands", "plugin_barrier")
+        self.assertRegex(commands, r"-std=gnu\+\+23 .*barrier\.cpp")
+        self.assertNotIn(".modmap", commands)
         server = Server(self.prefix / "bin" / "troupe", source / "barrier.yaml")
         server.arguments = ["--plugin-path", folder / "plugins"]
         with server:
@@ -95,8 +147,9 @@ class InstalledApi(unittest.TestCase):
             return subprocess.run([*troupe, *words], capture_output=True, timeout=DEADLINE_S,
                                   check=False).returncode == 0
 
-        folder, address = self.build(EMBEDDED, target="orders"), f"127.0.0.1:{free_port()}"
-        text = (EMBEDDED / "orders.yaml").read_text("utf-8")
+        folder = self.build(self.configs / "embedded", target="orders")
+        address = f"127.0.0.1:{free_port()}"
+        text = (self.configs / "embedded/orders.yaml").read_text("utf-8")
         (folder / "orders.yaml").write_text(text.replace("127.0.0.1:2190", address), "utf-8")
         output = folder / "output"
         embedder = self.enterContext(subprocess.Popen(
@@ -115,7 +168,7 @@ class InstalledApi(unittest.TestCase):
 
     @unittest.skipUnless(WITH_SCHEDULER, "the example needs the scheduler")
     def test_the_task_pool_sends_work_to_the_actors_of_an_application(self):
-        parcels = self.build(ROOT / "configs/parcels") / "parcels"
+        parcels = self.build(self.configs / "parcels") / "parcels"
         server = Server(self.prefix / "bin" / "troupe")  # Its scheduler has the example's mount.
         server.options["http.api"] = "true"
         with server:
@@ -128,7 +181,7 @@ class InstalledApi(unittest.TestCase):
 
     @unittest.skipUnless(WITH_SCHEDULER, "the deployment file needs the scheduler")
     def test_a_durable_entity_gets_its_requests_and_its_alarm(self):
-        auction = self.build(EMBEDDED, target="auction") / "auction"
+        auction = self.build(self.configs / "embedded", target="auction") / "auction"
         output = auction.with_name("auction.out")
         with Server(self.prefix / "bin" / "troupe", FROZEN_0_8 / "deployment.yaml") as server:
             server.wait_for_recipes()
@@ -145,9 +198,7 @@ class InstalledApi(unittest.TestCase):
     def test_find_package_accepts_earlier_versions(self):
         project = self.work / "versions"
         project.mkdir()
-        (project / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.25)\nproject(versions LANGUAGES CXX)\n"
-            "find_package(Troupe ${WANTED} REQUIRED)\n")
+        (project / "CMakeLists.txt").write_text(FIND_TROUPE)
         # The projects that `troupe new-plugin` of 0.8.0 has written ask for 0.1.
         for version in ("0.1", "0.8", "0.8.0", f"0.{PROGRAM_LEVEL}"):
             self.build(project, f"-DWANTED={version}")

@@ -32,7 +32,7 @@ class Mistakes(unittest.TestCase):
         source += [f"void mistake{number}(caf::actor_system& system) "
                    f"{{ stateful<int>(system, {{}}, {handlers}); }}"
                    for number, (handlers, _) in enumerate(MISTAKES)]
-        command = [os.environ["CXX"], "-std=c++20", "-fsyntax-only", "-w", "-xc++", "-"]
+        command = [os.environ["CXX"], "-std=c++23", "-fsyntax-only", "-w", "-xc++", "-"]
         done = subprocess.run(command, input="\n".join(source), capture_output=True, text=True,
                               check=False, env={**os.environ, "LC_ALL": "C"})
         errors = [line for line in done.stderr.splitlines() if " error: " in line]

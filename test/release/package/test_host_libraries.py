@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from support import servers
+from support import programs, servers
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
 
@@ -76,6 +76,20 @@ class SymbolVersions(unittest.TestCase):
 
         self.assertEqual(problems_with(65536), "")
         self.assertIn("pages of 64 KiB", problems_with(4096))
+
+
+class BuildFolder(unittest.TestCase):
+    """The system's loader need not know the compiler's libraries."""
+
+    def test_everything_finds_the_compilers_library_through_its_run_path(self) -> None:
+        build = Path(servers.troupe_program()).resolve().parents[1]
+        runtime = build / "lib/troupe"
+        for binary in (runtime / "troupe-structs", *build.glob("bin/*"), *build.glob("lib/*.so")):
+            with self.subTest(binary.name):  # A program in C has none.
+                self.assertIn(programs.cxx_library(binary), (runtime / "libstdc++.so.6", None))
+        self.assertTrue(programs.cxx_library(build / "bin/troupe"))
+        for library in runtime.glob("*.so*"):
+            self.assertRegex(library.name, r"^lib(stdc\+\+|gcc_s|atomic|\w+san)\.")
 
 
 class BundledLibrary(CommandCase):

@@ -41,7 +41,8 @@ UNITS = ("./lib/systemd/system" if platform.freedesktop_os_release().get("VERSIO
          else "./usr/lib/systemd/system")
 SERVER_FILES = {
     "./usr/bin/troupe", "./usr/lib/libtroupe.so", "./usr/share/troupe/default.yaml",
-    "./usr/lib/troupe/libstdc++.so.6",
+    "./usr/lib/troupe/libstdc++.so.6", "./usr/share/troupe/configs/parcels/centre.py",
+    "./usr/share/troupe/configs/orders/manage.py", "./usr/share/troupe/configs/orders/README.md",
     f"{UNITS}/troupe.service", "./usr/share/troupe/configs/single.yaml",
     f"{UNITS}/troupe-zookeeper.service", f"{UNITS}/troupe-worker.service",
     f"{UNITS}/troupe-worker@.service",
@@ -127,11 +128,12 @@ def check_archive(build, tree):
           "it has a README, and every path that the README names")
 
 
-def check_manual(manual):
+def check_manual(share):
     check_links = runpy.run_path(str(ROOT / "test/lint/tidy/links.py"))["check_links"]
-    files = [types.SimpleNamespace(path=str(path.relative_to(manual)), suffix=path.suffix,
+    files = [types.SimpleNamespace(path=str(path.relative_to(share)), suffix=path.suffix,
                                    text=path.read_text() if path.suffix == ".md" else "")
-             for path in manual.rglob("*") if path.is_file()]
+             for path in share.rglob("*")
+             if path.is_file() and not path.is_relative_to(share / "troupe/runtime")]
     dead = [f"{file.path}:{line}: {problem}" for file, line, problem in check_links(files)]
     check(files and not dead, "\n".join(["the packaged manual has no dead link", *dead]))
 
@@ -156,7 +158,7 @@ def as_root():
         return []
     if shutil.which("sudo") and subprocess.run(["sudo", "-n", "true"], check=False,
                                                stderr=subprocess.DEVNULL).returncode == 0:
-        return ["sudo", "-n"]
+        return ["sudo", "-n", "env", f"PATH={os.environ['PATH']}:/usr/sbin"]  # For the compiler.
     return None
 
 
@@ -178,7 +180,7 @@ def main():
         development, _, server = packages
         check_content(development, server)
         check_archive(build, folder / "with a space")
-        check_manual(folder / "with a space/share/doc/troupe")
+        check_manual(folder / "with a space/share")
         check_policy(*packages)
         prefix = as_root()
         if prefix is None:

@@ -5,8 +5,10 @@
 which is kept, so that a later run continues in it.
 """
 
+import json
 import os
 import re
+import shlex
 import shutil
 import tempfile
 import unittest
@@ -101,6 +103,18 @@ class Configure(unittest.TestCase):
         self.configure("-DTROUPE_CLIENT_ONLY=ON", f"-DCMAKE_PROGRAM_PATH={programs}",
                        f"-DCMAKE_CXX_FLAGS=-B{programs}")
         self.assertNotIn("-fuse-ld=mold", run("ninja", "-C", self.build, "-t", "commands"))
+
+    def test_only_the_warning_of_abseil_is_hidden(self) -> None:
+        self.configure("-DTROUPE_RECIPES=none", "-DTROUPE_PCH=OFF",
+                       "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
+        entries = json.loads((self.build / "compile_commands.json").read_text())
+        words = shlex.split(next(entry["command"] for entry in entries
+                                 if "/troupe.dir/" in entry["command"]))
+        source = self.build / "probe.cpp"
+        source.write_text("#include <absl/base/config.h>\n#warning unfinished\n")
+        output = run(*words[:words.index("-o")], "-fsyntax-only", source)
+        self.assertIn("unfinished", output)
+        self.assertNotIn("ciso646", output)
 
     def test_a_wrong_selection_is_refused(self) -> None:
         for recipes, error in (("queue,locks", '"locks", which is not a recipe.* group, lock, '),

@@ -130,7 +130,9 @@ def follow(page, folder, prefix):
             text = text.replace(".yaml", ".yaml " + " ".join(settings), 1)
         return text
 
-    environment = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(folder), "LANG": "C.UTF-8",
+    tools = [os.path.dirname(shutil.which(name)) for name in ("c++", "cmake")]
+    path = ":".join([*tools, "/usr/bin", "/bin"])
+    environment = {"PATH": path, "HOME": str(folder), "LANG": "C.UTF-8",
                    "PYTHONPATH": str(ROOT / "runtime/client/python"), "PYTHONDONTWRITEBYTECODE": "1",
                    "TROUPE_SERVER": ports["native"],
                    **{name: os.environ[name] for name in FASTER_COMPILER if name in os.environ}}
