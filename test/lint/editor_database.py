@@ -7,6 +7,7 @@ The build's own database lists whole modules, and precompiled headers that clang
 """
 
 import json
+import shutil
 import sys
 from pathlib import Path
 
@@ -27,8 +28,10 @@ def units_of_all_sources(root: Path, build: Path) -> dict[Path, Unit]:
 
 
 def main(root: Path, build: Path, output: Path) -> None:
+    compiler = shutil.which("c++") or "c++"  # The editor may have another PATH than ./dev.
     entries = [json.dumps({"directory": str(unit.directory), "file": str(source),
-                           "arguments": ["c++", *parser_flags(unit), "-Wall", "-c", str(source)]})
+                           "arguments": [compiler, *parser_flags(unit), "-Wall", "-c",
+                                         str(source)]})
                for source, unit in sorted(units_of_all_sources(root, build).items())]
     text = "[\n" + ",\n".join(entries) + "\n]\n"
     # An editor reads its open files again whenever the database changes.

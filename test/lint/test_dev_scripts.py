@@ -4,6 +4,7 @@
 import fcntl
 import os
 import pathlib
+import platform
 import shutil
 import subprocess
 import tempfile
@@ -25,6 +26,21 @@ build_needs[sample-dev]='<troupe_sample.h>'
 min_versions[old-dev]='2.5 cat old-version'
 min_versions[zones]='1 false'
 install_missing "$@"
+"""
+
+TOOLCHAIN = "/opt/troupe-toolchain"
+INSTALL_TOOLCHAIN = """
+set -euo pipefail
+source "$0"
+say() { :; }
+as_root() { "$@"; }
+micromamba() { false; }
+install_from_conda() {
+  mkdir -p "$1$toolchain_prefix/$2/lib/gcc/machine/16"
+  touch "$1$toolchain_prefix/$2/lib/gcc/machine/16/builtin.specs"
+  echo new >"$1$toolchain_prefix/$2/lib/libstdc++.so.6.0.36"
+}
+install_toolchain "${1:?}"
 """
 
 
@@ -144,17 +160,23 @@ class Packages(unittest.TestCase):
 class Toolchain(unittest.TestCase):
     """./dev with tools that report a version, and a dpkg-query that ends the installation."""
 
-    def build(self, gcc, cmake, **environment):
+    def build(self, gcc, cmake, tools_in="bin", **environment):
         """Returns the messages of `./dev build`, and whether it has begun to install packages."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        # The copy does not see this machine's toolchain.
+        scripts = shutil.copytree(ROOT / "runtime/tooling/dev", folder / "runtime/tooling/dev")
+        script = scripts / "toolchain.sh"
+        script.write_text(script.read_text().replace(TOOLCHAIN, f"{folder}/toolchain"))
+        tools = folder / tools_in
+        tools.mkdir(parents=True)
         for name, command in {"g++": f"echo {gcc}", "cmake": f"echo cmake version {cmake}",
                               "apt-get": "false", "dpkg-query": f"touch {folder}/asked; kill 0"
                               }.items():
-            (folder / name).write_text(f"#!/bin/sh\n{command}\n")
-            (folder / name).chmod(0o755)
-        done = subprocess.run([ROOT / "dev", "build"], capture_output=True, text=True, check=False,
-                              env={"PATH": f"{folder}:/usr/bin:/bin", **environment},
-                              start_new_session=True)
+            (tools / name).write_text(f"#!/bin/sh\n{command}\n")
+            (tools / name).chmod(0o755)
+        done = subprocess.run([shutil.copy(ROOT / "dev", folder), "build"], capture_output=True,
+                              text=True, check=False, start_new_session=True,
+                              env={"PATH": f"{folder}/bin:/usr/bin:/bin", **environment})
         self.assertNotEqual(done.returncode, 0)
         return done.stderr, (folder / "asked").exists()
 
@@ -171,6 +193,80 @@ class Toolchain(unittest.TestCase):
 
     def test_another_compiler_is_left_to_cmake(self):
         self.assertEqual(self.build(gcc="12.2.0", cmake="4.4.0", CXX="clang++-22"), ("", True))
+
+    def test_the_installed_toolchain_need_not_be_in_the_path(self):
+        messages, _ = self.build(gcc="7.7.7", cmake="4.4.0", tools_in="toolchain/bin")
+        self.assertIn("but the PATH has 7.7.7", messages)
+
+
+class ToolchainInstallation(unittest.TestCase):
+    """A folder is the system. The download is replaced by a few small files."""
+
+    def setUp(self):
+        self.system = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.library = f"usr/lib/{platform.machine()}-linux-gnu/libstdc++.so.6.0.36"
+        self.write({"etc/ld.so.conf": "", "etc/ld.so.conf.d/libc.conf": "/usr/local/lib\n",
+                    "usr/local/bin/other": "", "var/lib/dpkg/status": "",
+                    self.library.replace(".36", ".30"): "Debian's"})
+
+    def write(self, files):
+        for name, text in files.items():
+            (self.system / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.system / name).write_text(text)
+
+    def files(self):
+        """Returns the names outside the toolchain, without the caches of ldconfig."""
+        names = {str(path.relative_to(self.system)) for path in self.system.rglob("*")
+                 if not path.is_dir()}
+        return {name for name in names if not f"/{name}".startswith(TOOLCHAIN)
+                and not name.endswith("cache")}
+
+    def install(self):
+        subprocess.run(["bash", "-c", INSTALL_TOOLCHAIN, ROOT / "runtime/tooling/dev/toolchain.sh",
+                        self.system], check=True, stderr=subprocess.DEVNULL)
+        self.assertTrue((self.system / TOOLCHAIN[1:] / "bin/g++").is_file())
+
+    def register(self, prefix):
+        """Makes the compiler in `prefix` the system's default, as release 0.8.0 did."""
+        self.write({"etc/ld.so.conf.d/00-gcc.conf": f"{prefix}/gcc/lib\n", self.library: "new\n",
+                    "usr/local/bin/g++": f"#!/bin/sh\nexec {prefix}/gcc/bin/g++\n",
+                    f"usr/lib/llvm-22/bin/{platform.machine()}-pc-linux-gnu.cfg":
+                    f"--gcc-install-dir={prefix}/gcc/lib/gcc\n",
+                    f"{TOOLCHAIN[1:]}/gcc/lib/libstdc++.so.6.0.36": "new\n"})
+        (self.system / "usr/local/bin/cmake").symlink_to(f"{prefix}/tools/bin/cmake")
+
+    def test_nothing_changes_outside_the_prefix(self):
+        before = self.files()
+        self.install()
+        self.assertEqual(self.files(), before)
+
+    def test_the_changes_of_an_earlier_run_are_undone(self):
+        before = self.files()
+        self.register(TOOLCHAIN)
+        self.install()
+        self.assertEqual(self.files(), before)
+        self.assertTrue((self.system / "etc/ld.so.cache").exists())
+
+    def test_the_files_of_another_installation_stay(self):
+        self.register("/opt/other")
+        before = self.files()
+        self.install()
+        self.assertEqual(self.files(), before)
+
+    def test_a_library_that_has_been_replaced_stays(self):
+        self.register(TOOLCHAIN)
+        self.write({self.library: "another build"})
+        self.install()
+        self.assertIn(self.library, self.files())
+
+    @unittest.skipUnless(shutil.which("dpkg-query"), "this system has no dpkg")
+    def test_a_library_of_a_debian_package_stays(self):
+        self.register(TOOLCHAIN)
+        self.write({"var/lib/dpkg/info/libstdc++6.list": f"/{self.library}\n",
+                    "var/lib/dpkg/status": "Package: libstdc++6\nStatus: install ok installed\n"
+                                           "Version: 16\nArchitecture: all\n"})
+        self.install()
+        self.assertIn(self.library, self.files())
 
 
 class ContinuousIntegration(unittest.TestCase):

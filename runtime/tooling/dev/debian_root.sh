@@ -53,6 +53,6 @@ command_in_debian() {
   (($# >= 2)) || die "usage: ./dev in-debian RELEASE COMMAND..., such as: ./dev in-debian 13 ./dev build"
   local system=$root/build/debian-$1
   make_debian_root "$1" "$system"
-  [[ -L $system/usr/local/bin/npm ]] || install_toolchain "$system"
-  in_debian_root "$system" "${@:2}"
+  [[ -L $system${toolchain_prefix:?}/bin/npm ]] || install_toolchain "$system"
+  in_debian_root "$system" "PATH=$toolchain_prefix/bin:/usr/local/bin:/usr/sbin:/usr/bin" "${@:2}"
 }
