@@ -9,7 +9,7 @@ declare -A check_commands=(
   [fuzz]=fuzz [upgrade]=upgrade-test [history]=abandon-test [applications]=applications
   [archive]=archive-test [disaster]=disaster-test [chart-objects]=chart-check [chart]=chart-test
   [previous-tests]=previous-tests [subproject]=subproject-test [arm64]=arm64-test [release]=release-check
-  [io-threads]=io-thread-test
+  [io-threads]=io-thread-test [caf]=caf-test
 )
 
 list_checks() {
@@ -22,6 +22,7 @@ usage: ./dev check NAME [ARGUMENT...]
   threads [PATTERN]      the tests that cross threads, under ThreadSanitizer
   io-threads [PATTERN]   the suites of protocols, TLS and limits, with four I/O threads per server
   gcc [PATTERN]          a fully optimised build in build/gcc, and its C++ tests
+  caf [PATTERN]          a build in build/caf with the CAF 1.1 below CAF_ROOT, and its C++ tests
   subproject             build Troupe again inside a parent CMake project, in build/subproject;
                          also only its locks and only its client, with the other libraries hidden
   seeds [PATTERN]        the simulations with many seeds (TROUPE_SEEDS, default 10000)
@@ -103,6 +104,20 @@ command_gcc_test() {
   install_for_build "${cpp_test_packages[@]}"
   if must "the GCC build" "$root/build/gcc.log" build_tests gcc all; then
     run_ctest gcc 30 -L '^(unit|simulation|fuzz)$' -LE '^long$' -R "${1:-.}"
+  fi
+  report_results
+}
+
+command_caf_test() {
+  (($# <= 1)) || die "usage: ./dev check caf [PATTERN]"
+  # CAF 0.17 has no such file, and CMake would take Debian's CAF if the prefix had none.
+  [[ -n ${CAF_ROOT:-} && -n $(find "$CAF_ROOT"/lib*/ -name CAFConfig.cmake 2>/dev/null) ]] ||
+    die "Debian has no CAF 1.1; install it, and set CAF_ROOT to its prefix"
+  install_for_build "${cpp_test_packages[@]}"
+  if must "the configuration" "$root/build/caf.log" configure caf "-DCAF_ROOT=$(realpath "$CAF_ROOT")" &&
+    must "the build with CAF 1.1" "$root/build/caf.log" build_preset caf installed_files cpp_tests
+  then
+    run_ctest caf 30 -L '^unit$' -LE '^long$' -R "${1:-.}"
   fi
   report_results
 }

@@ -50,6 +50,7 @@ PARTS = {
     "arm64": Part(("check", "arm64")),
     "fuzz": Part(("check", "fuzz", "20")),
     "gcc": Part(("check", "gcc"), repeat=("check", "gcc")),
+    "caf": Part(("check", "caf"), repeat=("check", "caf")),
     "sanitizers": Part(("check", "sanitizers"), repeat=("check", "sanitizers")),
     "threads": Part(("check", "threads"), repeat=("check", "threads")),
     "debian-13": Part((*IN_DEBIAN_13, "test", "--all"), repeat=(*IN_DEBIAN_13, "check", "long"),
