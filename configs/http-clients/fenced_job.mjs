@@ -1,6 +1,5 @@
 // Takes a lock, makes a fenced write and starts a job. Usage: node fenced_job.mjs URL
 
-import { randomUUID } from "node:crypto";
 
 const url = process.argv[2];
 const headers = { "Content-Type": "application/json" };
@@ -19,9 +18,8 @@ const keepalive = setInterval(() => call("POST", "sessions/keepalive").catch(con
                               session.timeout_ms / 3);
 try {
   const path = "/troupe/locks/report";
-  // A new owner makes this call exclude the session's other calls. The same owner would re-enter.
   const granted = await call("POST", "recipes/locks/acquire",
-                             { locks: [{ path }], owner: randomUUID(), wait_ms: 30_000 });
+                             { locks: [{ path }], wait_ms: 30_000 });
   const { token } = granted.locks[0]; // A string, because a Number cannot hold 64 bits.
 
   // The guard fails the transaction if the lock has been lost.

@@ -256,7 +256,8 @@ class AfterRestore(CommandCase):
 
     def test_an_owner_whose_release_was_lost_gets_a_new_token(self):
         def acquire():
-            return self.call("locks", "acquire", locks=[{"path": path}])["locks"][0]["token"]
+            return self.call("locks", "acquire", locks=[{"path": path}],
+                             owner="a")["locks"][0]["token"]
 
         self.api, path = self.api.session(40_000), "/troupe/locks/a"
         first = acquire()
@@ -275,7 +276,8 @@ class AfterRestore(CommandCase):
         self.server.kill9()  # A regular stop would end the wait.
         self.copy_directory()
         heir_id = heir.post("/sessions/keepalive").json["id"]
-        lost = holder.call("locks", "transfer", path=path, token=first, session=heir_id).token
+        lost = holder.call("locks", "transfer", path=path, token=first, session=heir_id,
+                           owner="heir").token
         self.restore("--from-data-dir copy")
         holder.delete("/sessions").ok()
         token = Api.finish(waiter.start_acquire(path)).token
@@ -285,7 +287,7 @@ class AfterRestore(CommandCase):
         self.assertEqual(self.api.claims(path), [])
 
     def test_a_native_session_that_saw_a_lost_write_expires(self):
-        output = self.background("--timeout=40s", "watch", "/native")
+        output = self.background("--timeout=20s", "watch", "/native")
         self.wait_for_watch("/native", output)
         self.copy_directory()
         wait_until(lambda: self.troupe("create", "-s", "/native/lost-") and "children" in output(),

@@ -47,7 +47,7 @@ class ExpensiveHandlers(unittest.TestCase):
         runs = f"/shop/{handler}"
         wait_until(lambda: self.stat(runs, "num_children") > cheap, "the first expensive run")
         written = self.write()
-        self.session.acquire("/locks/a").ok()
+        self.session.acquire("/locks/a", owner="a").ok()
         wait_until(lambda: self.stat(runs, "num_children") == cheap + RUNS, "the last run")
         self.assertEqual(self.write() >> 32, self.epoch)
         self.assertLess(written, self.stat(runs, "pzxid"))

@@ -3,6 +3,7 @@
 #include <limits>
 #include <set>
 
+#include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/recipe_codec.hpp>
 
@@ -92,7 +93,11 @@ std::int32_t number_of(std::uint32_t permits) {
   return static_cast<std::int32_t>(permits);
 }
 
-party party_of(const recipe_call& call, api::Claimant::Reader who) {
+/// A JSON call without an owner is a party of its own. All its attempts have the same request id.
+party party_of(const recipe_call& call, api::CallOptions::Reader options,
+               api::Claimant::Reader who) {
+  if (options.getDetached() && who.getOwner().size() == 0)
+    return {call.session, troupe::formatted("call {}", options.getRequestId())};
   return {call.session, text(who.getOwner())};
 }
 
@@ -197,7 +202,7 @@ timed<acquire_ask> read_acquire(const recipe_call& call) {
       read.ask.locks.push_back({text(one.getPath()),
                                 kind_of(one.getKind()),
                                 {one.getPriority(), one.getPreempt(), text(one.getEligibleIf())}});
-    read.ask.who = party_of(call, params.getWho());
+    read.ask.who = party_of(call, params.getCall(), params.getWho());
     read.ask.data = text(params.getWho().getData());
     read.ask.holding = holding_of(params.getHolding());
     read.ask.request = params.getCall().getRequestId();
@@ -218,7 +223,7 @@ timed<permits_ask> read_acquire_permits(const recipe_call& call) {
     read.ask.count = number_of(params.getCount());
     read.ask.permits = number_of(params.getPermits());
     read.ask.rights = call.who;
-    read.ask.who = party_of(call, params.getWho());
+    read.ask.who = party_of(call, params.getCall(), params.getWho());
     read.ask.data = text(params.getWho().getData());
     read.ask.holding = holding_of(params.getHolding());
     read.ask.request = params.getCall().getRequestId();
@@ -245,6 +250,8 @@ release_ask read_release_permits(const recipe_call& call) {
 
 transfer_ask read_transfer(const recipe_call& call) {
   return troupe::sdk::read_params<api::Locks::TransferParams>(call.params, [&](auto params) {
+    if (params.getCall().getDetached() && !params.getWho().hasOwner())
+      throw bad_call("transfer needs the field owner; pass the owner of the receiver's acquire");
     return transfer_ask{release_of(call, params.getPath(), params.getToken()),
                         {{params.getSession()}, text(params.getWho().getOwner())},
                         params.getCall().getRequestId(),

@@ -49,6 +49,32 @@ class Recipes(ApiCase):
         self.assertGreater(int(Api.finish(waiting).token), int(token))
         self.assertEqual(self.api.txn(guard).outcome, (409, "fenced"))
 
+    def test_each_call_without_an_owner_is_a_contender(self):
+        session = self.api.session()
+        for method, request in (("acquire", {"locks": [{"path": self.lock}]}),
+                                ("acquire_permits", {"path": f"{self.lock}-s", "count": 1,
+                                                     "permits": 1})):
+            with self.subTest(method):
+                first = session.with_key(method)
+                token = first.call("locks", method, **request).token
+                for owner in ({}, {"owner": ""}):
+                    self.assertEqual(session.call("locks", method, **request, **owner).outcome,
+                                     (409, "busy"))
+                self.assertEqual(first.call("locks", method, **request).token, token)
+
+    def test_a_second_call_of_a_session_gets_the_lock_after_the_first(self):
+        session = self.api.session()
+        token = session.acquire(self.lock).token
+        waiting = session.start_acquire(self.lock)
+        self.addCleanup(waiting.close)
+        wait_until(lambda: len(self.api.claims(self.lock)) == 2, "the second claim")
+        held = {"path": self.lock, "token": token}
+        own_id = session.post("/sessions/keepalive").json["id"]
+        self.assertIn("needs the field owner",
+                      session.call("locks", "transfer", **held, session=own_id).json["detail"])
+        session.call("locks", "release", **held).ok()
+        self.assertGreater(int(Api.finish(waiting).token), int(token))
+
     def test_unlimited_wait_keeps_its_place_across_connections(self):
         holder, waiter = self.api.session(), self.api.session().with_key("k")
         token = holder.acquire(self.lock).token

@@ -48,7 +48,7 @@ class Lock(Rival):
         return {"path": self.path, "data": ""}
 
     def take(self):
-        self.token = self.until("locks", "locks", "acquire",
+        self.token = self.until("locks", "locks", "acquire", owner="rival",
                                 locks=[{"path": self.path, "kind": self.kind}])["locks"][0]["token"]
         return int(self.token)
 
@@ -70,7 +70,7 @@ class Semaphore(Lock):
 
     def take(self):
         self.token = self.until("locks", "locks", "acquire_permits", path=self.path, count=1,
-                                permits=1)["locks"][0]["token"]
+                                permits=1, owner="rival")["locks"][0]["token"]
         return int(self.token)
 
     def release(self):

@@ -17,8 +17,8 @@ class Shell:
 
     def __init__(self, case, addresses):
         self._process = subprocess.Popen(
-            [servers.troupe_program(), "--server", addresses, "--json", "shell"], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            [servers.troupe_program(), "--server", addresses, "--json", "shell", "--keep-going"],
+            text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         case.addCleanup(self._process.communicate, timeout=DEADLINE_S)
         case.addCleanup(self._process.kill)
 
@@ -171,9 +171,10 @@ class LeaderChange(unittest.TestCase):
                          if number != leader)
         holder, other = Shell(self, first), Shell(self, second)
         lock, pool = "/troupe/locks/a", {"path": "/troupe/locks/pool", "count": 2, "permits": 2}
-        token = holder.acquire(lock)["locks"][0]["token"]
+        token = holder.acquire(lock, owner="a")["locks"][0]["token"]
         permits = holder.call("locks", "acquire_permits", **pool)["locks"][0]["token"]
-        self.assertEqual({holder.acquire(lock)["locks"][0]["token"] for _ in range(5)}, {token})
+        self.assertEqual({holder.acquire(lock, owner="a")["locks"][0]["token"] for _ in range(5)},
+                         {token})
         self.assertEqual(ensemble.facts(leader, "locks")["leases"], "3", "re-entries share a lease")
 
         ensemble.end(leader)

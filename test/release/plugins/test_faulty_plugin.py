@@ -235,7 +235,8 @@ class FaultyPlugin(unittest.TestCase):
         return self.post(member, "orders", method, **parameters)
 
     def try_lock(self, member):
-        return self.post(member, "locks", "acquire", in_session=True, locks=[{"path": LOCK}])
+        return self.post(member, "locks", "acquire", in_session=True, locks=[{"path": LOCK}],
+                         owner="a")
 
     def api(self, member):
         return Api(self.ensemble.members[member].http_port)

@@ -9,7 +9,7 @@ from .rules import (ADMIN, ANYONE, FILES, GIVEN, GRANT, LIST, LOCAL, OPERATOR, O
 READ_WRITE = READ | WRITE
 PRIVILEGED = OPERATOR | LOCAL
 OPEN_ACL = [{"scheme": "world", "id": "anyone", "permissions": "cdrwa"}]
-TAKE_LOCK = calls_on("locks")("acquire", locks=[{"path": "/troupe/locks/alpha"}])
+TAKE_LOCK = calls_on("locks")("acquire", locks=[{"path": "/troupe/locks/alpha"}], owner="a")
 OPEN_SESSION = route("POST /v1/sessions", body={})
 
 
@@ -248,7 +248,7 @@ def operation_commands():
         (PRIVILEGED, Command("sessions close {sessions.id}", sends="closeSession")),
         (PRIVILEGED, Command("recipe resume queues", sends="resumeRecipe")),
         (PRIVILEGED, Command("recipe timers queues", sends="recipeTimers")),
-        (PRIVILEGED, Command("recipe purge /alpha --force", sends="purgeMount")),
+        (PRIVILEGED, Command("recipe purge /alpha", sends="purgeMount")),
         (PRIVILEGED, Command("user add alpha", sends="access")),
         (USER | LOCAL, Command("user list")),  # A team sees only itself.
         (PRIVILEGED, Command("user show alpha")),
@@ -310,7 +310,7 @@ INPUT_FILES = {
     "alpha-defined.yaml": _JOB % "defined",
     "alpha-applied.yaml": _JOB % "applied",
     "alpha-users.yaml": "users: { alpha-applied: {} }\n",
-    "crontab": "0 0 1 1 * true\n",
+    "crontab": "CRON_TZ=UTC\n0 0 1 1 * true\n",
     "schema.json": '{"type": "number"}',
     "settings/key": "1",
     "tree.jsonl": '{"path":"/exported","data":"1"}\n',
