@@ -162,16 +162,22 @@ const ldns_rr* question_of(const ldns_pkt& packet) {
   return ldns_pkt_qdcount(&packet) == 1 ? ldns_rr_list_rr(ldns_pkt_question(&packet), 0) : nullptr;
 }
 
+/// ldns takes the OPT and TSIG records out of the additional section, and keeps only the last OPT.
+bool has_repeated_opt(const ldns_pkt& packet, const std::uint8_t* wire) {
+  const std::size_t others = ldns_rr_list_rr_count(ldns_pkt_additional(&packet)) +
+                             (ldns_pkt_tsig(&packet) == nullptr ? 0U : 1U);
+  return std::size_t{LDNS_ARCOUNT(wire)} > others + 1;
+}
+
 }  // namespace
 
 std::optional<query> query::parse(std::string_view bytes, const zone& served, bool over_udp) {
   ldns_pkt* parsed = nullptr;
-  if (ldns_wire2pkt(&parsed, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()) !=
-      LDNS_STATUS_OK)
-    return std::nullopt;
+  const auto* const wire = reinterpret_cast<const std::uint8_t*>(bytes.data());
+  if (ldns_wire2pkt(&parsed, wire, bytes.size()) != LDNS_STATUS_OK) return std::nullopt;
   std::shared_ptr<ldns_pkt> packet{parsed, ldns_pkt_free};
   if (ldns_pkt_qr(parsed)) return std::nullopt;
-  return query{std::move(packet), served, over_udp};
+  return query{std::move(packet), served, over_udp, has_repeated_opt(*parsed, wire)};
 }
 
 /// The records of a response, beside those that follow from the question alone.
@@ -181,12 +187,16 @@ struct query::contents {
   bool truncated = false;
 };
 
-query::query(std::shared_ptr<ldns_pkt> packet, const zone& served, bool over_udp)
+query::query(std::shared_ptr<ldns_pkt> packet, const zone& served, bool over_udp, bool is_malformed)
     : packet_(std::move(packet)), zone_(&served), over_udp_(over_udp),
       max_bytes_(over_udp ? std::clamp<std::size_t>(ldns_pkt_edns_udp_size(packet_.get()),
                                                     plain_udp_bytes, max_udp_bytes)
                           : max_tcp_bytes) {
   const auto* const question = question_of(*packet_);
+  if (is_malformed) {
+    code_ = LDNS_RCODE_FORMERR;  // RFC 6891, section 6.1.1.
+    return;
+  }
   if (ldns_pkt_edns_version(packet_.get()) != 0)
     code_ = bad_version_code;
   else if (ldns_pkt_get_opcode(packet_.get()) != LDNS_PACKET_QUERY)

@@ -47,7 +47,8 @@ public:
 private:
   struct contents;
 
-  query(std::shared_ptr<ldns_struct_pkt> packet, const zone& served, bool over_udp);
+  query(std::shared_ptr<ldns_struct_pkt> packet, const zone& served, bool over_udp,
+        bool is_malformed);
   void classify();
   [[nodiscard]] std::string respond_with_instances(const lookup& known) const;
   [[nodiscard]] std::string encode(int code, const contents& records) const;

@@ -47,6 +47,21 @@ TEST_CASE("a name selects a service, or gets its response code at once") {
   CHECK(code_of(parse("service.troupe").respond({})) == 0);
 }
 
+TEST_CASE("a query with two OPT records gets FORMERR") {
+  const dns::zone served{"troupe"};
+  const auto opt = "\0\0\51\20\0\0\0\0\0\0\0"s;
+  const auto address = "\0\0\1\0\1\0\0\0\0\0\4\1\2\3\4"s;
+  const auto code_with = [&](char count, const std::string& additional) {
+    auto bytes = query_for("service.troupe") + additional;
+    bytes.at(11) = count;
+    return code_of(dns::query::parse(bytes, served, true).value().respond({}));
+  };
+  CHECK(code_with(1, opt) == 0);
+  CHECK(code_with(2, address + opt) == 0);
+  CHECK(code_with(2, opt + opt) == 1);
+  CHECK(code_with(3, opt + address + opt) == 1);
+}
+
 TEST_CASE("a response fits its transport, whatever bytes the query has") {
   const dns::zone served{"troupe"};
   std::vector<dns::endpoint> many;
