@@ -38,7 +38,7 @@ annotation jsonRequired @0xc81d5e2f7a4b9308 (field, param) :Void;
 
 annotation jsonZeroes @0xc81d5e2f7a4b9320 (param) :Void;
 # For a list of an enum whose values are named like parameters. A call in JSON always has this list,
-# and adds each of those parameters that it gives as 0 or "". So a handler can tell them from
+# and adds each of those parameters that it gives as 0, false or "". So a handler can tell them from
 # omitted ones.
 
 annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;

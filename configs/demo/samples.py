@@ -118,7 +118,7 @@ class Samples:
         def order() -> str:
             return json.dumps({"order": next(numbers), "total": random.randrange(5, 200)})
         orders.publish_many(order() for _ in range(120))
-        orders.seek("analytics", 35)
+        orders.seek("analytics", 35, create=True)
         self._repeat(1, lambda: orders.publish(order()))
         self._client.topic("cache-invalidations").publish_many(["/products/17", "/products/42"])
 

@@ -35,14 +35,15 @@ troupe_publish_schema(config.capnp schema)
 troupe_add_plugin(
   config
   DEFAULT_COMPONENT "config: { type: recipe.config, mount: /troupe/config }"
-  SOURCES component.cpp empty_parents.cpp key_store.cpp methods.cpp schema_warnings.cpp ${validator_sources}
+  SOURCES component.cpp empty_parents.cpp key_store.cpp methods.cpp rollouts.cpp
+          schema_mistakes.cpp ${validator_sources}
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::configuration
   CONSOLE_PAGE console/page.ts
   LIBRARIES ${validator_libraries}
   COMMAND_NAMES config
-  COMMANDS commands/config_commands.cpp commands/key_watcher.cpp commands/rollout_target.cpp
-           commands/value_files.cpp core/line_diff.cpp
+  COMMANDS commands/config_commands.cpp commands/key_watcher.cpp commands/value_files.cpp
+           core/line_diff.cpp
   COMMAND_LIBRARIES nlohmann_json::nlohmann_json
   TESTS test/config_test.cpp test/json_schema_test.cpp test/fuzz/json_schema_fuzz.cpp)
 

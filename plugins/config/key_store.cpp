@@ -8,6 +8,8 @@
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "schema_mistakes.hpp"
+
 namespace configuration {
 namespace {
 
@@ -390,14 +392,16 @@ std::string key_store::schema() const {
   return found ? std::string{found->data.view()} : std::string{};
 }
 
-schema_info key_store::set_schema(std::string_view text) {
+void key_store::set_schema(std::string_view text) {
   if (text.empty()) {
     txn_.remove_some(private_node("schemas"));
-    return {};
+    return;
   }
   sdk::txn::check_limit("the maximum size of a schema", text.size(), max_schema_bytes, node_);
   schema_info checked;
   require_valid(key_, [&] { checked = check_schema(text); });
+  if (const auto mistake = first_mistake_in(checked); mistake && text != schema())
+    sdk::txn::refuse(error_code::bad_arguments, troupe::formatted("{}: {}", key_, *mistake));
   for (const auto revision : {state_.current, state_.staged}) {
     work_budget budget;
     if (revision != 0)
@@ -407,7 +411,6 @@ schema_info key_store::set_schema(std::string_view text) {
   txn_.require_room();
   txn_.put(private_node("schemas"), text);
   save();
-  return checked;
 }
 
 // ---------------------------------------------------------------- rollouts
@@ -432,9 +435,9 @@ void key_store::stage(std::string_view data, std::string_view message) {
   save();
 }
 
-void key_store::retarget(api::Target::Reader target) {
-  state_.percent = target.getPercent();
-  state_.label = view_of(target.getLabel());
+void key_store::retarget(std::uint32_t percent, std::string_view label) {
+  state_.percent = percent;
+  state_.label = label;
   save();
 }
 

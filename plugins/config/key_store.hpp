@@ -101,11 +101,12 @@ public:
   void purge();
 
   [[nodiscard]] std::string schema() const;
-  /// Refuses the call if the current or the staged value does not match.
-  schema_info set_schema(std::string_view text);
+  /// Refuses the call if the current or the staged value does not match, or if a new schema has a
+  /// keyword that checks nothing.
+  void set_schema(std::string_view text);
 
   void stage(std::string_view data, std::string_view message);
-  void retarget(api::Target::Reader target);
+  void retarget(std::uint32_t percent, std::string_view label);
   void promote();
   void abort();
 

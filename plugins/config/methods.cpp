@@ -10,7 +10,7 @@
 
 #include "core/release_limits.hpp"
 #include "empty_parents.hpp"
-#include "schema_warnings.hpp"
+#include "rollouts.hpp"
 #include "schemas/config.capnp.h"
 
 namespace configuration {
@@ -21,13 +21,14 @@ using sdk::view_of;
 using troupe::error_code;
 
 constexpr std::size_t max_message_bytes = 1024;
-constexpr std::size_t max_labels = 16, max_label_bytes = 64;
+constexpr std::size_t max_labels = 16;
 
 key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader name,
                    troupe::permission wanted) {
   key_store key{txn, options, view_of(name)};
   const bool creates = wanted == troupe::permission_write && !txn.find(key.node());
   txn.require(key.node(), creates ? troupe::permission_create : wanted);
+  if (key.state().latest == 0) txn.require_trimmed_name(key.node());
   if (key.is_corrupt())
     sdk::txn::refuse(error_code::marshalling_error,
                      troupe::formatted("{} holds no valid record; delete the key with the option "
@@ -181,12 +182,9 @@ void delete_key(sdk::txn& txn, const settings& options, Config::DeleteParams::Re
 }
 
 void set_schema(sdk::txn& txn, const settings& options, Config::SetSchemaParams::Reader params,
-                Config::SetSchemaResults::Builder results) {
+                Config::SetSchemaResults::Builder /*results*/) {
   auto key = open_key(txn, options, params.getKey(), troupe::permission_admin);
-  const auto warnings = warnings_about(key.set_schema(view_of(params.getSchema())));
-  auto listed = results.initWarnings(static_cast<unsigned>(warnings.size()));
-  for (unsigned i = 0; i < listed.size(); ++i)
-    listed.set(i, warnings[i]);
+  key.set_schema(view_of(params.getSchema()));
 }
 
 // ---------------------------------------------------------------- reading
@@ -323,15 +321,6 @@ void list_keys(sdk::txn& txn, const settings& options, Config::ListParams::Reade
 
 // ---------------------------------------------------------------- rollouts
 
-api::Target::Reader checked_target(const key_store& key, api::Target::Reader target) {
-  if (target.getPercent() > 100 || (target.getPercent() == 0 && target.getLabel().size() == 0))
-    sdk::txn::refuse(error_code::bad_arguments,
-                     "a rollout needs a percent from 1 to 100, a label, or both");
-  sdk::txn::check_limit("the maximum length of a label", target.getLabel().size(), max_label_bytes,
-                        key.node());
-  return target;
-}
-
 template <class Params>
 key_store open_rollout(sdk::txn& txn, const settings& options, Params params) {
   key_store key = open_key(txn, options, params.getKey(), troupe::permission_write);
@@ -354,19 +343,21 @@ void stage(sdk::txn& txn, const settings& options, Config::StageParams::Reader p
   auto key = open_for_change(txn, options, params.getChange());
   require_value(key);
   key.stage(view_of(params.getChange().getData()), checked_message(txn, params.getMessage()));
-  key.retarget(checked_target(key, params.getTarget()));
+  set_rollout_target(key, params.getTarget().getPercent(), view_of(params.getTarget().getLabel()));
   results.setRevision(key.state().staged);
 }
 
 void retarget(sdk::txn& txn, const settings& options, Config::RetargetParams::Reader params,
               Config::RetargetResults::Builder /*results*/) {
   auto key = open_rollout(txn, options, params);
-  key.retarget(checked_target(key, params.getTarget()));
+  change_rollout_target(txn, key, params);
 }
 
 void promote(sdk::txn& txn, const settings& options, Config::PromoteParams::Reader params,
              Config::PromoteResults::Builder results) {
   auto key = open_rollout(txn, options, params);
+  if (!params.getForce() && txn.has_level(troupe::feature_level::v0_9))
+    require_confirmed_rollout(txn, key);
   key.promote();
   results.setRevision(key.state().current);
 }

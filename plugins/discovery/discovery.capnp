@@ -70,7 +70,8 @@ interface Services {
                  id :Text $Recipe.jsonRequired, token :UInt64)
              -> (removed :Bool) $Recipe.sessionless;
   # Removes an instance. With `token`, it leaves a later registration of the same id alone, and the
-  # id stays drained. Without it, the id's running registrants stay unregistered, and a drain ends.
+  # id stays drained. Without it, the id's running registrants stay unregistered, and the removed
+  # instance's drain ends.
 
   heartbeat @2 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired)
             -> () $Recipe.sessionless;
@@ -82,8 +83,8 @@ interface Services {
 
   drain @4 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired,
             draining :Bool = true) -> () $Recipe.sessionless;
-  # Takes an instance out of the traffic, or with `draining` false puts it back. The drain of an
-  # absent instance lasts for a week, unless one of these calls ends it.
+  # Takes an instance out of the traffic, or with `draining` false puts it back. A drain lasts for
+  # a week after the instance has gone, and this call can end it meanwhile.
 
   reportFailure @5 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired,
                     id :Text $Recipe.jsonRequired) -> (ejected :Bool) $Recipe.sessionless;

@@ -116,6 +116,27 @@ std::optional<std::uint64_t> token_without_change(sdk::txn& txn, const sdk::znod
   return token;
 }
 
+/// A server listens on such an address, but a client that connects to it reaches its own host.
+bool is_wildcard_address(const std::string& address) {
+  const auto ip = parse_ip(address);
+  if (!ip) return address.find_first_not_of("0.") == std::string::npos;
+  return ip == parse_ip("::") || ip == parse_ip("0.0.0.0");
+}
+
+/// An instance that was registered with a wildcard address can renew its registration.
+void check_new_address(sdk::txn& txn, service_store& service, const instance& added) {
+  const auto& address = added.endpoint.address;
+  if (!is_wildcard_address(address) || !txn.has_level(troupe::feature_level::v0_9)) return;
+  if (const auto stored = service.find(added.endpoint.id);
+      stored && stored->endpoint.address == address)
+    return;
+  sdk::txn::refuse(
+      error_code::bad_arguments,
+      troupe::formatted("clients cannot connect to {}, which only makes a server "
+                        "listen on all interfaces; register the host's address or name",
+                        address));
+}
+
 void register_instance(sdk::txn& txn, const registry& shared,
                        Services::RegisterParams::Reader params,
                        Services::RegisterResults::Builder results) {
@@ -126,6 +147,10 @@ void register_instance(sdk::txn& txn, const registry& shared,
   results.setId(added.endpoint.id);
   if (const auto token = token_without_change(txn, node, params.getResumes()))
     return results.setToken(*token);
+  if (params.getResumes() == 0) {
+    txn.require_trimmed_name(service.root());
+    check_new_address(txn, service, added);
+  }
   txn.require_room();
   if (const auto objection =
           added.is_probed() ? check_objection(*shared.options, added) : std::nullopt)
@@ -148,7 +173,9 @@ void deregister(sdk::txn& txn, const registry& shared, Services::DeregisterParam
   if (params.getToken() == 0 && txn.find(txn.mount()))
     record_deregistration(txn, *shared.options, service.root() / id);
   if (!found) return;
-  service.remember_drain(id, false);
+  // A registrant passes its token when it stops, and a restart must not end an operator's drain.
+  if (params.getToken() == 0 || !txn.has_level(troupe::feature_level::v0_9))
+    service.remember_drain(id, false);
   service.deregister(id);
   results.setRemoved(true);
 }
@@ -175,6 +202,11 @@ void update(sdk::txn& txn, const registry& shared, Services::UpdateParams::Reade
 void drain(sdk::txn& txn, const registry& shared, Services::DrainParams::Reader params,
            Services::DrainResults::Builder /*results*/) {
   service_store service{txn, shared, txn.mount() / params.getService()};
+  if (const auto node = service.root() / params.getId();
+      !params.getDraining() && !txn.find(node) && service.remembers_drain(node.name())) {
+    txn.require(node, troupe::permission_write);
+    return service.remember_drain(node.name(), false);
+  }
   auto changed = service.open(view_of(params.getId()), troupe::permission_write);
   changed.draining = params.getDraining();
   service.remember_drain(changed.endpoint.id, changed.draining);
@@ -235,6 +267,10 @@ void pick(sdk::txn& txn, const registry& shared, Services::PickParams::Reader pa
   const auto service = txn.mount() / params.getService();
   txn.require(service, troupe::permission_read);
   auto options = options_of(params, service);
+  const bool uses_key = params.getStrategy() == api::Strategy::HASH ||
+                        !options.canary_tag.empty() || !options.zone.empty();
+  expect(options.key.empty() || uses_key || !txn.has_level(troupe::feature_level::v0_9),
+         "a key has no effect with this strategy; choose the strategy `hash`, or omit the key");
   auto* view = shared.cache->load_for_call(txn, service);
   if (view == nullptr) return;
   const auto* chosen = view->picker().pick(options);

@@ -1,6 +1,7 @@
 #include "service_store.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <vector>
 
 #include <troupe/base/text.hpp>
@@ -16,8 +17,10 @@ namespace {
 constexpr std::uint32_t max_ejection_factor = 10;
 constexpr std::size_t max_readmissions_at_once = 2;
 constexpr troupe::milliseconds expiry_retry{5000};
-/// A drain outlasts its instance by this time at least, and by twice this time at most.
-constexpr troupe::milliseconds drain_memory{600'000};
+/// How often a drain checks that its instance still exists.
+constexpr troupe::milliseconds drain_check_period = std::chrono::minutes{10};
+/// A drain outlasts its instance by this time, which covers a long repair.
+constexpr troupe::milliseconds drain_memory = std::chrono::days{7};
 constexpr std::string_view retired_data = R"({"unavailable":[],"retired":true})";
 
 struct ejection_census {
@@ -79,9 +82,7 @@ instance service_store::open(std::string_view id, troupe::permission wanted) {
 void service_store::inherit_state(instance& added) {
   const auto& id = added.endpoint.id;
   const auto old = find(id);
-  added.draining = old ? old->draining
-                       : sdk::has_lease(txn_, drain_timer, timer_key(id)) ||
-                             sdk::has_lease(txn_, drain_end_timer, timer_key(id));
+  added.draining = old ? old->draining : remembers_drain(id);
   if (old && old->health == state::available && old->check == added.check &&
       old->endpoint.address == added.endpoint.address && old->endpoint.port == added.endpoint.port)
     added.health = state::available;
@@ -230,10 +231,15 @@ void service_store::restart_timers(const instance& of) {
       sdk::renew_lease(txn_, timer, timer_key(of.endpoint.id), length);
 }
 
+bool service_store::remembers_drain(const std::string& id) {
+  return sdk::has_lease(txn_, drain_timer, timer_key(id)) ||
+         sdk::has_lease(txn_, drain_end_timer, timer_key(id));
+}
+
 void service_store::remember_drain(const std::string& id, bool draining) {
   sdk::cancel_lease(txn_, drain_end_timer, timer_key(id));
   if (draining)
-    sdk::renew_lease(txn_, drain_timer, timer_key(id), drain_memory);
+    sdk::renew_lease(txn_, drain_timer, timer_key(id), drain_check_period);
   else
     sdk::cancel_lease(txn_, drain_timer, timer_key(id));
 }

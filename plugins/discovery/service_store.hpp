@@ -59,6 +59,7 @@ public:
 
   /// Makes later registrations of the id begin drained, or ends that.
   void remember_drain(const std::string& id, bool draining);
+  [[nodiscard]] bool remembers_drain(const std::string& id);
 
   void heartbeat(instance beating);
   /// `reason` is the error of a failing check, and otherwise empty.

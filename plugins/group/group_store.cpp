@@ -147,7 +147,9 @@ void group_store::require_valid() const {
 }
 
 void group_store::require_slot() const {
-  if (!exists_) sdk::require_share(txn_, group_limit(txn_, options_));
+  if (exists_) return;
+  txn_.require_trimmed_name(root_);
+  sdk::require_share(txn_, group_limit(txn_, options_));
 }
 
 // ---------------------------------------------------------------- changes

@@ -73,6 +73,7 @@ sdk::znode queue_store::marker_of(const std::string& group) const {
 void queue_store::require(troupe::permission wanted) {
   txn_.require(root_, wanted);
   txn_.require(ready_parent(), wanted);
+  txn_.require_trimmed_name(root_);
   const bool has_entries = txn_.find(entries_).has_value();
   if (options_.curator ? has_entries && txn_.child_count(entries_) > 0 && !has_curator_messages()
                        : !has_entries)

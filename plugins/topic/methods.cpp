@@ -26,6 +26,7 @@ topic_store open_topic(sdk::txn& txn, const settings& options, capnp::Text::Read
   topic_store topic{txn, options, view_of(name)};
   for (const auto permission : wanted)
     txn.require(topic.root(), permission);
+  if (!topic.exists()) txn.require_trimmed_name(topic.root());
   topic.require_valid();
   return topic;
 }
@@ -36,6 +37,7 @@ topic_store open_for_group(sdk::txn& txn, const settings& options, Params params
   topic_store topic{txn, options, view_of(params.getTopic())};
   txn.require(topic.root(), troupe::permission_read);
   txn.require_at_parent(topic.root() / params.getGroup(), troupe::permission_write);
+  if (!topic.exists()) txn.require_trimmed_name(topic.root());
   topic.require_valid();
   return topic;
 }
@@ -111,6 +113,7 @@ void publish_from_recipe(sdk::txn& txn, const settings& options,
                          const troupe::recipe_message& sent) {
   topic_store topic{txn, options, sent.target};
   txn.require(topic.root(), troupe::permission_create);
+  if (!topic.exists()) txn.require_trimmed_name(topic.root());
   topic.require_valid();
   topic.check_size(sent.data);
   if (sent.check_only) return;
@@ -281,6 +284,12 @@ void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader par
   auto topic = open_for_group_admin(txn, options, params);
   topic.require_exists();
   results.setOffset(seek_target(topic, view_of(params.getTo()), params.getTimeMs()));
+  if (!params.getCreate() && !txn.find(topic.groups() / params.getGroup()) &&
+      txn.has_level(troupe::feature_level::v0_9))
+    sdk::txn::refuse(error_code::no_node,
+                     troupe::formatted("the topic {} has no group {}; `troupe topic show` lists "
+                                       "its groups, and the option `create` adds one",
+                                       topic.name(), params.getGroup()));
   topic.set_cursor(view_of(params.getGroup()), results.getOffset());
   fence(txn, topic, view_of(params.getGroup()));
   topic.trim_consumed();
@@ -338,21 +347,33 @@ void stats(sdk::txn& txn, const settings& options, Topics::StatsParams::Reader p
 void configure(sdk::txn& txn, const settings& options, Topics::ConfigureParams::Reader params,
                Topics::ConfigureResults::Builder /*results*/) {
   auto topic = open_topic(txn, options, params.getTopic(), {troupe::permission_admin});
-  const auto checked = [&](const char* option, std::int64_t value, std::int64_t limit) {
+  // A gateway of release 0.8.0 sends no `reset`, so its zeroes can be explicit.
+  const bool keeps_omitted = params.hasReset() || txn.has_level(troupe::feature_level::v0_9);
+  const auto chosen = [&](api::Limit limit, std::int64_t retention::* field, const char* option,
+                          std::int64_t value) -> std::int64_t {
+    bool is_reset = false;
+    for (const auto named : params.getReset())
+      is_reset = is_reset || named == limit;
+    if (value == 0) return keeps_omitted && !is_reset ? topic.own_limits().*field : 0;
+    if (is_reset)
+      sdk::txn::refuse(error_code::bad_arguments,
+                       "reset names a limit that the call also sets; remove one of the two");
     if (value < 0)
       sdk::txn::refuse(error_code::bad_arguments,
                        "a retention limit cannot be negative; use 0 for the default");
     sdk::txn::check_limit(option, static_cast<std::uint64_t>(value),
-                          static_cast<std::uint64_t>(limit), topic.root());
+                          static_cast<std::uint64_t>(options.limits.*field), topic.root());
     return value;
   };
   const auto given = params.getRetention();
   if (!topic.exists()) txn.require(topic.root(), troupe::permission_create);
   topic.ensure_exists();
-  topic.set_retention(
-      {checked("the mount's max_messages", given.getMaxMessages(), options.limits.max_messages),
-       checked("the mount's max_bytes", given.getMaxBytes(), options.limits.max_bytes),
-       checked("the mount's max_age in ms", given.getMaxAgeMs(), options.limits.max_age_ms)});
+  topic.set_retention({chosen(api::Limit::MAX_MESSAGES, &retention::max_messages,
+                              "the mount's max_messages", given.getMaxMessages()),
+                       chosen(api::Limit::MAX_BYTES, &retention::max_bytes, "the mount's max_bytes",
+                              given.getMaxBytes()),
+                       chosen(api::Limit::MAX_AGE_MS, &retention::max_age_ms,
+                              "the mount's max_age in ms", given.getMaxAgeMs())});
   topic.save();
 }
 

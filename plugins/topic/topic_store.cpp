@@ -406,8 +406,10 @@ std::map<std::string, std::int64_t> topic_store::cursors() {
 }
 
 void topic_store::set_cursor(std::string_view group, std::int64_t offset) {
-  if (!txn_.find(groups() / group))
+  if (!txn_.find(groups() / group)) {
+    txn_.require_trimmed_name(groups() / group);
     sdk::txn::check_limit("max_groups", txn_.child_count(groups()) + 1, options_.max_groups, root_);
+  }
   txn_.put(groups() / group, std::to_string(offset));
 }
 

@@ -59,6 +59,8 @@ public:
   [[nodiscard]] std::int64_t first() const noexcept { return first_; }
   [[nodiscard]] std::int64_t next() const noexcept { return next_; }
   [[nodiscard]] std::int64_t bytes() const noexcept { return bytes_; }
+  /// The limits that `configure` has set. Zero stands for the default.
+  [[nodiscard]] const retention& own_limits() const noexcept { return own_; }
   /// The topic's own limits, but at most the mount's.
   [[nodiscard]] retention limits() const noexcept { return limits_with({}); }
   /// Beyond these, the messages that all groups have committed go when room is short.

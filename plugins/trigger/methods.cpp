@@ -63,6 +63,16 @@ void check_definition(sdk::txn& txn, const settings& options, const rule& define
   check_action(txn, options, defined);
 }
 
+/// A stored rule keeps its pattern, so `path_pattern::parse` cannot refuse these.
+void check_new_pattern(sdk::txn& txn, std::string_view pattern) {
+  if (pattern.size() > path_pattern::max_bytes || !has_brace_expansion(pattern) ||
+      !txn.has_level(troupe::feature_level::v0_9))
+    return;
+  sdk::txn::refuse(error_code::bad_arguments,
+                   "a path pattern has no alternatives in braces; define one rule for each "
+                   "alternative, or write \\{ to match a brace in a znode's name");
+}
+
 void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams::Reader params,
                  Triggers::DefineResults::Builder /*results*/) {
   const auto node = txn.mount() / params.getRule().getName();
@@ -76,6 +86,9 @@ void define_rule(sdk::txn& txn, const settings& options, Triggers::DefineParams:
             "names that begin with {} belong to the scheduler's jobs; choose another name",
             announcement_prefix));
   }
+  txn.require_trimmed_name(node);
+  if (const auto path = view_of(params.getRule().getPath()); !defined || defined->path != path)
+    check_new_pattern(txn, path);
   if (defined) {
     require_owner(txn, *defined);
     // The new definition also replaces the fields that only a later release knows.

@@ -77,7 +77,8 @@ class Methods(AdminCase):
         self.root.call("topics", "publish", topic=self.name, data="x").ok()
         group = {"topic": self.name, "group": "mail"}
         self.check_needs_admin(f"topics/{self.name}/mail", "topics",
-                               ("seek", {**group, "to": "latest"}), ("delete_group", group))
+                               ("seek", {**group, "to": "latest", "create": True}),
+                               ("delete_group", group))
 
     def test_a_consumer_needs_only_its_group_and_may_start_first(self):
         topic = f"topics/{self.name}"

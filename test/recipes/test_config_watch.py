@@ -62,8 +62,10 @@ class ConfigWatch(MessagingCase):
         self.assertRegex(shown, r"(?s)left.unconfirmed +2\n.*\n  running\n  starting\n")
         self.troupe(*watch("running"), "-n", "1")
         self.assertEqual(self.json("config", "show", self.name)["left_unconfirmed"], ["starting"])
-        self.assertIn("left without confirming it: starting\n",
-                      self.troupe("config", "promote", self.name).stderr)
+        self.assertRegex(self.troupe("config", "promote", self.name, code=3).stderr,
+                         r"1 subscriber has not confirmed .* \(starting\)")
+        self.assertEqual(self.troupe("config", "get", self.name).stdout, "old\n")
+        self.assertEqual(self.troupe("config", "promote", self.name, "--force").stderr, "")
 
     def test_a_failed_command_ends_it(self) -> None:
         self.config("set", "a")

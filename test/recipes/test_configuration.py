@@ -174,16 +174,26 @@ class Configuration(MessagingCase):
             self.assertEqual(self.target(), expected)
         self.run_config("retarget", "--percent", "50", "--revision", "1", code=3)
 
-    def test_retarget_warns_of_what_the_library_leaves_out(self):
+    def test_the_method_retarget_keeps_an_omitted_part(self):
+        retarget = self.client.recipe("config").retarget
         self.config.set(self.key, "old")
         self.config.stage(self.key, "new", label="canary")
-        with self.assertLogs("troupe", "WARNING") as logged:
-            self.config.retarget(self.key, percent=20, label="canary")
-            self.config.retarget(self.key, percent=50)
-            self.config.retarget(self.key, percent=60)
-            self.config.retarget(self.key, percent=0, label="blue")
-        self.assertEqual(len(logged.output), 1)
-        self.assertIn("removed the label 'canary'", logged.output[0])
+        for given, expected in (({"percent": 50}, (50, "canary")), ({"label": "0"}, (50, "0")),
+                                ({"reset": ["label"]}, (50, "")),
+                                ({"percent": 0, "label": "blue"}, (0, "blue"))):
+            retarget(key=self.key, **given)
+            self.assertEqual(self.target(), expected)
+        for given in ({}, {"label": ""}, {"percent": 5, "reset": ["percent"]}):
+            with self.subTest(given), self.refused("bad_request"):
+                retarget(key=self.key, **given)
+
+    def test_an_empty_pipe_keeps_the_value(self):
+        self.config.set(self.key, "live")
+        self.run_config("set", stdin="", code=2)
+        self.run_config("stage", "--percent", "10", stdin="", code=2)
+        self.assertEqual(self.kinds(), ["set"])
+        self.run_config("set", "")
+        self.assertEqual(self.config.get(self.key).data, b"")
 
     def test_a_subscriber_whose_loop_fails_has_left_unconfirmed(self):
         self.config.set(self.key, "old")
@@ -191,17 +201,16 @@ class Configuration(MessagingCase):
         first(values, 1)
         self.config.stage(self.key, "bad", label="canary")
         self.assertEqual(first(values, 1)[0].data, b"bad")
+        # A subscriber that has just crashed still has its session.
+        self.assertIn("has not confirmed", self.run_config("promote", code=3).stderr)
         values.close()
         self.assertEqual(self.config.status(self.key).left_unconfirmed, ["a"])
 
-    def test_a_misspelt_keyword_gets_a_warning(self):
-        schema = '{"requierd": ["a"], "x-order": 1, "pattern": "a"}'
-        (self.home / "schema.json").write_text(schema)
-        self.assertRegex(self.run_config("schema", "schema.json").stderr,
-                         r'^troupe: warning: .*"requierd".*did you mean "required"\?\n$')
-        self.run_config("set", "{}")
-        with self.assertLogs("troupe", "WARNING"):
-            self.config.set_schema(self.key, schema)
+    def test_a_misspelt_keyword_is_refused(self):
+        (self.home / "schema.json").write_text('{"maximun": 5, "x-order": 1}')
+        self.assertRegex(self.run_config("schema", "schema.json", code=3).stderr,
+                         r'"maximun".*did you mean "maximum"\?')
+        self.config.set_schema(self.key, '{"maximum": 5, "x-order": 1}')
 
     def test_a_reference_without_a_target_is_explained(self):
         with self.refused("bad_request", "points to no part of the schema") as raised:
@@ -223,7 +232,7 @@ class Configuration(MessagingCase):
         staged = self.config.stage(self.key, "new", label="unused")
         self.run_config("retarget", "--percent", "100")
         self.assertEqual(waiting.finish(DEADLINE_S).data, b"new")
-        self.run_config("promote", "--revision", str(staged))
+        self.run_config("promote", "--revision", str(staged), "--force")
         self.assertEqual(self.kinds(), ["set", "aborted", "promoted"])
         canary.close()
         other.close()

@@ -57,9 +57,9 @@ DRAINS = "received SIGTERM"
 FOLLOWER = {"works": False, "exit_code": -signal.SIGTERM}  # It has nothing to drain.
 WORKS, DRAINED = {"in_outage": InOutage.WORKS}, {"in_outage": InOutage.DRAINS}
 ROWS = [
-    Row("worker", Job, "worker --label NAME -- JOB", **WORKS),
-    Row("worker-drained", Job, "worker --label NAME -- JOB", **DRAINED),
-    Row("worker-limited", Job, "worker --label NAME --max-outage 1s -- JOB",
+    Row("worker", Job, "worker --job NAME-* --label NAME -- JOB", **WORKS),
+    Row("worker-drained", Job, "worker --job NAME-* --label NAME -- JOB", **DRAINED),
+    Row("worker-limited", Job, "worker --job NAME-* --label NAME --max-outage 1s -- JOB",
         ends_in_outage=(4, "no session for")),
     Row("queue", Queue, "queue consume NAME --visibility 10m -- JOB", **WORKS),
     Row("queue-drained", Queue, "queue consume NAME --visibility 10m -- JOB", **DRAINED),
@@ -76,8 +76,12 @@ ROWS = [
     Row("lock", Holder, "lock NAME -- SERVICE", on_sigterm="", ends_in_outage=(4, "troupe: ")),
     Row("config", MissingKey, "config watch NAME --subscriber s -- JOB"),
     Row("service-watch", Service, "service watch NAME", **FOLLOWER),
+    Row("service-watch-limited", Service, "service watch NAME --max-outage 1s",
+        ends_in_outage=(4, "no session for"), **FOLLOWER),
     Row("views", Views, "group views NAME --after 0 --follow", **FOLLOWER),
     Row("observe", Election, "observe NAME", **FOLLOWER),
+    Row("observe-limited", Election, "observe NAME --max-outage 1s",
+        ends_in_outage=(4, "no session for"), **FOLLOWER),
     Row("watch", ZnodeWithoutData, "watch /NAME", **FOLLOWER),
     Row("stream", Znode, "watch -r /NAME", **FOLLOWER),
     Row("run", Run, "tasks run NAME --key 1 --wait", ends_in_outage=(4, "not stop the run"),

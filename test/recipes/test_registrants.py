@@ -5,7 +5,6 @@ import hashlib
 import signal
 import subprocess
 import urllib.request
-import warnings
 from typing import Any
 
 from support.case import Worker, main
@@ -133,15 +132,41 @@ class Registrants(MessagingCase):
         self.assertNotEqual(new, old)
         self.assertEqual(services.register(**instance, resumes=old)["token"], new)
 
-    def test_a_pick_warns_of_a_key_that_it_ignores(self) -> None:
+    def test_a_pick_refuses_a_key_that_it_would_ignore(self) -> None:
         self.service.register("h", 1)
-        for source in (self.service, self.enterContext(self.service.balancer())):
-            with self.assertWarnsRegex(UserWarning, "ignores the key") as caught:
-                source.pick(key="u1")
-            self.assertEqual(caught.filename, __file__)
-            with warnings.catch_warnings(action="error", category=UserWarning):
-                source.pick("hash", key="u1")
-                source.pick(key="u1", canary_tag="new", canary_percent=5)
+        pick = self.client.recipe("services").pick
+        with self.refused("bad_request", "no effect"):
+            pick(service=self.name, key="u1")
+        for partner in ({"strategy": "hash"}, {"canary_tag": "new"}, {"zone": "eu"}):
+            pick(service=self.name, key="u1", **partner)
+
+    def test_a_wildcard_address_is_refused_unless_it_is_stored(self) -> None:
+        for host in ("0.0.0.0", "[::]", "[0:0::0]", "[::ffff:0.0.0.0]"):
+            done = self.troupe("service", "register", self.name, f"{host}:80", "--ttl", "1m",
+                               code=3)
+            self.assertIn("clients cannot connect to", done.stderr)
+        self.client.create(f"/troupe/services/{self.name}/old",
+                           '{"address": "0.0.0.0", "port": 80}', parents=True)
+        self.troupe("service", "register", self.name, "0.0.0.0:80", "--id", "old", "--ttl", "1m")
+
+    def test_a_drain_outlasts_a_restart_of_the_command(self) -> None:
+        def stop(process: Any) -> None:
+            process.terminate()
+            self.assertEqual(process.wait(DEADLINE_S), 0)
+            self.expect_weights()
+
+        def states() -> list[str]:
+            return [instance.state for instance in self.service.instances()]
+
+        process = self.start_command()
+        self.troupe("service", "drain", self.name, "h:1")
+        stop(process)
+        process = self.start_command()
+        self.assertEqual(states(), ["draining"])
+        stop(process)
+        self.troupe("service", "drain", self.name, "h:1", "--undo")
+        self.start_command()
+        self.assertEqual(states(), ["available"])
 
 
 class RecordsCase(MessagingCase):

@@ -99,7 +99,7 @@ class Commands(TopicCase):
                                       timeout=DEADLINE_S, check=False)
                 self.assertEqual(done.returncode, 2, done.stderr)
                 self.assertIn("stdin cannot be read", done.stderr)
-        self.assertEqual(self.run_topic("publish", stdin="").stdout, "0\n")
+        self.assertEqual(self.run_topic("publish", "").stdout, "0\n")
 
     def test_closed_stdin_is_not_empty_data(self):
         done = subprocess.run(["sh", "-c", '"$@" <&-', "sh", troupe_program(), "topic", "publish",
@@ -107,6 +107,30 @@ class Commands(TopicCase):
                               timeout=DEADLINE_S, check=False)
         self.assertEqual(done.returncode, 2, done.stderr)
         self.assertIn("stdin cannot be read", done.stderr)
+
+    def test_a_seek_creates_a_group_only_on_request(self):
+        self.topic.publish("a")
+        self.assertIn("has no group", self.run_topic("seek", "0", "--group", "g", code=3).stderr)
+        self.assertEqual(self.topic.stats().groups, {})
+        self.run_topic("seek", "1", "--group", "g", "--create")
+        self.assertEqual(self.group().offset, 1)
+
+    def test_configure_keeps_an_omitted_limit(self):
+        topics = self.client.recipe("topics")
+
+        def configure(**limits):
+            topics.configure(topic=self.name, **limits)
+            return topics.stats(topic=self.name)["retention"]
+
+        defaults = configure()
+        own = {"max_messages": 5, "max_bytes": 500, "max_age_ms": 50_000}
+        for name, value in own.items():
+            configure(**{name: value})
+        self.assertEqual(configure(), own)
+        self.assertEqual(configure(max_bytes=0), own | {"max_bytes": defaults["max_bytes"]})
+        self.assertEqual(configure(max_age_ms=0, reset=["max_messages"]), defaults)
+        with self.refused("bad_request", "also sets"):
+            configure(max_bytes=1, reset=["max_bytes"])
 
     def test_a_retention_age_needs_a_unit(self):
         self.topic.publish("a")
@@ -247,7 +271,7 @@ class Python(TopicCase):
 
     def test_a_consumer_behind_the_retention_is_told(self):
         self.topic.configure(max_messages=2)
-        self.topic.seek("g", "earliest")
+        self.topic.seek("g", "earliest", create=True)
         self.topic.publish_many(["a", "b", "c", "d", "e"])
         self.assertEqual((self.group().missed, self.topic.read(0).missed), (3, 3))
         with self.assertRaises(troupe.MessagesMissed) as raised:
@@ -279,7 +303,7 @@ class Python(TopicCase):
 
     def test_a_deleted_topic_starts_empty(self):
         self.topic.publish("old", dedup_id="a")
-        self.topic.seek("g", "latest")
+        self.topic.seek("g", "latest", create=True)
         self.topic.delete_group("g")
         self.assertRaises(troupe.NoNode, self.topic.delete_group, "g")
         self.topic.delete()
@@ -317,7 +341,7 @@ class Restart(TopicCase):
     def test_metrics_and_a_restart(self):
         self.topic.configure(max_messages=3)
         self.topic.publish_many(["a", "a", "b", "c", "d"], dedup_ids="aabcd")
-        self.topic.seek("g", 2)
+        self.topic.seek("g", 2, create=True)
         self.assertEqual([self.metric("topic_events_total", event=event)
                           for event in ("published", "duplicate", "trimmed")], [4, 1, 1])
         wait_until(lambda: (self.metric("topic_messages"), self.metric("topic_max_lag")) == (3, 2),

@@ -164,6 +164,10 @@ class Actions(TriggerCase):
                 self.define(**options)
         with self.refused("bad_request"):
             self.triggers.define(self.name, "relative", queue="a")
+        with self.refused("bad_request", "braces"):
+            self.client.recipe("triggers").define(name=self.name, path="/{a,z}/*", queue="a")
+        with self.refused("bad_request", "ends with a space"):
+            self.define(queue="a ")
         with self.refused("invalid_value"):
             self.define(on="renamed", queue="a")
         self.assertRaises(troupe.NoNode, self.triggers.describe, self.name)

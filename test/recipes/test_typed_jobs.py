@@ -119,7 +119,7 @@ class Units(CommandCase):
         retention = self.json("topic", "stats", "t")["retention"]
         self.assertEqual((retention["max_age_ms"], retention["max_bytes"]), (5_400_000, 1 << 20))
         for time, offset in (("2100-01-01T02:00:00+02:00", 1), ("2020-01-01T00:00:00.000Z", 0)):
-            moved = self.json("topic", "seek", "t", time, "--group", "g")
+            moved = self.json("topic", "seek", "t", time, "--group", "g", "--create")
             self.assertEqual(moved["offset"], offset)
 
     def test_ttls_and_quotas(self):

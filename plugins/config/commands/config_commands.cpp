@@ -1,5 +1,6 @@
 /// The subcommands of `troupe config` (docs/recipes/configuration.md).
 #include <memory>
+#include <optional>
 #include <ostream>
 
 #include <troupe/base/text.hpp>
@@ -11,9 +12,7 @@
 #include <troupe/commands/values.hpp>
 
 #include "../core/line_diff.hpp"
-#include "../core/release_limits.hpp"
 #include "key_watcher.hpp"
-#include "rollout_target.hpp"
 #include "value_files.hpp"
 
 namespace configuration {
@@ -28,8 +27,9 @@ struct arguments {
   cli::value_source data;
   std::vector<std::string> assignments, labels;
   std::int64_t revision = 0, to = 0, expected = -1;
-  target_options target;
-  bool purge = false, remove = false, raw = false;
+  std::optional<std::int64_t> percent;
+  std::string label;
+  bool has_label = false, purge = false, remove = false, raw = false, force = false;
   watch_options watch;
 };
 
@@ -54,14 +54,11 @@ int set_value(recipe_client& client, const arguments& given) {
 }
 
 int get_value(recipe_client& client, const arguments& given) {
-  if (given.revision != 0 && !(given.subscriber.empty() && given.labels.empty()))
-    client.at.err << "troupe: warning: --revision selects the value, so --subscriber and --label "
-                     "have no effect\n";
   const auto results = client.call("get", {{"key", given.key},
                                            {"revision", given.revision},
                                            {"subscriber", given.subscriber},
                                            {"labels", given.labels}});
-  return given.raw ? client.print(results, cli::data_in(results)) : client.print_data(results);
+  return client.print_value(results, given.raw);
 }
 
 int watch_value(recipe_client& client, const arguments& given) {
@@ -127,22 +124,6 @@ int release_values(recipe_client& client, const arguments& given) {
 
 std::string with_slash(const std::string& prefix) {
   return prefix.empty() || prefix.ends_with('/') ? prefix : prefix + "/";
-}
-
-/// Splits the files, in order, into groups that each fit one release.
-std::vector<std::vector<value_file>> releases_of(const std::vector<value_file>& files) {
-  std::vector<std::vector<value_file>> releases;
-  std::uintmax_t bytes = 0;
-  for (const auto& file : files) {
-    if (releases.empty() || releases.back().size() == max_release_keys ||
-        bytes + file.bytes > max_release_bytes) {
-      releases.emplace_back();
-      bytes = 0;
-    }
-    releases.back().push_back(file);
-    bytes += file.bytes;
-  }
-  return releases;
 }
 
 int import_files(recipe_client& client, const arguments& given) {
@@ -244,32 +225,29 @@ int manage_schema(recipe_client& client, const arguments& given) {
   if (schema.empty() && !given.remove)
     throw cli::usage_error{given.path, "the file is empty; write a schema into it, or remove the "
                                        "key's schema with `config schema KEY --remove`"};
-  const auto results = client.call("set_schema", {{"key", given.key}, {"schema", schema}});
-  for (const auto& warning : results.value("warnings", json_value::array()))
-    client.at.err << "troupe: warning: " << cli::harmless(warning.get<std::string>()) << '\n';
-  return client.print(results, "");
+  return client.print(client.call("set_schema", {{"key", given.key}, {"schema", schema}}), "");
 }
 
 int stage_value(recipe_client& client, const arguments& given) {
   auto params = change_of(given.key, cli::read_value(given.data, client.at.err), client.at);
   params.update({{"message", given.message},
                  {"expected_revision", given.expected},
-                 {"percent", given.target.percent},
-                 {"label", given.target.label}});
+                 {"percent", given.percent.value_or(0)},
+                 {"label", given.label}});
   return print_revision(client, client.call("stage", params));
 }
 
 int retarget_rollout(recipe_client& client, const arguments& given) {
-  return retarget_key(client, given.key, given.revision, given.target);
+  json_value params{{"key", given.key}, {"revision", given.revision}};
+  if (given.percent) params["percent"] = *given.percent;
+  if (given.has_label) params["label"] = given.label;
+  return client.print(client.call("retarget", params), "");
 }
 
 int promote_rollout(recipe_client& client, const arguments& given) {
-  const auto left = unconfirmed_leavers(client, given.key);  // The promotion forgets them.
-  const auto results = client.call("promote", {{"key", given.key}, {"revision", given.revision}});
-  if (!left.empty())
-    client.at.err << "troupe: warning: these subscribers got the value, and left without "
-                  << "confirming it: " << cli::harmless(left) << '\n';
-  return print_revision(client, results);
+  json_value params{{"key", given.key}, {"revision", given.revision}};
+  if (given.force) params["force"] = true;
+  return print_revision(client, client.call("promote", params));
 }
 
 int abort_rollout(recipe_client& client, const arguments& given) {
@@ -327,8 +305,11 @@ public:
       : spec(*host.root.find_subcommand("config")->add_subcommand(name, summary)) {
     spec.add_option("--mount", given->mount,
                     "The component or its mount, if it is not the default");
+    spec.get_option("--mount")->not_empty();
     spec.callback(
         [parent = host.root.find_subcommand("config"), take = host.take, run, values = given] {
+          if (parent->get_option("--stat")->given())
+            throw cli::usage_error{"--stat excludes a subcommand; leave out one of them"};
           // The parser would run the built-in command next. Each command line has its own parser.
           parent->callback([] {});
           take([run, values](cli::workplace& at) { return run_at_mount(at, run, *values); });
@@ -352,10 +333,19 @@ public:
                   "Fail unless this is the current revision; 0 means that the key has no value");
   }
   subcommand& staged() {
-    return option("--revision", &arguments::revision, "Fail unless this is the staged revision");
+    spec.add_option("--revision", given->revision, "Fail unless this is the staged revision")
+        ->positive();
+    return *this;
   }
   subcommand& target() {
-    add_target_options(spec, given->target);
+    option("--percent", &arguments::percent,
+           "The approximate percentage of the subscribers that get the value");
+    // An optional variable could not tell an empty label from a missing option.
+    spec.add_option("--label", given->label, "The subscribers with this label get the value")
+        ->check([values = given](const std::string& /*word*/) {
+          values->has_label = true;
+          return std::string{};
+        });
     return *this;
   }
   subcommand& directory() {
@@ -387,6 +377,10 @@ void add_value_commands(cli::command_host& host) {
       .option("--subscriber", &arguments::subscriber,
               "Print the value that this subscriber gets in a rollout")
       .option("--label", &arguments::labels, "A label of the subscriber; may be repeated");
+  get.spec.get_option("--revision")
+      ->positive()
+      ->excludes(get.spec.get_option("--subscriber"))
+      ->excludes(get.spec.get_option("--label"));
   subcommand{host, "list", "List the keys", list_keys}.option("PREFIX", &arguments::prefix,
                                                               "Only the keys below this one");
   subcommand{host, "history", "List a key's retained revisions", show_history}.key();
@@ -475,7 +469,10 @@ void add_config_commands(cli::command_host& host) {
       .staged()
       .spec.footer("The rollout keeps the percentage or the label that you leave out. To remove "
                    "one, pass --percent 0 or --label ''.");
-  subcommand{host, "promote", "Make the staged value current", promote_rollout}.key().staged();
+  subcommand promote{host, "promote", "Make the staged value current", promote_rollout};
+  promote.key().staged().spec.add_flag(
+      "--force", promote.given->force,
+      "Promote although a subscriber has received the value and has not confirmed it");
   subcommand{host, "abort", "Withdraw the staged value", abort_rollout}.key().staged();
   subcommand{host, "show", "Show a key's revision, rollout and subscribers", show_status}
       .option("KEY", &arguments::key, "The key (default: show the revisions of all keys)")

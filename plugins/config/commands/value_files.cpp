@@ -163,4 +163,19 @@ void write_value_files(const std::string& directory, const value_files& files) t
                                    "; check the directory's path, permissions and free space"};
 }
 
+std::vector<std::vector<value_file>> releases_of(const std::vector<value_file>& files) {
+  std::vector<std::vector<value_file>> releases;
+  std::uintmax_t bytes = 0;
+  for (const auto& file : files) {
+    if (releases.empty() || releases.back().size() == max_release_keys ||
+        bytes + file.bytes > max_release_bytes) {
+      releases.emplace_back();
+      bytes = 0;
+    }
+    releases.back().push_back(file);
+    bytes += file.bytes;
+  }
+  return releases;
+}
+
 }  // namespace configuration

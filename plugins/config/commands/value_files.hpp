@@ -32,4 +32,7 @@ std::vector<value_file> find_value_files(const std::string& directory, std::size
 /// a key needs one.
 void write_value_files(const std::string& directory, const value_files& files);
 
+/// Splits the files, in order, into groups that each fit one release.
+std::vector<std::vector<value_file>> releases_of(const std::vector<value_file>& files);
+
 }  // namespace configuration

@@ -82,19 +82,24 @@ function rollBack(context: Context, key: string, current: number, revision: numb
 function rollout(context: Context, key: string, status: Status): Child {
   const { ui } = context;
   const revision = status.staged_revision;
-  const end = (action: string, method: string, body: string) => ui.button(action, async () => {
-    const title = `${action} revision ${revision}?`;
-    if (await ui.confirm({ title, body, action, danger: true })) {
-      await context.call(method, { key, revision });
-    }
-  });
+  const end = (action: string, method: string, body: string, options = {}) =>
+    ui.button(action, async () => {
+      const title = `${action} revision ${revision}?`;
+      if (await ui.confirm({ title, body, action, danger: true })) {
+        await context.call(method, { key, revision, ...options });
+      }
+    });
+  const left = status.left_unconfirmed.length;
   return revision > 0 && ui.card("Staged rollout", ui.properties([
     ["Revision", ui.link(context.href("revision", String(revision), key), revision)],
     ["Sent to", [status.percent > 0 && `${status.percent}% of the subscribers`,
       status.label && `subscribers with the label ${status.label}`]
       .filter(Boolean).join(", and ") || "no subscriber"],
   ]), [
-    end("Promote", "promote", "All clients receive the staged value."),
+    left === 0
+      ? end("Promote", "promote", "All clients receive the staged value.")
+      : end("Promote", "promote", `${left} of the subscribers received the staged value and left `
+        + "without confirming it, so it may crash all clients.", { force: true }),
     end("Abort", "abort", "All subscribers return to the current value."),
   ]);
 }

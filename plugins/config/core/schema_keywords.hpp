@@ -28,9 +28,9 @@ inline bool is_assertion(std::string_view keyword) {
 
 /// These keywords describe a value or hold definitions, and check nothing.
 inline bool is_annotation(std::string_view keyword) {
-  return is_among(keyword,
-                  {"$schema", "$id", "$comment", "$defs", "definitions", "title", "description",
-                   "default", "examples", "format", "readOnly", "writeOnly", "deprecated"});
+  return is_among(keyword, {"$schema", "$id", "$comment", "$defs", "definitions", "title",
+                            "description", "default", "examples", "format", "readOnly", "writeOnly",
+                            "deprecated", "contentEncoding", "contentMediaType"});
 }
 
 /// These keywords check values only in the drafts 2019-09 and 2020-12.

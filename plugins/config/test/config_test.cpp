@@ -217,6 +217,23 @@ TEST_CASE("the frozen mark of an unconfirmed subscriber is found") {
   });
 }
 
+TEST_CASE("a key and a schema that release 0.8.0 has accepted stay usable") {
+  troupe::testing::memory_tree tree;
+  const configuration::settings options{10, 3, 10, 10, {}, {}, {}, {}, {}, {}};
+  tree.run([&](auto& /*tree*/) {
+    troupe::sdk::txn txn{tree, "/config"};
+    txn.put(troupe::sdk::znode{"/config/app /a"}, "");
+    txn.put(txn.private_data() / "schemas" / "app |a", R"({"maximun": 5})");
+    configuration::key_store key{txn, options, "app /a"};
+    CHECK_NOTHROW(txn.require_trimmed_name(key.node()));
+    CHECK_NOTHROW(txn.require_trimmed_name(txn.mount() / "app " / "b"));
+    CHECK_THROWS_AS(txn.require_trimmed_name(txn.mount() / "db " / "a"), troupe::decision_refused);
+    CHECK_NOTHROW(key.set_schema(R"({"maximun": 5})"));
+    CHECK_THROWS_AS(key.set_schema(R"({"maximun": 6})"), troupe::decision_refused);
+    return 0;
+  });
+}
+
 TEST_CASE("a wider rollout keeps its canaries, and promote wakes the rest", "[simulation]") {
   world test{", max_subscribers: 100"};
   test.set("old");

@@ -9,7 +9,7 @@
 #include "core/decimal.hpp"
 #include "core/json_schema.hpp"
 #include "core/schema_references.hpp"
-#include "schema_warnings.hpp"
+#include "schema_mistakes.hpp"
 
 namespace {
 
@@ -165,20 +165,18 @@ TEST_CASE("unknown keywords check nothing, unless a later draft defines them") {
              Contains("prefixItems is not a keyword of draft 7"));
 }
 
-TEST_CASE("an ignored keyword that looks like a mistake gets a warning") {
-  const auto warnings = [](const std::string& schema) {
-    std::string all;
-    for (const auto& warning : configuration::warnings_about(configuration::check_schema(schema)))
-      all += warning + "\n";
-    return all;
+TEST_CASE("a keyword that checks nothing is a mistake, unless it is an annotation") {
+  const auto mistake = [](const std::string& schema) {
+    return configuration::first_mistake_in(configuration::check_schema(schema)).value_or("");
   };
-  CHECK_THAT(warnings(R"({"items": {"requierd": ["a"]}})"),
+  CHECK_THAT(mistake(R"({"items": {"requierd": ["a"]}})"),
              Contains(R"("requierd" checks nothing; did you mean "required"?)"));
-  CHECK_THAT(warnings(R"({"dependentRequired": {}})"), Contains("rewrite it for draft 7"));
-  CHECK_THAT(warnings(R"({"$ref": "#/$defs/a", "minimum": 1, "$defs": {"a": true}})"),
+  CHECK_THAT(mistake(R"({"connections": {"type": "integer"}})"), Contains(R"("properties")"));
+  CHECK_THAT(mistake(R"({"dependentRequired": {}})"), Contains("rewrite it for draft 7"));
+  CHECK_THAT(mistake(R"({"$ref": "#/$defs/a", "minimum": 1, "$defs": {"a": true}})"),
              Contains(R"("minimum" beside a $ref)"));
-  CHECK(warnings(R"({"id": "a", "x-order": 1, "markdownDescription": "", "title": "",
-                     "properties": {"requierd": {"const": {"typ": 1}}}})")
+  CHECK(mistake(R"({"id": "a", "x-order": 1, "contentEncoding": "base64", "title": "",
+                    "properties": {"requierd": {"const": {"typ": 1}}}})")
             .empty());
 }
 

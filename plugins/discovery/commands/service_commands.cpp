@@ -183,15 +183,9 @@ int run_registered(recipe_client& client, const arguments& given) {
 }
 
 int register_command(recipe_client& client, const arguments& given) {
-  if (given.command.empty() == (given.ttl_s == 0))
-    throw cli::usage_error{"give either a command after --, or --ttl"};
-  if (given.interval_s >= 0 && given.check.empty())
-    client.at.err << "troupe: warning: --interval has no effect without --check, so the instance's "
-                     "health is not checked; add a check, such as --check tcp\n";
   if (!given.command.empty()) return run_registered(client, given);
-  if (given.max_outage_s >= 0)
-    client.at.err << "troupe: warning: --max-outage has no effect with --ttl, because the command "
-                     "exits after the registration\n";
+  if (given.ttl_s == 0)
+    throw cli::usage_error{"give either a command after --, or a --ttl above 0"};
   const auto registered = client.call("register", registration_of(given));
   return client.print(registered, cli::harmless(registered.at("id").get<std::string>()) + "\n");
 }
@@ -230,8 +224,9 @@ int report_command(recipe_client& client, const arguments& given) {
 }
 
 int pick_command(recipe_client& client, const arguments& given) {
-  if (!given.key.empty() && given.strategy != "hash" && given.canary_tag.empty())
-    throw cli::usage_error{"--key needs --strategy hash or --canary-tag"};
+  if (!given.key.empty() && given.strategy != "hash" && given.canary_tag.empty() &&
+      given.zone.empty())
+    throw cli::usage_error{"--key needs --strategy hash, --canary-tag or --zone"};
   const auto chosen = client.call("pick", {{"service", given.service},
                                            {"strategy", given.strategy},
                                            {"key", given.key},
@@ -312,11 +307,15 @@ void declare_register(declared added) {
       "The health check: tcp, http:/PATH, https:/PATH, http(s)://NAME/PATH to send a "
       "host name, or ttl, for which the service itself sends heartbeats");
   cli::add_duration(command, "--interval", given.interval_s,
-                    "The time between checks, or between heartbeats for a ttl check (default: 5s)");
-  cli::add_duration(command, "--ttl", given.ttl_s,
-                    "Without a command: stay registered for this long after each heartbeat");
-  command.add_program("COMMAND", given.command, "Stay registered while this command runs");
-  cli::add_max_outage(command, given.max_outage_s);
+                    "The time between checks, or between heartbeats for a ttl check (default: 5s)")
+      ->needs(command.get_option("--check"));
+  auto* const ttl =
+      cli::add_duration(command, "--ttl", given.ttl_s,
+                        "Without a command: stay registered for this long after each heartbeat");
+  auto* const program =
+      command.add_program("COMMAND", given.command, "Stay registered while this command runs");
+  ttl->excludes(program);
+  cli::add_max_outage(command, given.max_outage_s)->needs(program);
   command.example("service register web 10.0.0.5:80 --check tcp -- ./server");
 }
 

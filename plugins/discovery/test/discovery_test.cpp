@@ -277,7 +277,7 @@ TEST_CASE("a new leader restarts every TTL", "[simulation]") {
   CHECK(test.on(&methods::getRequest, "dead").error == error_code::no_node);
 }
 
-TEST_CASE("a drain outlasts its registration, until a deregistration or for a while",
+TEST_CASE("a drain outlasts its registration, until a deregistration without a token",
           "[simulation]") {
   world test;
   test.add("a", {.session = test.session(1)})->getId();
@@ -288,10 +288,10 @@ TEST_CASE("a drain outlasts its registration, until a deregistration or for a wh
   REQUIRE(test.on(&methods::getRequest, "a").error == error_code::no_node);
   test.add("a", {.ttl_ms = 1000})->getId();
   CHECK(test.state_of("a") == State::DRAINING);
-  if (GENERATE(false, true))
-    REQUIRE(test.on(&methods::deregisterRequest, "a")->getRemoved());
-  else
-    test.run_for(21min);
+  test.run_for(21min);
+  test.add("a")->getId();
+  CHECK(test.state_of("a") == State::DRAINING);
+  REQUIRE(test.on(&methods::deregisterRequest, "a")->getRemoved());
   test.add("a")->getId();
   CHECK(test.state_of("a") == State::AVAILABLE);
 }

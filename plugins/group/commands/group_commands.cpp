@@ -99,8 +99,6 @@ std::optional<int> serve_group(cli::lifecycle& life, const arguments& given,
 int join_group(recipe_client& client, const arguments& given) {
   if (client.at.in_shell)
     throw cli::usage_error{"`group join` needs a session of its own; run it outside the shell"};
-  if (given.max_outage_s > 0 && !given.rejoin)
-    throw cli::usage_error{"--max-outage needs --rejoin"};
   json_value member{{"group", given.group}, {"member", given.member}};
   auto request = cli::data_field(cli::read_optional_value(given.data, client.at.err), client.at);
   request.update(member);
@@ -149,9 +147,6 @@ std::string view_line(const json_value& view) {
 int print_views(recipe_client& client, const arguments& given) {
   // Without this, a mistyped name would look like a group without views.
   if (!given.follow) client.call("describe", {{"group", given.group}});
-  if (!given.follow && given.max_outage_s > 0)
-    client.at.err << "troupe: warning: --max-outage has no effect without --follow, so a lost "
-                     "session ends the command\n";
   json_value params{
       {"group", given.group}, {"after", given.after}, {"wait_ms", given.follow ? -1 : 0}};
   cli::reconnector sessions{client.at, given.follow ? given.max_outage_s : 0};
@@ -331,14 +326,14 @@ void add_group_commands(cli::command_host& host) {
     cli::add_duration(command, "--wait", given.wait_s, "How long to wait if the name is taken");
     command.add_flag("--rejoin", given.rejoin,
                      "After a lost session, join again instead of exiting");
-    cli::add_max_outage(command, given.max_outage_s);
+    cli::add_max_outage(command, given.max_outage_s)->needs(command.get_option("--rejoin"));
     command.example("group join crawlers crawler-1 --rejoin -- ./crawl.sh");
   }
   {
     auto [command, given] = add("views", "Print a group's retained views", print_views);
     command.add_option("--after", given.after, "Start after the view with this number");
     command.add_flag("--follow", given.follow, "Wait for further views");
-    cli::add_max_outage(command, given.max_outage_s);
+    cli::add_max_outage(command, given.max_outage_s)->needs(command.get_option("--follow"));
     command.example("group views crawlers --follow");
   }
   {

@@ -23,7 +23,6 @@ using cli::recipe_client;
 
 struct arguments {
   std::string queue, receipt, group, dedup_id, reason;
-  const cli::argument_spec* dedup_option = nullptr;
   cli::value_source data;
   std::uint32_t priority = 100, count = 1;
   double delay_s = 0, wait_s = 0;
@@ -73,19 +72,16 @@ void put_batch(recipe_client& client, const arguments& given,
 
 int put_messages(recipe_client& client, const arguments& given) {
   if (given.ttl_s == 0)
-    client.at.err << "troupe: warning: with --ttl 0, the message never expires; to drop it unless "
-                     "a consumer waits, pass a short time such as 100ms\n";
-  if (given.dedup_option->given() && given.dedup_id.empty())
-    client.at.err << "troupe: warning: --dedup-id is empty, so a repeated command adds the message "
-                     "again\n";
+    throw cli::usage_error{"--ttl must be positive; leave it out to keep the message until a "
+                           "consumer takes it"};
   cli::send_batches(given.data, client.at.err,
                     [&](auto batch) { put_batch(client, given, batch); });
   return cli::exit_ok;
 }
 
 void print_message(recipe_client& client, const arguments& given, const json_value& message) {
-  if (given.raw)
-    client.print(message, cli::data_in(message));
+  if (given.raw || given.count == 1)
+    client.print_value(message, given.raw);
   else
     client.print_data(message);
 }
@@ -102,10 +98,10 @@ bool print_to_reader(recipe_client& client, const arguments& given, const json_v
 }
 
 /// Returns the parameter `visibility_ms`, in which zero selects the mount's default.
-std::int64_t visibility_parameter(recipe_client& client, const arguments& given) {
+std::int64_t visibility_parameter(const arguments& given) {
   if (given.visibility_s == 0)
-    client.at.err << "troupe: warning: --visibility 0 hides the message for the mount's default "
-                     "time; `troupe queue nack` returns a message at once\n";
+    throw cli::usage_error{"--visibility must be positive; `troupe queue peek` shows a message "
+                           "without hiding it, and `troupe queue nack` returns one at once"};
   return cli::to_milliseconds(std::max(given.visibility_s, 0.0));
 }
 
@@ -114,7 +110,7 @@ json_value wait_for_messages(recipe_client& client, const arguments& given) {
   return client.call("take", {{"queue", given.queue},
                               {"max", given.count},
                               {"wait_ms", cli::to_milliseconds(given.wait_s)},
-                              {"visibility_ms", visibility_parameter(client, given)}});
+                              {"visibility_ms", visibility_parameter(given)}});
 }
 
 std::string hint_if_missing(recipe_client& client, const std::string& queue) {
@@ -180,11 +176,10 @@ int nack_message(recipe_client& client, const arguments& given) {
 }
 
 int extend_message(recipe_client& client, const arguments& given) {
-  return client.print(
-      client.call("extend", {{"queue", given.queue},
-                             {"receipt", given.receipt},
-                             {"visibility_ms", visibility_parameter(client, given)}}),
-      "");
+  return client.print(client.call("extend", {{"queue", given.queue},
+                                             {"receipt", given.receipt},
+                                             {"visibility_ms", visibility_parameter(given)}}),
+                      "");
 }
 
 int list_queues(recipe_client& client, const arguments& /*given*/) {
@@ -233,11 +228,14 @@ void add_put(const cli::recipe_commands& commands) {
   cli::add_duration(command, "--delay", given.delay_s, "Deliver the message only after this time");
   cli::add_duration(command, "--ttl", given.ttl_s,
                     "Drop the message if it is still waiting after this time");
-  given.dedup_option = command.add_option(
-      "--dedup-id", given.dedup_id,
-      "A second put of this id to the queue within the mount's dedup_window adds nothing");
-  command.add_option("--group", given.group,
-                     "Deliver this group's messages one at a time, in order");
+  command
+      .add_option(
+          "--dedup-id", given.dedup_id,
+          "A second put of this id to the queue within the mount's dedup_window adds nothing")
+      ->not_empty();
+  command
+      .add_option("--group", given.group, "Deliver this group's messages one at a time, in order")
+      ->not_empty();
 }
 
 void add_take(const cli::recipe_commands& commands) {
@@ -277,7 +275,7 @@ void add_consume(const cli::recipe_commands& commands) {
                     "A fixed delay for a message whose command has failed (default: twice as long "
                     "each time, from 1s to 5m)");
   cli::add_duration(command, "--time-limit", options.time_limit_s,
-                    "Stop a command that runs longer, and count it as failed (default: no limit)");
+                    "Stop a command that runs longer, and count it as failed (default 0: no limit)");
   command.add_option("-n,--count", options.count, "Exit after this many deliveries (0: no limit)");
   cli::add_max_outage(command, options.max_outage_s);
   command.add_program("COMMAND", options.command, "The command to run, with the message on stdin")

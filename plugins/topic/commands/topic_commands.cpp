@@ -21,9 +21,9 @@ using cli::recipe_client;
 
 struct arguments {
   std::string topic, group, dedup_id, to;
-  const cli::argument_spec* dedup_option = nullptr;
   cli::value_source data;
   std::optional<std::int64_t> max_messages, max_bytes, max_age_ms;
+  bool create = false;
 };
 
 void publish_batch(recipe_client& client, const arguments& given,
@@ -51,9 +51,6 @@ void publish_batch(recipe_client& client, const arguments& given,
 }
 
 int publish_messages(recipe_client& client, const arguments& given) {
-  if (given.dedup_option->given() && given.dedup_id.empty())
-    client.at.err << "troupe: warning: --dedup-id is empty, so a repeated command adds the message "
-                     "again\n";
   cli::send_batches(given.data, client.at.err,
                     [&](auto batch) { publish_batch(client, given, batch); });
   return cli::exit_ok;
@@ -67,6 +64,7 @@ int seek_group(recipe_client& client, const arguments& given) {
     throw cli::usage_error{"TO", time.error().message(given.to)};
   else
     params["to"] = given.to;
+  if (given.create) params["create"] = true;
   return client.print_fields(client.call("seek", params));
 }
 
@@ -84,15 +82,8 @@ int show_stats(recipe_client& client, const arguments& given) {
                                                                           "missed", "consumer"})));
 }
 
-/// A limit that the command line does not name stays as it is.
 int configure_topic(recipe_client& client, const arguments& given) {
-  auto params = json_value::object();
-  try {
-    params = client.call("stats", {{"topic", given.topic}}).at("retention");
-  } catch (const cli::recipe_refusal& refusal) {
-    if (refusal.error != troupe::error_code::no_node) throw;
-  }
-  params["topic"] = given.topic;
+  json_value params{{"topic", given.topic}};
   if (given.max_messages) params["max_messages"] = *given.max_messages;
   if (given.max_bytes) params["max_bytes"] = *given.max_bytes;
   if (given.max_age_ms) params["max_age_ms"] = *given.max_age_ms;
@@ -138,9 +129,10 @@ void add_topic_commands(cli::command_host& host) {
     auto [command, given] =
         add("publish", "Append a message, and print its offset", publish_messages);
     cli::add_messages(command, "DATA", given.data, "The message (default: read from stdin)");
-    given.dedup_option = command.add_option(
+    auto* const dedup_id = command.add_option(
         "--dedup-id", given.dedup_id,
         "Add nothing if the topic stored a message with this id within the mount's dedup_window");
+    dedup_id->not_empty();
   }
   add_consume_command(commands);
   {
@@ -151,6 +143,7 @@ void add_topic_commands(cli::command_host& host) {
             "The new position: earliest, latest, an offset, or a time such as 2026-11-22T05:04:09Z")
         ->required();
     command.add_option("--group", given.group, "The group's name")->required();
+    command.add_flag("--create", given.create, "Create the group if it does not exist");
   }
   {
     auto [command, given] =

@@ -23,14 +23,7 @@ std::vector<std::string> known_rules(recipe_client& client) {
   return cli::listed_names(client, "list", "rules", "name");
 }
 
-bool has_brace_list(const std::string& pattern) {
-  return pattern.find('}', pattern.find(',', pattern.find('{'))) != std::string::npos;
-}
-
 int define_rule(recipe_client& client, const arguments& given) {
-  if (has_brace_list(given.path))
-    client.at.err << "troupe: warning: the braces in " << cli::harmless(given.path)
-                  << " match only braces in a znode's name; define one rule for each alternative\n";
   json_value params{{"name", given.name},   {"path", given.path}, {"queue", given.queue},
                     {"topic", given.topic}, {"job", given.job},   {"webhook", given.webhook}};
   std::istringstream changes{given.on};

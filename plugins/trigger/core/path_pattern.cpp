@@ -69,4 +69,16 @@ bool path_pattern::matches(std::string_view path) const {
   return next == names_.size();
 }
 
+bool has_brace_expansion(std::string_view text) {
+  constexpr auto none = std::string_view::npos;
+  for (auto open = text.find('{'); open != none; open = text.find('{', open + 1)) {
+    const auto close = text.find('}', open);
+    if (close == none) break;
+    const bool is_escaped = open > 0 && (text[open - 1] == '\\' || text[open - 1] == '[');
+    const auto inside = text.substr(open, close - open);
+    if (!is_escaped && (inside.contains(',') || inside.contains(".."))) return true;
+  }
+  return false;
+}
+
 }  // namespace triggers

@@ -25,4 +25,8 @@ private:
   std::string prefix_;
 };
 
+/// Whether a shell would expand braces in `text`, as in `{a,z}` and `{1..3}`. A pattern takes them
+/// literally.
+[[nodiscard]] bool has_brace_expansion(std::string_view text);
+
 }  // namespace triggers

@@ -39,6 +39,14 @@ TEST_CASE("wildcards stay within a name") {
     CHECK_FALSE(path_pattern::parse(invalid));
 }
 
+TEST_CASE("only the braces that a shell would expand are a mistake") {
+  for (const auto* mistake : {"/{a,z}/*", "/a/{b/c,d}", "/n{1..3}", "/{x}/{a,}"})
+    CHECK(triggers::has_brace_expansion(mistake));
+  for (const auto* literal : {"/{a}/x,y", "/a,{b", "/\\{a,z}", "/[{]a,z}"})
+    CHECK_FALSE(triggers::has_brace_expansion(literal));
+  CHECK(matches("/\\{a,z}", "/{a,z}"));
+}
+
 TEST_CASE("a pattern matches what a search through all possibilities matches") {
   troupe::prng random{1};
   const auto some_names = [&](std::uint64_t choices, std::string& text) {

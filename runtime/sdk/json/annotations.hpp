@@ -27,6 +27,7 @@ inline constexpr std::uint64_t required_id = 0xc81d5e2f7a4b9308;
 inline constexpr std::uint64_t timestamp_id = 0xc81d5e2f7a4b9309;
 inline constexpr std::uint64_t unique_by_default_id = 0xc81d5e2f7a4b930a;
 inline constexpr std::uint64_t audited_id = 0xc81d5e2f7a4b930b;
+inline constexpr std::uint64_t zeroes_id = 0xc81d5e2f7a4b9320;
 
 template <class Proto>
 std::optional<capnp::schema::Value::Reader> annotation(Proto proto, std::uint64_t id) {

@@ -198,6 +198,7 @@ public:
       where_.resize(outer);
     }
     for (const auto& one : shape.properties) {
+      if (one.lists_zeroes) list_zeroes(into, one, given);
       if (!one.is_required || std::find(given.begin(), given.end(), &one) != given.end()) continue;
       enter(one.name);
       invalid("this field is required");
@@ -261,6 +262,29 @@ private:
       owner = (exists ? owner.get(*step) : owner.init(*step)).as<DynamicStruct>();
     }
     return owner;
+  }
+
+  /// Adds to `list` the enumerant of each given field that is zero or empty.
+  void list_zeroes(DynamicStruct::Builder into, const property& list,
+                   const absl::InlinedVector<const property*, 8>& given) {
+    auto owner = owner_of(into, list);
+    std::vector<std::uint16_t> numbers;
+    for (const auto element : owner.asReader().get(list.path.back()).as<DynamicList>())
+      numbers.push_back(element.as<capnp::DynamicEnum>().getRaw());
+    for (const auto* field : given) {
+      const auto* named = find_name(list.values, field->name);
+      if (named == nullptr) continue;
+      const auto holder = owner_of(into, *field).asReader();
+      const bool is_zero = field->type().isText()
+                               ? holder.get(field->path.back()).as<capnp::Text>().size() == 0
+                               : !holder.has(field->path.back(), capnp::HasMode::NON_DEFAULT);
+      if (is_zero) numbers.push_back(static_cast<std::uint16_t>(named - list.values.data()));
+    }
+    const auto schema = list.type().asList().getElementType().asEnum();
+    auto all =
+        owner.init(list.path.back(), static_cast<unsigned>(numbers.size())).as<DynamicList>();
+    for (unsigned i = 0; i < all.size(); ++i)
+      all.set(i, capnp::DynamicEnum{schema, numbers[i]});
   }
 
   /// `{}` can stand for a large struct, so the size of the JSON does not bound that of the message.

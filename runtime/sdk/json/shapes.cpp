@@ -237,6 +237,8 @@ property schema_shapes::property_of(std::vector<schema_field> path) {
       nlohmann::json(made.name).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   made.is_data = element.isData();
   if (annotation(field.getProto(), required_id)) made.is_required = true;
+  made.lists_zeroes = annotation(field.getProto(), zeroes_id) && made.field_type.isList() &&
+                      made.field_type.asList().getElementType().isEnum();
   if (element.isStruct()) made.object = &shape_of(element.asStruct());
   if (element.isEnum()) {
     for (const auto value : element.asEnum().getEnumerants())

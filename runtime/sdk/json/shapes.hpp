@@ -42,6 +42,7 @@ struct property : public_name {
   const object_shape* object = nullptr;  ///< Set for a struct or group.
   bool is_data = false;
   bool is_required = false;
+  bool lists_zeroes = false;    ///< The field is a list of an enum, and is marked `$jsonZeroes`.
   capnp::Type field_type = {};  ///< Of `path.back()`, which would derive it again on each use.
   /// Set if `path.back()` has such a type, is in no union and has no explicit default.
   std::optional<plain_slot> slot = {};

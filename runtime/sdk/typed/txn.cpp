@@ -100,6 +100,20 @@ void txn::require_level(feature_level level, std::string_view feature) {
   tree_.require_level(level, feature);
 }
 
+void txn::require_trimmed_name(const znode& object) {
+  for (std::string_view path = object.path(); path.size() > mount_.path().size();
+       path = parent_path(path)) {
+    const auto name = base_name(path);
+    const auto is_padded_with = [name](std::string_view space) {
+      return name.starts_with(space) || name.ends_with(space);
+    };
+    if (!is_padded_with(" ") && !is_padded_with("\xC2\xA0")) continue;  // U+00A0: no-break space.
+    if (!has_level(feature_level::v0_9) || tree_.node(path)) return;
+    refuse(error_code::bad_arguments,
+           formatted("the name \"{}\" begins or ends with a space; remove the space", name));
+  }
+}
+
 std::size_t txn::child_count(const znode& parent) {
   const auto found = find(parent);
   return found ? static_cast<std::size_t>(found->stat.num_children) : 0;

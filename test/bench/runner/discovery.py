@@ -28,7 +28,7 @@ class DiscoveryTroupe(HttpTroupe):
     def request(kind: str, key: str) -> Request:
         if kind not in STRATEGIES:
             return HttpTroupe.request(kind, key)
-        return "POST", METHODS + "pick", body(strategy=kind, key=key)
+        return "POST", METHODS + "pick", body(strategy=kind, key=key if kind == "hash" else "")
 
 
 def body(**fields: object) -> str:

@@ -399,7 +399,7 @@ class RecipePages(BrowserCase):
         browser = self.start("topics", "No topics yet", "troupe topic publish")
         self.call("topics", "publish", topic=ODD,
                   messages=[{"data": f"event {number}."} for number in range(30)])
-        self.call("topics", "seek", topic=ODD, group=HOSTILE, to="7")
+        self.call("topics", "seek", topic=ODD, group=HOSTILE, to="7", create=True)
         browser.see("23", within="table")
         browser.click(ODD)
         self.act("Publish a message", confirm="Publish", data="new " + HOSTILE)

@@ -55,7 +55,7 @@ class Overview(BrowserCase):
         self.call("triggers", "define", name="reload", path="/a", queue="events")
         self.call("triggers", "pause", name="reload")
         self.call("topics", "publish", topic="orders", data="x")
-        self.call("topics", "seek", topic="orders", group="billing", to="earliest")
+        self.call("topics", "seek", topic="orders", group="billing", to="earliest", create=True)
         self.call("topics", "configure", topic="orders", max_messages=1)
         self.call("topics", "publish", topic="orders", data="y")
         self.call("tasks", "define_job",

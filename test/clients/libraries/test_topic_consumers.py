@@ -96,7 +96,7 @@ class TopicConsumers(TopicCase):
         def scenario(client: Subject) -> None:
             client.connect_securely().result()
             self.publish(client, "a", "b", "c")
-            self.call(client, "seek", group="main", to="earliest")
+            self.call(client, "seek", group="main", to="earliest", create=True)
             self.call(client, "configure", max_messages=1)
             wait_until(lambda: self.call(client, "stats")["first_offset"] == 2, "the retention")
             self.assertEqual(self.subscribe(client).error(), "messages_missed")

@@ -31,22 +31,26 @@ class Values(CommandCase):
                 self.assertEqual(self.troupe(*write, "--file", "value").stderr, "")
                 self.assertEqual(base64.b64decode(self.json(*read)["data_base64"]), value)
 
-    def test_binary_output_is_exact_or_has_a_warning(self) -> None:
-        def output(write: list[str], read: list[str], value: bytes) -> tuple[bytes, bool]:
-            (self.home / "value").write_bytes(value)
-            self.troupe(*write, "--file", "value")
+    def test_binary_output_is_exact_and_text_is_a_line(self) -> None:
+        def output(write: list[str], read: list[str], *values: bytes) -> bytes:
+            for value in values:
+                (self.home / "value").write_bytes(value)
+                self.troupe(*write, "--file", "value")
             done = subprocess.run([servers.troupe_program(), *read], env=self.environment,
                                   capture_output=True, timeout=60, check=True)
-            return done.stdout, b"--raw" in done.stderr
+            self.assertEqual(done.stderr, b"")
+            return done.stdout
 
         self.troupe("create", "/raw")
         for write, read in self.stores("raw")[1::2]:  # A znode, a setting and a queue.
             with self.subTest(read):
-                self.assertEqual(output(write, read, BINARY), (BINARY + b"\n", True))
-                self.assertEqual(output(write, read, b"text"), (b"text\n", False))
-                self.assertFalse(output(write, ["--json", *read], BINARY)[1])
-                for value in (BINARY, b""):
-                    self.assertEqual(output(write, [*read, "--raw"], value), (value, False))
+                for value in (BINARY, b"\0", b"caf\xe9"):
+                    self.assertEqual(output(write, read, value), value)
+                self.assertEqual(output(write, read, "café".encode()), "café\n".encode())
+                for value in (b"text", b""):
+                    self.assertEqual(output(write, [*read, "--raw"], value), value)
+        # Several messages stay apart.
+        self.assertEqual(output(write, [*read, "-n", "2"], b"\xfe", b"\xff"), b"\xfe\n\xff\n")
 
     def test_stdin(self) -> None:
         for write, read in self.stores("stdin"):
@@ -54,13 +58,16 @@ class Values(CommandCase):
                 self.troupe(*write, "--file", "-", stdin=str(write))
                 self.assertEqual(self.json(*read)["data"], str(write))
 
-    def test_a_dash_and_an_empty_pipe_are_stored_with_a_warning(self) -> None:
+    def test_a_dash_and_an_empty_pipe_are_refused(self) -> None:
         for write, read in self.stores("dash"):
             with self.subTest(write):
-                self.assertIn("use --file -", self.troupe(*write, "-", stdin="unread").stderr)
+                self.assertIn("use --file -", self.troupe(*write, "-", stdin="x", code=2).stderr)
+                for pipe in ("-", "/dev/stdin"):
+                    self.assertIn("stdin is empty",
+                                  self.troupe(*write, "--file", pipe, code=2).stderr)
+                self.troupe(*write, "--file", "-", stdin="-")
                 self.assertEqual(self.json(*read)["data"], "-")
-        self.assertIn("stdin is empty", self.troupe("config", "set", "blank").stderr)
-        self.assertEqual(self.troupe("config", "get", "blank", "--raw").stdout, "")
+        self.assertIn("stdin is empty", self.troupe("config", "set", "blank", code=2).stderr)
         self.assertEqual(self.troupe("config", "set", "meant", "").stderr, "")
 
     def test_wrong_input_is_a_usage_error(self) -> None:
@@ -78,7 +85,8 @@ class Values(CommandCase):
                 self.assertIn(reason, self.troupe(*line.split(), stdin="x", code=2).stderr)
 
     def test_the_shell_keeps_its_script(self) -> None:
-        done = self.troupe("shell", stdin="create /eaten --file -\nlock k --file - -- true\n"
+        done = self.troupe("shell", "--keep-going",
+                           stdin="create /eaten --file -\nlock k --file - -- true\n"
                            "tasks run k --file -\ncreate /next\n")
         self.assertEqual(done.stderr.count("reads its commands from stdin"), 3)
         self.assertEqual(done.stdout, "/next\n")
@@ -100,10 +108,10 @@ class Values(CommandCase):
             self.assertEqual(self.troupe(*words, stdin="a\n\nc").stdout.count("\n"), 3)
             self.assertEqual(self.troupe(*read[:3], "-n", "3").stdout, "a\n\nc\n")
 
-    def test_an_empty_id_gets_a_warning(self) -> None:
+    def test_an_empty_id_is_refused(self) -> None:
         for write, _ in self.stores("unnamed")[-2:]:
-            done = self.troupe(*write, "--dedup-id", "", stdin="a")
-            self.assertIn("--dedup-id is empty", done.stderr)
+            done = self.troupe(*write, "--dedup-id", "", stdin="a", code=2)
+            self.assertRegex(done.stderr, "--dedup-id.* is empty")
             self.assertEqual(self.troupe(*write, stdin="a").stderr, "")
 
     def send_list(self, write: list[str], content: bytes, *words: str,

@@ -94,9 +94,11 @@ private:
                                          "max_bytes": 1000000, "max_messages": 1000})");
     for (int i = 0; i < 5; ++i)
       run(R"(bystander_topics publish {"topic": "${team}-x", "data": "${filler}"})");
-    run(R"(bystander_topics seek {"topic": "${team}-x", "group": "first", "to": "latest"})");
+    run(R"(bystander_topics seek {"topic": "${team}-x", "group": "first", "to": "latest",
+                                  "create": true})");
     const auto end = team_.results_of("seek").at("offset").get<int>();
-    run(R"(bystander_topics seek {"topic": "${team}-x", "group": "late", "to": "earliest"})");
+    run(R"(bystander_topics seek {"topic": "${team}-x", "group": "late", "to": "earliest",
+                                  "create": true})");
     run(R"(bystander_topics delete {"topic": "${team}-x"})");
     return std::to_string(end - team_.results_of("seek").at("offset").get<int>());
   }

@@ -96,7 +96,7 @@ private:
   std::size_t work(team& owner, bool fails_orders) {
     const auto worker = owner.new_name();
     const auto registered =
-        owner.run(R"(tasks register {"worker": "${name}", "slots": 20})", worker);
+        owner.run(R"(tasks register {"worker": "${name}", "jobs": ["*"], "slots": 20})", worker);
     if (&owner == &careful_) expect(registered);
     if (registered.error != error_code::ok) return 0;
     ensemble_.run_for(500ms);
@@ -316,7 +316,8 @@ TEST_CASE("a leak of one znode in each shift is found", "[long]") {
   sdk::log::set_level(sdk::log::level::none);
   const auto problems =
       growth_scenario{1, 3,
-                      R"(topics seek {"topic": "${team}-log", "group": "${name}", "to": "latest"})"}
+                      R"(topics seek {"topic": "${team}-log", "group": "${name}", "to": "latest",
+                                      "create": true})"}
           .run();
   sdk::log::set_level(sdk::log::level::info);
   CAPTURE(problems);

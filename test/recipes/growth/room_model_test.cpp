@@ -122,7 +122,8 @@ private:
 
   void commit(const std::string& name) {
     peak_ = std::max(peak_, usage());
-    run(R"(topics seek {"topic": "${name}", "group": "g", "to": "latest"})", {name});
+    run(R"(topics seek {"topic": "${name}", "group": "g", "to": "latest", "create": true})",
+        {name});
     model_.topics[name].committed = model_.topics[name].next;
     compare();
   }

@@ -85,7 +85,7 @@ struct default_site : two_teams {
   void publish_and_consume(int messages) {
     for (int i = 0; i < messages; ++i) {
       run(R"(topics publish {"topic": "a-log", "data": "${filler}"})", {""});
-      run(R"(topics seek {"topic": "a-log", "group": "g", "to": "latest"})", {""});
+      run(R"(topics seek {"topic": "a-log", "group": "g", "to": "latest", "create": true})", {""});
     }
   }
 
@@ -248,7 +248,7 @@ TEST_CASE("room: the history of jobs displaces no idle object below nine tenths"
   at.use_every_kind("a-old");
   at.let_a_day_pass();
   at.run(R"(tasks define_job {"job": {"name": "a-job", "tasks": [{"name": "t"}]}})", {""});
-  at.run(R"(tasks register {"worker": "a-worker", "slots": 1})", {""});
+  at.run(R"(tasks register {"worker": "a-worker", "jobs": ["*"], "slots": 1})", {""});
   const auto finish_run = [&] {
     at.run(R"(tasks start_run {"job": "a-job", "key": "${name}"})", {at.first.new_name()});
     at.site.ensemble().run_for(1100ms);

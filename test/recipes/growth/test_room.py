@@ -104,7 +104,7 @@ class Writers(RoomCase):
         for number in range(150):
             topic = f"shop-{number % 6}"
             self.call("topics", "publish", topic=topic, data="x" * 20_000)
-            self.call("topics", "seek", topic=topic, group="g", to="latest")
+            self.call("topics", "seek", topic=topic, group="g", to="latest", create=True)
         usage = self.api().get("/quotas").ok().json["quotas"][0]["bytes"]
         self.assertTrue((1 << 20) * 0.85 < usage <= 1 << 20, usage)
         self.assertNotIn("quota_nearly_full", self.findings(1))

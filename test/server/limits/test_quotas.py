@@ -400,7 +400,7 @@ class Teams(QuotaCase):
         for _ in range(7):
             self.call("topics", "publish", topic="shop-log", data="x" * 8000)
         self.assertEqual(kept(), 7)
-        self.call("topics", "seek", topic="shop-log", group="slow", to="1")
+        self.call("topics", "seek", topic="shop-log", group="slow", to="1", create=True)
         self.consume("shop-log", "fast")
         self.api.put("/tree/shop", "x" * 10_000).ok()
         wait_until(lambda: kept() == 6, "the removal of the only consumed message")
@@ -444,8 +444,18 @@ class Teams(QuotaCase):
 
 class Warnings(QuotaCase):
 
-    def test_a_quota_that_is_not_enforced_says_so(self):
+    def test_a_hard_quota_is_enforced_by_default(self):
         self.start({"tree.enforce_quota": None})
+        self.api.put("/tree/app").ok()
+        self.assertEqual(self.access.troupe("quota-set", "/app", "--hard-bytes", "1KiB").stderr, "")
+        self.assertEqual(self.api.put("/tree/app/a", DATA).outcome, (507, "quota_exceeded"))
+        small = [{"op": "create", "path": f"/app/{n}", "data": "x" * 1000} for n in range(2)]
+        self.assertEqual(self.api.txn(*small).outcome, (507, "quota_exceeded"))
+
+    def test_a_quota_that_is_not_enforced_says_so(self):
+        self.start({"tree.enforce_quota": "false"})
+        self.assertEqual(self.access.troupe("quota-set", "/team-*", "-B", "1KiB").stderr, "")
+        self.assertEqual(self.api.put("/tree/team-a", DATA).outcome, (507, "quota_exceeded"))
         self.api.put("/tree/app").ok()
         self.assertIn("only soft limits", self.access.troupe("quota-set", "/app", "-n", "1").stderr)
         for command in (("quota-set", "/app", "-N", "1"), ("quota", "/app"), ("quota",)):

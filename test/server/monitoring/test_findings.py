@@ -168,7 +168,7 @@ class Waits(FindingsCase):
                   visibility_ms=3_600_000)
         self.call("topics", "publish", topic="orders", messages=[{"data": "x"}])
         for group, offset in (("billing", 0), ("current", 1)):
-            self.call("topics", "seek", topic="orders", group=group, to=str(offset))
+            self.call("topics", "seek", topic="orders", group=group, to=str(offset), create=True)
         self.call("triggers", "define", name="full", path="/a", queue="full", max_attempts=0)
         self.access.troupe("create", "/troupe/queues/full")
         self.access.troupe("quota-set", "/troupe/queues/full", "--hard-bytes", "1")

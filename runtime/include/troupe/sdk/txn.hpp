@@ -161,6 +161,9 @@ public:
   /// Refuses with `limit_exceeded` if `size` is above `limit`. `name` is the limit's option.
   static void check_limit(std::string_view name, std::uint64_t size, std::uint64_t limit,
                           const znode& at);
+  /// Refuses with `bad_arguments` if `object`, or an ancestor, is missing and has a name that
+  /// begins or ends with a space. Lists would show it like the name without the space.
+  void require_trimmed_name(const znode& object);
 
   // ---------------------------------------------------------------- permissions
 

@@ -118,8 +118,9 @@ def locks():
     pool = calls_on("locks", path=f"{path}-pool")
     acquire = lock("acquire", locks=[{"path": path}], owner=SECRET, data=SECRET)
     yield Story("locks", [
-        (WRITE,      pool("acquire_permits", count=1, permits=2, data=SECRET)),
-        (WRITE,      lock("acquire", locks=[{"path": f"{path}-leader", "kind": "leader"}])),
+        (WRITE,      pool("acquire_permits", count=1, permits=2, owner="a", data=SECRET)),
+        (WRITE,      lock("acquire", locks=[{"path": f"{path}-leader", "kind": "leader"}],
+                          owner="a")),
         (WRITE,      held("proclaim", path=f"{path}-leader", value=SECRET)),
         (READ,       lock("observe", path=f"{path}-leader")),
         (WRITE,      acquire),
@@ -140,7 +141,7 @@ def locks():
     ])
     yield Story("lock commands", [
         (WRITE,      Command("lock alpha -- true")),
-        (GIVEN,      lock("acquire", locks=[{"path": path, "kind": "leader"}])),
+        (GIVEN,      lock("acquire", locks=[{"path": path, "kind": "leader"}], owner="a")),
         (READ,       Command("observe alpha -n 1")),
         (READ,       Command("locks show alpha")),
         (LIST,       Command("locks")),
@@ -416,10 +417,10 @@ def topics():
     ], [
         (READ | CONSUME, consumer("commit", offset=1)),
         (READ | CONSUME, consumer("leave")),
-        (SEEK,           group("seek", to="earliest")),
+        (SEEK,           group("seek", to="earliest", create=True)),
         (SEEK,           group("delete_group")),
         (READ | WRITE,   group("join", group="others", consumer="one")),
-        (ADMIN,          group("seek", group="others", to="earliest")),
+        (ADMIN,          group("seek", group="others", to="earliest", create=True)),
         (ADMIN,          Bypass("set delete", "topics/alpha(/.*)?")),
         (ADMIN,          topic("configure", max_messages=10)),
         (ADMIN,          topic("delete")),

@@ -1,14 +1,14 @@
 /// Finds the keywords of a schema that check nothing, although their author probably meant them to.
 #pragma once
 
+#include <optional>
 #include <string>
-#include <vector>
 
 #include "core/json_schema.hpp"
 
 namespace configuration {
 
-/// Returns at most 20 sentences for the user.
-std::vector<std::string> warnings_about(const schema_info& schema);
+/// Describes the first such keyword, and how to correct it.
+[[nodiscard]] std::optional<std::string> first_mistake_in(const schema_info& schema);
 
 }  // namespace configuration
