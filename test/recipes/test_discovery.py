@@ -101,7 +101,7 @@ class Discovery(MessagingCase):
 
     def test_a_signal_reaches_the_command_while_no_server_answers(self):
         script = "trap 'echo stopped; exit' TERM; echo started; tail -f /dev/null & wait"
-        holders = [self.background("--timeout", "40s", *words, "--", "sh", "-c", script)
+        holders = [self.background("--timeout", "20s", *words, "--", "sh", "-c", script)
                    for words in (("service", "register", self.name, "h:1"),
                                  ("group", "join", self.name, "ann"))]
         self.assertEqual([self.line_of(holder) for holder in holders], ["started\n"] * 2)

@@ -134,7 +134,8 @@ class ClosedData:
         return int(json.loads(self._as_admin("/v1/txn", {"operations": [change]}))["zxid"])
 
     def _native(self, caller, lines):
-        done = self._server.shell(caller, "shell", stdin="\n".join(lines), code=None)
+        done = self._server.shell(caller, "shell", "--keep-going", stdin="\n".join(lines),
+                                  code=None)
         return done.stdout + done.stderr
 
     def _native_tree(self, caller):

@@ -77,6 +77,8 @@ struct new_plugin_request {
   std::string folder = ".";  ///< the new one is made in it
 };
 
+/// Declares `--set`.
+void add_set_option(command_spec& command, deployment_request& request);
 /// Declares `--set` and `--plugin-path`.
 void add_deployment_options(command_spec& command, deployment_request& request);
 /// For offline tools: returns the plan without the components whose code this program lacks, or
@@ -103,8 +105,9 @@ int show_status(const tree_request& request, const surroundings& around);
 int work_standalone(const tree_request& request, const standalone_job& wanted,
                     const surroundings& around);
 /// Runs the shell, with the commands of `modules` beside the built-in ones.
+/// @param keeps_going whether a script continues after a failed line, as a terminal does.
 int be_shell(const tree_request& request, const std::vector<command_module>& modules,
-             const surroundings& around);
+             bool keeps_going, const surroundings& around);
 /// Runs `troupe check`: offers the file to the plugins' checkers, then reads it as a deployment.
 int check_file(const deployment_request& request, const std::vector<file_checker>& checkers,
                const tree_request& output, const surroundings& around);

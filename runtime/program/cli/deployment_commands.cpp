@@ -6,6 +6,7 @@
 
 #include <troupe/base/text.hpp>
 
+#include "runtime/program/cli/access/policy_file.hpp"
 #include "runtime/program/cli/commands.hpp"
 #include "runtime/program/cli/migration.hpp"
 #include "runtime/program/cli/run.hpp"
@@ -115,12 +116,25 @@ void add_default_settings(deployment_request& request, const std::vector<std::st
   }
 }
 
-/// For a plugin's file: returns the exit code if the request has `--set` options.
+/// For a file that is no deployment: returns the exit code if the request has `--set` or `--plugin-path`.
 std::optional<int> refuse_settings(const deployment_request& request, std::ostream& err) {
-  if (request.settings.empty()) return std::nullopt;
-  err << "troupe: --set applies only to a deployment file, so " << request.path
-      << " was checked as written; edit the file instead\n";
+  if (request.settings.empty() && request.plugin_path.empty()) return std::nullopt;
+  err << "troupe: " << (request.settings.empty() ? "--plugin-path" : "--set")
+      << " applies only to a deployment file, so " << request.path
+      << " was checked as written; leave out the option\n";
   return exit_usage;
+}
+
+int check_teams_file(const std::string& path, const std::string& text, standalone_workplace& at) {
+  const auto file = access_control::read_policy_file(path, text);
+  if (!file.errors.empty()) {
+    at.err << file.errors.text();
+    return exit_usage;
+  }
+  at.show.record(formatted(R"({{"statements":{}}})", file.statements.size()),
+                 harmless(path) + ": ok as a file of teams; `troupe auth apply --dry-run` also "
+                                  "checks its names and paths against a server\n");
+  return exit_ok;
 }
 
 int check(const deployment_request& request, const std::optional<compose::plan>& deployment,
@@ -202,6 +216,10 @@ int check_file(const deployment_request& request, const std::vector<file_checker
                const tree_request& output, const surroundings& around) {
   const auto work = [&](standalone_workplace& at) {
     const auto contents = read_contents(request.path);
+    if (contents && access_control::is_policy_file(*contents)) {
+      const int code = check_teams_file(request.path, *contents, at);
+      return refuse_settings(request, at.err).value_or(code);
+    }
     if (contents)
       for (const auto& checker : checkers)
         if (const auto code = checker(request.path, *contents, at))

@@ -68,9 +68,6 @@ int describe_of(const describe_request& request, const sdk::catalog& types,
     return exit_ok;
   }
   if (request.all_options) {
-    if (!request.type.empty())
-      around.err << "troupe describe: warning: --all-options covers all types, so TYPE has no "
-                    "effect\n";
     around.out << compose::all_options(with_example_mounts(types), around.preferred);
     return exit_ok;
   }
@@ -96,12 +93,6 @@ int describe_of(const describe_request& request, const sdk::catalog& types,
 }  // namespace
 
 int describe(const describe_request& request, const surroundings& around) {
-  if (request.json_schema &&
-      (request.all_options || !request.type.empty() || request.format != "text")) {
-    around.err << "troupe describe: --json-schema covers all types, in JSON; leave out TYPE, "
-                  "--format and --all-options\n";
-    return exit_usage;
-  }
   if (request.json_schema && request.plugins.plugins.empty())
     return describe_of(request, with_installed_plugins(request.plugins, around), around);
   if (request.plugins.plugins.empty()) return describe_of(request, around.types, around);

@@ -84,6 +84,7 @@ void declare_import(command_spec& program, const run_command& run) {
       ->check(empty_path_problem);
   command.add_option("--log-dir", options->zookeeper_log_dir, "The dataLogDir of zoo.cfg")
       ->type_name("DIR")
+      ->not_empty()
       ->local_path();
   command.add_option("--data-dir", options->data_dir, "The new directory for node.data_dir")
       ->type_name("DIR")
@@ -98,6 +99,7 @@ void declare_import(command_spec& program, const run_command& run) {
       .add_option("--encryption-key-file", options->key_file,
                   "Encrypt the new directory with the key in this file")
       ->type_name("FILE")
+      ->not_empty()
       ->local_path();
   command.add_flag("--ignore-digest", options->ignore_digest,
                    "Warn instead of failing if the tree does not match ZooKeeper's digest");

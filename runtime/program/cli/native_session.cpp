@@ -100,7 +100,7 @@ public:
     };
     if (wait_for_connection(client_, wish, why, report_once)) {
       const auto granted = client_.call([](client::session& open) { return open.timeout(); });
-      if (granted != wish.session_timeout) this_invocation().changed_timeout_ms = granted.count();
+      this_invocation().shortened_timeout_ms = granted < wish.session_timeout ? granted.count() : 0;
       return;
     }
     auto facts = client_.server_facts();

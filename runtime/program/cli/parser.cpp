@@ -66,6 +66,11 @@ public:
     choices = words;
     return self(option->transform(CLI::IsMember(words, CLI::ignore_case, CLI::ignore_underscore)));
   }
+  argument_spec* not_empty() override {
+    return check([](const std::string& word) {
+      return word.empty() ? "the value is empty; write one, or leave out the argument" : "";
+    });
+  }
   argument_spec* positive() override { return self(option->check(CLI::PositiveNumber)); }
   argument_spec* between(std::int64_t min, std::int64_t max) override {
     return self(option->check(CLI::Range(min, max)));

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <exception>
+#include <memory>
 #include <optional>
 #include <ostream>
 #include <sstream>
@@ -93,7 +94,8 @@ void add_tree_commands(command_spec& app, tree_request& request,
                  "A server's native port, or several separated by commas (default: $TROUPE_SERVER, "
                  "the members in $TROUPE_SECURITY_DIR/servers, "
                  "or 127.0.0.1:2190, or ports 2191 to 2193 if only those listen)")
-      ->type_name("HOST:PORT");
+      ->type_name("HOST:PORT")
+      ->not_empty();
   app.add_flag("--json", request.json, "Print one JSON object per line instead of text");
   app.add_option("--timeout", request.timeout_s,
                  "The requested session timeout, and the time allowed to connect (default: 10s)")
@@ -107,9 +109,15 @@ void add_tree_commands(command_spec& app, tree_request& request,
   security::declare_tls_flags(app, request.tls);
   add_verbs(app, [&](const job& wanted) { code = work_on_tree(request, wanted, around); });
   app.find_subcommand("status")->callback([&] { code = show_status(request, around); });
-  app.add_subcommand("shell", "Run commands in one session, from a terminal or a pipe")
-      ->example("shell --server db-1:2190")
-      ->callback([&] { code = be_shell(request, modules, around); });
+  const auto keeps_going = std::make_shared<bool>(false);
+  auto& shell_command =
+      *app.add_subcommand("shell", "Run commands in one session, from a terminal or a pipe");
+  shell_command.example("shell --server db-1:2190");
+  shell_command.add_flag(
+      "--keep-going", *keeps_going,
+      "Continue a script after a failed line, and exit with the last line's code");
+  shell_command.callback(
+      [&, keeps_going] { code = be_shell(request, modules, *keeps_going, around); });
 }
 
 /// The options of the commands that work on a tree stand for all; these commands have no use for
@@ -154,15 +162,22 @@ void add_describe(command_spec& app, describe_request& request, const surroundin
   auto& command = *app.add_subcommand("describe", "Show the component types and their options");
   command.example("describe tree.znode");
   command.example("describe --all-options");
-  command.add_option("TYPE", request.type, "The component type (default: list the loaded types)");
-  command.add_option("--format", request.format, "The output format: text (default) or yaml")
-      ->one_of({"text", "yaml"});
-  command.add_flag("--all-options", request.all_options,
-                   "Print a deployment file with every option of every loaded type");
-  command.add_flag("--json-schema", request.json_schema,
-                   "Print the JSON Schema of deployment files, for editors; without --plugin, it "
-                   "covers every plugin in the search path");
+  auto* const type = command.add_option("TYPE", request.type,
+                                        "The component type (default: list the loaded types)");
+  auto* const format =
+      command.add_option("--format", request.format, "The output format: text (default) or yaml");
+  format->one_of({"text", "yaml"});
+  auto* const all_options =
+      command.add_flag("--all-options", request.all_options,
+                       "Print a deployment file with every option of every loaded type");
+  all_options->excludes(type)->excludes(format);
+  auto* const json_schema =
+      command.add_flag("--json-schema", request.json_schema,
+                       "Print the JSON Schema of deployment files, for editors; without --plugin, "
+                       "it covers every plugin in the search path");
+  json_schema->excludes(type)->excludes(format)->excludes(all_options);
   add_plugins(command, request.plugins);
+  command.get_option("--plugin-path")->needs_one_of({command.get_option("--plugin"), json_schema});
   command.callback([&] {
     refuse_tree_options(app, "describe");
     code = describe(request, around);
@@ -179,7 +194,10 @@ void add_new_plugin(command_spec& app, new_plugin_request& request, const surrou
       ->type_name("DIR")
       ->local_path()
       ->show_default();
-  command.callback([&] { code = new_plugin(request, around); });
+  command.callback([&] {
+    refuse_tree_options(app, "new-plugin");
+    code = new_plugin(request, around);
+  });
 }
 
 /// Returns nothing if the line needs the commands of all plugins. `reserved` has the commands that
@@ -240,7 +258,7 @@ std::optional<int> parse_and_do(const std::vector<std::string>& words, declared_
   add_run(app, deployment, is_temporary, around, code);
 
   auto& check_command = *app.add_subcommand(
-      "check", "Report the errors in a deployment file, or in a plugin's file such as a job file");
+      "check", "Report the errors in a deployment file, a file of teams, or a plugin's job file");
   check_command.example("check /etc/troupe/troupe.yaml");
   add_deployment(check_command, deployment);
   check_command.callback([&] {
@@ -272,6 +290,7 @@ std::optional<int> parse_and_do(const std::vector<std::string>& words, declared_
       *app.add_subcommand("version", "Show the versions of the program and its formats");
   version_command.example("version");
   add_plugins(version_command, versions);
+  version_command.get_option("--plugin-path")->needs(version_command.get_option("--plugin"));
   version_command.callback([&] {
     refuse_tree_options(app, "version");
     code = version(versions, around);
@@ -335,10 +354,12 @@ std::optional<int> parse_and_do(const std::vector<std::string>& words, declared_
         refuse_tree_options(app, "follow");
         code = migrate::follow(request, around);
       });
-      declare_help(
-          commands, [&](std::function<int()> work) { deferred = std::move(work); }, around.out,
-          around.err);
-      declare_completion(app, around.out);
+      const take_deferred defer = [&](std::function<int()> work) {
+        refuse_tree_options(app, commands.selected().front());
+        deferred = std::move(work);
+      };
+      declare_help(commands, defer, around.out, around.err);
+      declare_completion(app, defer, around.out);
     }
     if (!words.empty() && words.front() == completion_request) {
       const bool wants_names = around.variables(server_names_variable) == "1";
@@ -362,11 +383,15 @@ std::optional<int> parse_and_do(const std::vector<std::string>& words, declared_
 
 }  // namespace
 
-void add_deployment_options(command_spec& command, deployment_request& request) {
+void add_set_option(command_spec& command, deployment_request& request) {
   add_repeated(command, "--set", "PATH=VALUE", request.settings,
                "Override one value of the file: COMPONENT.OPTION=VALUE, node.KEY=VALUE or "
                "runtime.KEY=VALUE; may be repeated");
   command.get_option("--set")->check(problem_of_setting);
+}
+
+void add_deployment_options(command_spec& command, deployment_request& request) {
+  add_set_option(command, request);
   add_plugin_path(command, request.plugin_path);
 }
 

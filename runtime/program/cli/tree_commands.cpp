@@ -119,7 +119,7 @@ int work_standalone(const tree_request& request, const standalone_job& wanted,
 }
 
 int be_shell(const tree_request& request, const std::vector<command_module>& modules,
-             const surroundings& around) {
+             bool keeps_going, const surroundings& around) {
   if (!around.lines) return exit_ok;
   this_invocation().is_shell = true;
   return with_printer(request, around, [&](printer& show) {
@@ -130,7 +130,7 @@ int be_shell(const tree_request& request, const std::vector<command_module>& mod
     commands.add_modules(modules, [&](const std::string& servers) {
       return settings_of(connection_to(servers, request, around));
     });
-    return commands.run(around.lines(commands));
+    return commands.run(around.lines(commands), keeps_going || ::isatty(STDIN_FILENO) != 0);
   });
 }
 

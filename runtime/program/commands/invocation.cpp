@@ -2,9 +2,9 @@
 
 #include <unistd.h>
 
-#include <ostream>
-
-#include <troupe/commands/printer.hpp>
+#include <troupe/base/text.hpp>
+#include <troupe/commands/command_spec.hpp>
+#include <troupe/config/scalars.hpp>
 
 namespace troupe::cli {
 
@@ -12,19 +12,24 @@ bool invocation::explains_waits() const {
   return has_timeout_option || ::isatty(STDERR_FILENO) != 0;
 }
 
+void invocation::refuse_shortened_timeout() const {
+  const std::chrono::milliseconds granted{shortened_timeout_ms.load()};
+  if (!has_timeout_option || is_shell || granted.count() == 0) return;
+  throw usage_error("--timeout",
+                    formatted("this is the session timeout, and the server allows at most {}; to "
+                              "limit the wait, use --max-wait",
+                              config::format_duration(granted)));
+}
+
 invocation& this_invocation() {
   static invocation current;
   return current;
 }
 
-void warn_of_added_newline(std::string_view data, std::ostream& err) {
-  auto& current = this_invocation();
-  if (current.prints_json || current.has_warned_of_newline) return;
-  const bool is_binary = data.find('\0') != std::string_view::npos || base64_if_binary(data);
-  if (!is_binary || ::isatty(STDOUT_FILENO) != 0) return;
-  current.has_warned_of_newline = true;
-  err << "troupe: warning: a newline is added after the binary data; for the exact bytes, use "
-         "--raw with `get`, `config get` and `queue take`, or else --json\n";
+bool prints_exact_bytes(std::string_view data) {
+  // In the shell, the line break separates the output of two commands.
+  return (data.contains('\0') || !is_utf8(data)) && !this_invocation().is_shell &&
+         ::isatty(STDOUT_FILENO) == 0;
 }
 
 }  // namespace troupe::cli

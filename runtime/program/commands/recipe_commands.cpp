@@ -110,8 +110,12 @@ int recipe_client::print_table(const std::string& name, const json_value& rows,
 
 int recipe_client::print_data(const json_value& message) {
   const auto data = data_in(message);
-  warn_of_added_newline(data, at.err);
   return print(message, (::isatty(STDOUT_FILENO) != 0 ? harmless(data) : data) + "\n");
+}
+
+int recipe_client::print_value(const json_value& message, bool is_raw) {
+  const auto data = data_in(message);
+  return is_raw || prints_exact_bytes(data) ? print(message, data) : print_data(message);
 }
 
 recipe_commands::recipe_commands(command_host& host, const std::string& name, std::string type,
@@ -119,7 +123,8 @@ recipe_commands::recipe_commands(command_host& host, const std::string& name, st
     : command_(*host.root.add_subcommand(name, summary)), name_(name), take_(host.take),
       wanted_{default_name.empty() ? name : default_name, std::move(type)} {
   command_.require_subcommand();
-  command_.add_option("--mount", *mount_, "The component or its mount, if it is not the default");
+  command_.add_option("--mount", *mount_, "The component or its mount, if it is not the default")
+      ->not_empty();
 }
 
 void recipe_commands::add_examples(const std::vector<std::string>& examples) const {

@@ -10,6 +10,8 @@
 #include <troupe/base/text.hpp>
 #include <troupe/commands/recipe_commands.hpp>
 
+#include "runtime/program/commands/invocation.hpp"
+
 namespace troupe::cli {
 namespace {
 
@@ -42,7 +44,12 @@ std::optional<nanoseconds> outage_limit(double max_outage_s) {
 
 reconnector::reconnector(workplace& first, double max_outage_s)
     : first_(first), reconnects_(!first.in_shell && max_outage_s != 0),
-      outage_(outage_limit(max_outage_s)) {}
+      outage_(outage_limit(max_outage_s)) {
+  if (reconnects_) this_invocation().refuse_shortened_timeout();
+  if (first.in_shell && max_outage_s > 0)
+    throw usage_error{"--max-outage: the shell does not replace a lost session; leave out this "
+                      "option, or run the command outside the shell"};
+}
 
 bool reconnector::attempt(const step& work) {
   try {

@@ -1,6 +1,7 @@
 #include <troupe/commands/values.hpp>
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -47,6 +48,11 @@ public:
   }
 
   [[nodiscard]] bool is_stdin() const { return path_ == "-"; }
+  /// An empty stream usually means that its writer has failed.
+  [[nodiscard]] bool is_stream() const {
+    struct ::stat status{};
+    return is_stdin() || (::fstat(file_.get(), &status) == 0 && S_ISFIFO(status.st_mode));
+  }
   [[nodiscard]] std::string name() const { return is_stdin() ? "stdin" : path_; }
 
   /// Returns the bytes that have arrived, and waits only if there are none. An empty result is the
@@ -179,15 +185,18 @@ std::string read_value(const value_source& source, std::ostream& err) {
   if (source.argument) {
     if (source.file) throw usage_error{"give the value as an argument or with --file, not both"};
     if (*source.argument == "-")
-      err << "troupe: warning: the value is the character \"-\"; to read stdin, use --file -\n";
+      throw usage_error{"- is ambiguous as a value; use --file - to read stdin, also for the "
+                        "character itself"};
     return *source.argument;
   }
   value_input input{source, err};
   std::string bytes;
   for (auto chunk = input.read_chunk(); !chunk.empty(); chunk = input.read_chunk())
     check_value_size((bytes += chunk).size(), input.name());
-  if (bytes.empty() && input.is_stdin())
-    err << "troupe: warning: stdin is empty, so the value is empty; if you mean that, pass ''\n";
+  if (bytes.empty() && input.is_stream())
+    throw usage_error{formatted("{} is empty; check the command that writes to it, or pass '' for "
+                                "an empty value",
+                                input.name())};
   return bytes;
 }
 

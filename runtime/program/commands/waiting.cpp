@@ -13,26 +13,13 @@
 #include "runtime/program/commands/invocation.hpp"
 
 namespace troupe::cli {
-namespace {
-
-/// Users of flock(1) and curl take `--timeout` for the limit of the wait.
-void warn_of_changed_timeout(std::ostream& err) {
-  if (!this_invocation().has_timeout_option) return;
-  const auto ms = this_invocation().changed_timeout_ms.exchange(0);
-  if (ms == 0) return;
-  err << "troupe: warning: --timeout sets the session timeout, for which the server has granted "
-      << (ms % 1000 == 0 ? std::to_string(ms / 1000) + "s" : std::to_string(ms) + "ms")
-      << " instead; to limit the wait, use --max-wait\n";
-}
-
-}  // namespace
 
 wait_notice::wait_notice(std::ostream& err, const std::string& subject)
     : wait_notice(err, [subject] { return subject; }) {}
 
 wait_notice::wait_notice(std::ostream& err, std::function<std::string()> find_subject) {
   this_invocation().needs_wait_notice = false;
-  warn_of_changed_timeout(err);
+  this_invocation().refuse_shortened_timeout();
   if (!this_invocation().explains_waits()) return;
   // The thread inherits this mask. It must not take a signal that the command handles.
   sigset_t all, previous;

@@ -125,8 +125,8 @@ class Scheduler(CommandCase):
                                    "reused_key": False, "used_default": False})
         worker = Shell(self, self.native)
         self.assertIn("not a valid name",
-                      worker.call("tasks", "register", worker="w", labels=["a\nb: c"]))
-        self.assertEqual(worker.call("tasks", "register", worker="w", slots=2, labels=["ssd"]), {})
+                      worker.call("tasks", "register", worker="w", jobs=["*"], labels=["a\nb: c"]))
+        self.assertEqual(worker.call("tasks", "register", worker="w", jobs=["*"], slots=2, labels=["ssd"]), {})
 
         def next_task():
             return worker.call("tasks", "poll", worker="w", wait_ms=60000)["assignments"][0]

@@ -85,7 +85,8 @@ class Shell(unittest.TestCase):
         self.assertIn("1048576 over 1048575", done.stderr)
 
     def test_a_script(self):
-        done = self.run_it("shell", lines="create -e /mine 'a b'\nget /mine\nls /none\nephemerals\n")
+        done = self.run_it("shell", "--keep-going",
+                           lines="create -e /mine 'a b'\nget /mine\nls /none\nephemerals\n")
         self.assertEqual(done.stdout, "/mine\na b\n/mine\n")
         self.assertEqual(done.stderr,
                          "troupe: /none: there is no such znode; check the path (NONODE)\n")
@@ -93,8 +94,16 @@ class Shell(unittest.TestCase):
         # The session was closed, not left to its timeout.
         self.assertIsNone(self.kazoo().exists("/mine"))
 
+    def test_a_failed_line_stops_a_script(self):
+        for line, code in (("get /none", 3), ("gett /", 2), ("get '/", 2), ("\0", 2)):
+            with self.subTest(line):
+                done = self.run_it("shell", lines=f"# first\n{line}\ncreate /unreached\n")
+                self.assertEqual((done.returncode, done.stdout), (code, ""))
+                self.assertIn("stdin:2: the script stops", done.stderr)
+
     def test_blank_lines_and_comments_leave_the_code(self):
-        self.assertEqual(self.run_it("shell", lines="get /none\n\n # the end\n").returncode, 3)
+        done = self.run_it("shell", "--keep-going", lines="get /none\n\n # the end\n")
+        self.assertEqual(done.returncode, 3)
         self.assertEqual(self.run_it("shell", lines="ls /\n# that's all\n").returncode, 0)
 
     def test_words_are_taken_as_they_are(self):
@@ -161,7 +170,8 @@ class Shell(unittest.TestCase):
         self.assertEqual(done.returncode, -signal.SIGPIPE)
 
     def test_watches_of_a_shell(self):
-        done = self.run_it("shell", lines="create /seen\naddWatch -m persistentRecursive /seen\n"
+        done = self.run_it("shell", "--keep-going",
+                           lines="create /seen\naddWatch -m persistentRecursive /seen\n"
                            "set /seen 1\ncreate /seen/a\nremovewatches /seen\nset /seen 2\n"
                            "get -w /seen\nset /seen 3\nremovewatches /seen\n")
         self.assertEqual(done.stdout, "/seen\ndata_changed /seen\n/seen/a\ncreated /seen/a\n"
@@ -171,7 +181,8 @@ class Shell(unittest.TestCase):
         self.assertEqual(done.returncode, 3)
 
     def test_one_session_after_the_other(self):
-        done = self.run_it("shell", lines="create -e /former\nconnect\nget /former\nclose\nls /\n")
+        done = self.run_it("shell", "--keep-going",
+                           lines="create -e /former\nconnect\nget /former\nclose\nls /\n")
         self.assertEqual(done.stderr,
                          "troupe: /former: there is no such znode; check the path (NONODE)\n"
                          "troupe: there is no session; open one with `connect`\n")
@@ -343,14 +354,14 @@ class Tasks(unittest.TestCase):
         client.start(DEADLINE_S)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
-        client.create("/tasks/workers/w0", b"labels: us\n", ephemeral=True)
+        client.create("/tasks/workers/w0", b"jobs: *\nlabels: us\n", ephemeral=True)
         servers.wait_until(lambda: "no worker has the label eu\n" in self.said("waiting"),
                            "the missing label")
         self.assertEqual(self.told("waiting")["ready"][0]["why"], "a label is missing")
         client.delete("/tasks/workers/w0")
         self.assertEqual(self.said("runs").splitlines()[0].split()[-1], "promise")
         self.assertLessEqual({"promise", "sla"}, set(self.told("runs")["runs"][0]))
-        client.create("/tasks/workers/w1", b"slots: 4\nlabels: eu\nresource-cpu: 8\n",
+        client.create("/tasks/workers/w1", b"jobs: *\nslots: 4\nlabels: eu\nresource-cpu: 8\n",
                       ephemeral=True)
         for task in ("fetch", "pack"):
             inbox = f"/tasks/inbox/w1/daily.k-one.{task}"

@@ -58,7 +58,7 @@ class Waits(WaitCase):
                      "tasks run again --key 1", "tasks cancel again k-1",
                      "ratelimit set slow 1 --per 5s", "ratelimit acquire slow"):
             self.troupe(*line.split())
-        running = [self.start("--timeout 30s " + line.replace("LIMIT", "--max-wait 5s"))
+        running = [self.start("--timeout 20s " + line.replace("LIMIT", "--max-wait 5s"))
                    for line in WAITS]
         quiet = self.start("lock busy --wait 5s -- true")
         for process, (line, (code, reason)) in zip(running, WAITS.items(), strict=True):
@@ -80,22 +80,24 @@ class Waits(WaitCase):
         holder.stdin.close()
         self.assertEqual(waiter.communicate(timeout=DEADLINE_S)[0], "mine\n")
 
-    def test_a_lock_inside_itself_warns_without_a_terminal(self) -> None:
-        for outer, inner, code in (("own", "own", 3), ("own --kind read", "own --kind write", 3),
-                                   ("own --kind read", "own --kind read", 0), ("own", "other", 0)):
-            with self.subTest(outer=outer, inner=inner):
-                done = self.troupe("lock", *outer.split(), "--", servers.troupe_program(), "lock",
-                                   *inner.split(), "--max-wait", "2s", "--", "true", code=code)
-                self.assertEqual("the `troupe lock` that has started" in done.stderr, code != 0,
-                                 done.stderr)
-
     def test_an_interrupted_waiter_leaves_the_queue(self) -> None:
         self.hold("lock left")
-        waiter = self.start("--timeout 30s lock left -- true")
+        waiter = self.start("--timeout 20s lock left -- true")
         servers.wait_until(lambda: len(self.json("lock", "left")["claims"]) == 2, "the waiter")
         waiter.send_signal(signal.SIGTERM)
         waiter.wait(DEADLINE_S)
         self.assertEqual(len(self.json("lock", "left")["claims"]), 1)
+
+
+class Outage(WaitCase):
+
+    def test_max_outage_ends_a_watch(self) -> None:
+        watcher = self.start("--timeout 2s watch -r --contents / --max-outage 100ms")
+        self.assertIn("contents", watcher.stdout.readline())
+        self.server.pause()
+        self.addCleanup(self.server.unpause)
+        self.assertIn("--max-outage", watcher.communicate(timeout=DEADLINE_S)[1])
+        self.assertEqual(watcher.returncode, 4)
 
 
 class BusyWorkers(WaitCase):

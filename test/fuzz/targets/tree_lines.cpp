@@ -19,12 +19,13 @@ void tree_lines(std::string_view input) {
     return;
   }
   std::set<std::string_view> paths, parents;
-  for (const auto& [znode, has_children] : *lines) {
+  for (const auto& [znode, children, next_sequence] : *lines) {
     TROUPE_CHECK(is_valid_path(znode.path) && !znode.acl.empty(), "a znode can be created");
     TROUPE_CHECK((znode.kind == node_kind::ttl) == (znode.ttl_ms > 0), "only TTL znodes have one");
     TROUPE_CHECK(paths.empty() || parents.contains(parent_path(znode.path)), "parents come first");
     TROUPE_CHECK(paths.insert(znode.path).second, "no path occurs twice");
-    if (has_children) parents.insert(znode.path);
+    TROUPE_CHECK(next_sequence >> 31U == 0, "a sequence counter is not negative");
+    if (children > 0) parents.insert(znode.path);
   }
 }
 

@@ -259,7 +259,7 @@ class OneServer(Commands):
                          r"(?s)libnew.so is incomplete.*\n1 error; nothing was changed\n$")
 
     def test_a_session_reaches_a_mount_that_it_has_missed_before(self):
-        shell = self.converse("--json", "shell")
+        shell = self.converse("--json", "shell", "--keep-going")
         print("lock a --mount /more", file=shell.stdin)
         self.assertIn("no recipe is mounted", shell.stdout.readline())
         self.file.write_text(DEPLOYMENT + "  more: { type: recipe.lock, mount: /more }\n")

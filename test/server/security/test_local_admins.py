@@ -150,8 +150,8 @@ class LocalAdmins(unittest.TestCase):
         access = self.start(config=config)
         output = config.with_name("output")
         shell = self.enterContext(subprocess.Popen(
-            other_users_command("shell"), env=environment(access.variables()), text=True,
-            stdin=subprocess.PIPE, stdout=self.enterContext(output.open("w")),
+            other_users_command("shell", "--keep-going"), env=environment(access.variables()),
+            text=True, stdin=subprocess.PIPE, stdout=self.enterContext(output.open("w")),
             stderr=subprocess.STDOUT))
         self.addCleanup(shell.kill)
         print("user add early", file=shell.stdin, flush=True)

@@ -108,8 +108,46 @@ class TreeLines(BackupCase):
         self.client.delete("/app", recursive=True)
         imported = self.troupe("--json", "tree-import", "-", stdin=exported.stdout)
         self.assertEqual(json.loads(imported.stdout), {"path": "/app", "znodes": len(expected)})
-        self.assertIn("sequence counters", imported.stderr)
+        self.assertEqual(imported.stderr, "")
         self.assertTrue(self.subtree(self.client, "/app", with_stat=False) == expected)
+
+    def test_sequential_names_continue_after_an_import(self):
+        def next_number(parent):
+            return int(self.client.create(parent + "/n-", sequence=True)[-10:])
+
+        for parent, count in (("/app/emptied", 120), ("/app/locked", 3), ("/app/sessions", 0)):
+            self.client.ensure_path(parent)
+            for number in range(count):
+                self.client.delete(f"{parent}/n-{next_number(parent):010}")
+        next_number("/app/locked")
+        self.client.set_acls("/app/locked", [make_acl("world", "anyone", read=True)])
+        self.client.create("/app/sessions/n-", ephemeral=True, sequence=True)
+        self.troupe("tree-import", "-", "--to", "/copy",
+                    stdin=self.troupe("tree-export", "/app").stdout)
+        self.assertEqual(self.subtree(self.client, "/copy/locked", with_stat=False).keys(),
+                         {"/copy/locked", "/copy/locked/n-0000000003"})
+        self.assertEqual(self.client.get_acls("/copy/locked")[0],
+                         self.client.get_acls("/app/locked")[0])
+        for name, expected in (("emptied", 120), ("locked", 4), ("sessions", 1)):
+            self.assertEqual(next_number(f"/copy/{name}"), expected)
+
+        for top, lines, expected in (
+                ("/large", '{"path":"/a","next_sequence":2000000000}', 2_000_000_000),
+                ("/named", '{"path":"/a"}\n{"path":"/a/n-0000000007"}\n{"path":"/a/1700000000"}',
+                 8),
+                ("/stated", '{"path":"/a","next_sequence":0}\n{"path":"/a/n-0000000007"}', 1)):
+            with self.subTest(top):
+                self.troupe("tree-import", "-", "--to", top, stdin=lines)
+                self.assertEqual(len(self.client.get_children(top)), lines.count("\n"))
+                self.assertEqual(next_number(top), expected)
+
+    def test_an_import_that_would_lose_something_is_refused(self):
+        for lines, cause in (
+                ('{"path":"/","data":"x"}\n{"path":"/lost"}', "other data"),
+                ('{"path":"/troupe/lost","next_sequence":2000000000}', "sequence counters")):
+            self.assertIn(cause, self.troupe("tree-import", "-", stdin=lines, code=None).stderr)
+        self.assertEqual([self.client.exists(path) for path in ("/lost", "/troupe/lost")],
+                         [None, None])
 
     def test_an_export_from_a_backup_keeps_kinds(self):
         self.troupe("create", "/app")
@@ -144,6 +182,7 @@ class TreeLines(BackupCase):
                             ('{"path":"/a/b","data":1}', "must be a string"),
                             ('{"path":"/a/b","data_base64":"*"}', "base64"),
                             ('{"path":"/a/b","kind":"ttl"}', "ttl_ms"),
+                            ('{"path":"/a/b","next_sequence":-1}', "next_sequence"),
                             ('{"path":"/a/b","acl":[{"permissions":"x"}]}', "cdrwa"),
                             ("[" * 100_000, "nested"), ("{\0", "UTF-8")):
             error = self.troupe("tree-import", "-", stdin=top + line, code=2).stderr

@@ -89,8 +89,6 @@ TEST_CASE("an option that may be repeated takes one word each time", "[cli]") {
   CHECK(listed.err == "troupe: nobody is there\n");
   REQUIRE(seen.identities.size() == 1);
   CHECK(seen.identities.front().second == "ann:x");
-  CHECK(troupe_program({"describe", "--plugin-path", "test", "tree.znode"})
-            .out.starts_with("tree.znode: "));
 
   const auto no_scheme = troupe_program({"ls", "--auth", "secret", "/a"}, nobody);
   CHECK(no_scheme.code == 2);

@@ -397,16 +397,19 @@ TEST_CASE("shell: every command has help with a valid example", "[cli][shell]") 
   CHECK_THAT(run.said("help rm"), Catch::EndsWith("Example:\n  delete /app/mode\n"));
 }
 
-TEST_CASE("shell: it goes on after failures, and ends with the last code", "[cli][shell]") {
+TEST_CASE("shell: a failure ends the lines, unless the shell keeps going", "[cli][shell]") {
   terminal run;
-  std::deque<std::string> lines{"create /a", "get /none", "quit", "create /never"};
+  std::deque<std::string> lines{"get /none", "get /none", "create /a",
+                                "get /none", "quit",      "create /never"};
   const auto ask = [&]() -> std::optional<std::string> {
     if (lines.empty()) return std::nullopt;
     auto line = lines.front();
     lines.pop_front();
     return line;
   };
-  CHECK(run.commands.run(ask) == exit_refused);
+  CHECK(run.commands.run(ask, false) == exit_refused);
+  CHECK(lines.size() == 5);
+  CHECK(run.commands.run(ask, true) == exit_refused);
   CHECK(run.tree.nodes.contains("/a"));
   CHECK(lines.size() == 1);
 }

@@ -43,6 +43,8 @@ public:
   virtual argument_spec* one_of(const std::vector<std::string>& words) = 0;
   /// Like `one_of`, but ignores case and underscores. The variable receives the listed spelling.
   virtual argument_spec* loosely_one_of(const std::vector<std::string>& words) = 0;
+  /// Rejects an empty word, such as that of an unset variable, which would pass for no argument.
+  virtual argument_spec* not_empty() = 0;
   virtual argument_spec* positive() = 0;
   virtual argument_spec* between(std::int64_t min, std::int64_t max) = 0;
   /// For a `double` that counts seconds: accepts a duration (`500ms`, `1h30m`) or a bare number.

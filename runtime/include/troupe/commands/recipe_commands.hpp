@@ -51,6 +51,9 @@ public:
                   const std::vector<std::string>& columns);
   /// Prints the field `data` and a line break. Only a terminal gets control characters escaped.
   int print_data(const json_value& message);
+  /// Like `print_data`, for a command's only output. It adds no line break if `is_raw`, or if
+  /// binary data goes to a file or a pipe.
+  int print_value(const json_value& message, bool is_raw);
 
   [[nodiscard]] const std::string& mount() const { return mount_; }
 

@@ -31,9 +31,9 @@ void add_value(command_spec& command, const std::string& name, value_source& sou
 void add_messages(command_spec& command, const std::string& name, value_source& source,
                   const std::string& help);
 
-/// Returns the argument or the file's exact bytes. Reads stdin if neither is given. Warns of the
-/// argument `-` and of an empty stdin, which are usually mistakes.
-/// @throws usage_error if both are given, or the input is unreadable or larger than 2 MiB.
+/// Returns the argument or the file's exact bytes. Reads stdin if neither is given.
+/// @throws usage_error if both are given, the argument is `-`, stdin or a pipe is empty, or the
+/// input is unreadable or larger than 2 MiB.
 [[nodiscard]] std::string read_value(const value_source& source, std::ostream& err);
 /// Like `read_value`, but returns an empty value if none is given.
 [[nodiscard]] std::string read_optional_value(const value_source& source, std::ostream& err);

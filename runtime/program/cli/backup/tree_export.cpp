@@ -8,6 +8,7 @@
 
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
+#include "runtime/program/cli/backup/tree_lines.hpp"
 #include "runtime/server/offline/stored_tree.hpp"
 
 namespace troupe::cli::backup {
@@ -23,7 +24,7 @@ struct export_options {
   std::string key_file;
 };
 
-std::string format_tree_line(const create_op& znode) {
+std::string format_tree_line(const create_op& znode, const stat& status) {
   json object{{"path", znode.path}};
   set_data_member(object, znode.data);
   object["acl"] = acl_json(znode.acl);
@@ -32,6 +33,7 @@ std::string format_tree_line(const create_op& znode) {
     object["kind"] = "ttl";
     object["ttl_ms"] = znode.ttl_ms;
   }
+  if (const auto next = next_sequence_of(status); next > 0) object["next_sequence"] = next;
   return json_line(object);
 }
 
@@ -47,9 +49,9 @@ public:
     return !is_ephemeral && (top_ != "/" || (path != "/zookeeper" && path != "/troupe"));
   }
 
-  void add(const create_op& znode) {
+  void add(const create_op& znode, const stat& status) {
     ++znodes_;
-    buffer_.append(buffer_.empty() ? "" : "\n").append(format_tree_line(znode));
+    buffer_.append(buffer_.empty() ? "" : "\n").append(format_tree_line(znode, status));
     if (buffer_.size() >= export_buffer_bytes) flush();
   }
 
@@ -60,7 +62,7 @@ public:
         << " and skipped " << ephemerals_
         << (ephemerals_ == 1 ? " ephemeral znode" : " ephemeral znodes")
         << (top_ == "/" ? ", /zookeeper and /troupe" : "")
-        << ". The export has no sequence counters, versions, zxids or times" << also_lost << '\n';
+        << ". The export has no versions, zxids or times" << also_lost << '\n';
   }
 
   [[nodiscard]] bool failed() const { return show_.failed(); }
@@ -93,7 +95,8 @@ int export_stored_tree(const export_options& options, standalone_workplace& at) 
       const auto path = nodes.path_of(*node);
       if (!writer.admits(path, node->kind() == node_kind::ephemeral)) continue;
       writer.add({path, state.data_of(*node), *state.acl_of(*node).list, node->kind(), false,
-                  node->ttl_ms()});
+                  node->ttl_ms()},
+                 state.stat_of(*node));
       if (nodes.num_children(*node) > 0) parents.push_back(node);
     }
     std::reverse(parents.begin() + first_new, parents.end());
@@ -123,8 +126,7 @@ public:
   live_export(const std::string& top, workplace& at) : top_(top), at_(at), writer_(top, at.show) {}
 
   int run() {
-    const auto top =
-        at_.with.native().run(read_op{exists_op{top_}}, client::freshness::linearizable());
+    const auto top = at_.with.native().run(read_op{exists_op{top_}});
     if (!top.ok()) return report_problem(at_, top_, top.why);
     int code = export_znodes({top_});
     while (code == exit_ok && !parents_.empty() && !writer_.failed()) {
@@ -199,7 +201,7 @@ private:
                      "its ACL can be exported only with the permission ADMIN; use --auth or "
                      "--token-file to log in as a user that has it");
     }
-    writer_.add({path, data.read.data, access.read.acl});
+    writer_.add({path, data.read.data, access.read.acl}, data.read.stat);
     if (data.read.stat.num_children > 0) parents_.push_back(path);
     return exit_ok;
   }
@@ -223,8 +225,9 @@ void declare_tree_export(command_spec& program, const runners& run) {
                                      "Read a backup or a stopped server's data directory")
                            ->type_name("FILE|DIR");
   add_key_file(command, options->key_file)->needs(source);
-  command.footer("The export has paths, data and ACLs, but no ephemeral znodes or sequence "
-                 "counters, so it is not a backup. An export of / omits /zookeeper and /troupe.");
+  command.footer(
+      "The export has paths, data, ACLs and sequence counters, but no ephemeral znodes "
+      "or versions, so it is not a backup. An export of / omits /zookeeper and /troupe.");
   command.callback([options, run] {
     if (options->source.empty())
       return run.online([&](workplace& at) { return live_export{options->path, at}.run(); });

@@ -1,10 +1,12 @@
 // `troupe tree-import`: creates a subtree from JSON lines.
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <limits>
 #include <memory>
 #include <vector>
 
@@ -20,6 +22,10 @@ namespace {
 
 constexpr std::size_t import_batch_writes = 500;
 constexpr std::size_t import_batch_bytes = 1 << 20;
+/// Any client can raise a sequence counter by one, by creating and deleting a child. An import that
+/// would need more of these sets its counters as `troupe undo` does, which needs an administrator.
+constexpr std::uint64_t max_skipped_sequences = 100'000;
+constexpr std::uint32_t skips_per_transaction = 50;
 
 struct import_options {
   std::string file;
@@ -50,11 +56,6 @@ void move_subtree(std::vector<tree_line>& lines, const std::string& new_top) {
     auto& path = line.znode.path;
     path = path == old_top ? new_top : child_path(new_top, path.substr(prefix_size));
   }
-}
-
-bool has_sequence_suffix(const tree_line& line) {
-  const auto& path = line.znode.path;
-  return path.size() - path.find_last_not_of("0123456789") > 10;
 }
 
 /// Sends writes in batches. After a failed batch it sends nothing more.
@@ -102,8 +103,7 @@ private:
 int check_import_target(const std::vector<tree_line>& lines, workplace& at) {
   const auto& top = lines.front().znode.path;
   const auto parent = std::string{parent_path(top)};
-  const auto found =
-      at.with.native().run(read_op{exists_op{parent}}, client::freshness::linearizable());
+  const auto found = at.with.native().run(read_op{exists_op{parent}});
   if (!found.ok()) return report_problem(at, parent, found.why);
   for (const auto& line : lines) {
     const auto& path = line.znode.path;
@@ -117,6 +117,98 @@ int check_import_target(const std::vector<tree_line>& lines, workplace& at) {
   return exit_ok;
 }
 
+/// An import leaves the data and the ACL of / alone, so the file must not need them to change. It
+/// also counts the children that / has had as part of the import, for the sequence counter.
+int check_imported_root(tree_line& root, workplace& at) {
+  auto& native = at.with.native();
+  const auto data = native.run(read_op{get_data_op{"/"}});
+  if (!data.ok()) return report_problem(at, "/", data.why);
+  const auto access = native.run(read_op{get_acl_op{"/"}});
+  if (!access.ok()) return report_problem(at, "/", access.why);
+  root.children += next_sequence_of(data.read.stat);
+  const auto& wanted = root.znode;
+  if ((wanted.data.size() == 0 || wanted.data == data.read.data) &&
+      (wanted.acl == acl{{permission_all, {"world", "anyone"}}} || wanted.acl == access.read.acl))
+    return exit_ok;
+  return refused(
+      at, "/", error_code::node_exists,
+      "the file has other data or another ACL for it, and nothing was imported; set them "
+      "with `troupe set` and `troupe setacl`, or remove them from the first line");
+}
+
+/// Returns how far the sequence counter falls short once the znode has its children.
+std::uint32_t sequence_gap(const tree_line& line) {
+  // The server deletes an empty container as soon as it has had a child.
+  if (line.znode.kind == node_kind::container && line.children == 0) return 0;
+  return line.next_sequence - std::min(line.next_sequence, line.children);
+}
+
+/// Raises the sequence counters, through a child that its own transaction deletes again.
+class counter_raiser {
+public:
+  explicit counter_raiser(const std::vector<tree_line>& lines) : lines_(lines) {
+    for (const auto& line : lines)
+      total_gap_ += sequence_gap(line);
+    const auto is_taken = [this](const tree_line& line) {
+      return line.znode.path.ends_with(child_name_);
+    };
+    while (std::ranges::any_of(lines, is_taken))
+      child_name_ += '_';
+  }
+
+  /// Returns an exit code. It fails if this client cannot set the counters.
+  int prepare(workplace& at) const {
+    if (total_gap_ <= max_skipped_sequences) return exit_ok;
+    const auto answer = at.with.native().run(write_op{revert_op{top(), {}, {}, {top()}}});
+    if (answer.ok()) return exit_ok;
+    const int code = report_problem(at, top(), answer.why);
+    at.err << "troupe: nothing was imported, because the sequence counters skip " << total_gap_
+           << " numbers. More than " << max_skipped_sequences
+           << " need an administrator, and a path outside /troupe and the recipes' mounts. If no "
+              "application needs a counter, write \"next_sequence\":0 in its line\n";
+    return code;
+  }
+
+  void raise_all(import_writer& writer) const {
+    for (const auto& line : lines_) {
+      if (sequence_gap(line) == 0) continue;
+      const create_op child{child_path(line.znode.path, child_name_), {}, line.znode.acl};
+      if (total_gap_ <= max_skipped_sequences)
+        skip_numbers(line, child, writer);
+      else
+        set_counter(line, child, writer);
+    }
+  }
+
+private:
+  [[nodiscard]] const std::string& top() const { return lines_.front().znode.path; }
+
+  static void skip_numbers(const tree_line& line, const create_op& child, import_writer& writer) {
+    for (auto left = sequence_gap(line); left > 0;) {
+      multi_op skips;
+      for (std::uint32_t count = 0; count < skips_per_transaction && left > 0; ++count, --left) {
+        skips.items.emplace_back(child);
+        skips.items.emplace_back(delete_op{child.path, any_version});
+      }
+      const auto bytes = skips.items.size() * child.path.size();
+      writer.add(line.znode.path, std::move(skips), bytes);
+    }
+  }
+
+  void set_counter(const tree_line& line, const create_op& child, import_writer& writer) const {
+    constexpr zxid any_state{std::numeric_limits<std::uint64_t>::max()};
+    revert_op batch{top(), any_state};
+    const auto last = static_cast<std::int32_t>(line.next_sequence - 1);
+    batch.steps.push_back({.node = child, .parent_last_sequence = last});
+    batch.steps.push_back({.what = revert_step::action::remove, .node = child});
+    writer.add(line.znode.path, std::move(batch), 2 * child.path.size());
+  }
+
+  const std::vector<tree_line>& lines_;
+  std::string child_name_ = "troupe-import";
+  std::uint64_t total_gap_ = 0;
+};
+
 /// The entry that lets this client fill a znode and then remove the entry again.
 acl_entry importer_entry(workplace& at) {
   const auto all = at.with.identities();
@@ -124,19 +216,25 @@ acl_entry importer_entry(workplace& at) {
       all, [](const identity& one) { return one.scheme != "ip" && one.scheme != "super"; });
   if (all.empty())
     throw not_connected("the server reported no identity for this session; report this as a bug");
-  return {permission_create | permission_admin, logged_in != all.end() ? *logged_in : all.front()};
+  return {permission_create | permission_delete | permission_admin,
+          logged_in != all.end() ? *logged_in : all.front()};
 }
 
 bool needs_importer_entry(const tree_line& line) {
-  return line.has_children && line.znode.path != "/" &&
-         std::ranges::none_of(line.znode.acl, [](const acl_entry& entry) {
-           return entry.who.scheme == "world" && (entry.permissions & permission_create) != 0;
+  const bool has_gap = sequence_gap(line) > 0;
+  const std::int32_t needed = permission_create | (has_gap ? std::int32_t{permission_delete} : 0);
+  return (line.children > 0 || has_gap) && line.znode.path != "/" &&
+         std::ranges::none_of(line.znode.acl, [needed](const acl_entry& entry) {
+           return entry.who.scheme == "world" && (entry.permissions & needed) == needed;
          });
 }
 
-int import_subtree(const std::vector<tree_line>& lines, const std::string& exported_top,
-                   workplace& at) {
+int import_subtree(std::vector<tree_line>& lines, const std::string& exported_top, workplace& at) {
   if (const int code = check_import_target(lines, at)) return code;
+  const auto& top = lines.front().znode.path;
+  if (const int code = top == "/" ? check_imported_root(lines.front(), at) : exit_ok) return code;
+  const counter_raiser counters{lines};
+  if (const int code = counters.prepare(at)) return code;
   const auto importer = importer_entry(at);
   import_writer writer{at};
   std::uint64_t created = 0;
@@ -148,13 +246,13 @@ int import_subtree(const std::vector<tree_line>& lines, const std::string& expor
     // If another client has just created the top, nothing must be written below it.
     if (++created == 1) writer.flush();
   }
+  if (writer.flush() == exit_ok) counters.raise_all(writer);
   if (writer.flush() == exit_ok) {
     for (const auto& line : lines) {
       if (needs_importer_entry(line))
         writer.add(line.znode.path, set_acl_op{line.znode.path, line.znode.acl}, 0);
     }
   }
-  const auto& top = lines.front().znode.path;
   if (const int code = writer.flush()) {
     if (writer.has_written()) {
       at.err << "troupe: the import into " << harmless(top)
@@ -162,11 +260,6 @@ int import_subtree(const std::vector<tree_line>& lines, const std::string& expor
     }
     return code;
   }
-  at.err << "troupe: warning: sequence counters were not imported, so new sequential znodes can "
-            "repeat old numbers (imported names that end in such a number: "
-         << std::ranges::count_if(lines, has_sequence_suffix)
-         << "). 'troupe backup' and 'troupe import' keep the counters\n";
-  if (top == "/") at.err << "troupe: warning: the data and the ACL of / were not imported\n";
   warn_of_recipe_data(at, {exported_top, top});
   print_summary(at.show, {{"path", top}, {"znodes", created}});
   return exit_ok;
@@ -183,8 +276,7 @@ void declare_tree_import(command_spec& program, const runners& run) {
   command.add_option("--to", options->top, "A new path for the top of the subtree")
       ->type_name("PATH")
       ->check(znode_path_problem);
-  command.footer("The subtree must not exist yet. Sequence counters and the private data of "
-                 "recipes are not imported.");
+  command.footer("The subtree must not exist yet. The private data of recipes is not imported.");
   command.callback([options, run] {
     auto lines = read_import_file(options->file);
     const auto exported_top = lines.front().znode.path;

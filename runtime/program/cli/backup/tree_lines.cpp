@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <initializer_list>
 #include <istream>
+#include <limits>
+#include <optional>
 #include <stdexcept>
 #include <string_view>
 #include <unordered_map>
@@ -91,7 +93,29 @@ void read_kind_members(const json& object, create_op& znode) {
   znode.ttl_ms = ttl->get<std::int64_t>();
 }
 
-create_op parse_tree_line(std::string_view line) {
+std::optional<std::uint32_t> next_sequence_member(const json& object) {
+  const auto found = object.find("next_sequence");
+  if (found == object.end()) return std::nullopt;
+  constexpr std::uint64_t max_sequence = std::numeric_limits<std::int32_t>::max();
+  if (!found->is_number_unsigned() || found->get<std::uint64_t>() > max_sequence)
+    reject_line(formatted("\"next_sequence\" must be an integer from 0 to {}", max_sequence));
+  return found->get<std::uint32_t>();
+}
+
+/// Returns the number after that in a sequential name, or 0 for another name. Ten digits without a
+/// leading zero are more likely a time.
+std::uint32_t sequence_after_name(std::string_view path) {
+  const auto digits = path.substr(path.find_last_not_of("0123456789") + 1);
+  if (digits.size() != 10 || !digits.starts_with('0')) return 0;
+  return parse_number<std::uint32_t>(digits).value_or(0) + 1;
+}
+
+struct parsed_tree_line {
+  create_op znode;
+  std::optional<std::uint32_t> next_sequence;
+};
+
+parsed_tree_line parse_tree_line(std::string_view line) {
   std::vector<std::unordered_set<std::string>> keys;  // One set for each open object.
   const auto check_structure = [&keys](int depth, json::parse_event_t event, json& parsed) {
     if (depth > max_tree_line_depth)
@@ -107,7 +131,7 @@ create_op parse_tree_line(std::string_view line) {
     return true;
   };
   const auto object = json::parse(line, check_structure);
-  check_members(object, {"path", "data", "data_base64", "acl", "kind", "ttl_ms"});
+  check_members(object, {"path", "data", "data_base64", "acl", "kind", "ttl_ms", "next_sequence"});
   create_op znode;
   znode.path = string_member(object, "path");
   if (!is_valid_path(znode.path))
@@ -117,7 +141,7 @@ create_op parse_tree_line(std::string_view line) {
     znode.data = blob{std::string_view{bytes_member(object, "data")}};
   znode.acl = acl_member(object);
   read_kind_members(object, znode);
-  return znode;
+  return {std::move(znode), next_sequence_member(object)};
 }
 
 /// As std::getline, with a limit.
@@ -137,8 +161,16 @@ bool read_bounded_line(std::istream& input, std::string& line) {
 
 }  // namespace
 
+std::uint32_t next_sequence_of(const stat& parent) {
+  // `cversion` counts the creations and the deletions of children, and may have wrapped.
+  return (static_cast<std::uint32_t>(parent.cversion) +
+          static_cast<std::uint32_t>(parent.num_children)) /
+         2;
+}
+
 result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
   std::vector<tree_line> lines;
+  std::vector<bool> states_sequence;  // One for each of `lines`.
   std::unordered_map<std::string, std::size_t> index_of;
   std::size_t number = 1;
   const auto error = [&](const std::string& reason) {
@@ -149,7 +181,7 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
       const auto line = decode_text(bytes);
       if (!line) return error(std::string{encoding_error::message});
       if (trim_blanks(*line).empty()) continue;
-      auto znode = parse_tree_line(*line);
+      auto [znode, next_sequence] = parse_tree_line(*line);
       if (!index_of.emplace(znode.path, lines.size()).second)
         return error(znode.path + " occurs twice; remove one of the two lines");
       if (!lines.empty()) {
@@ -158,9 +190,13 @@ result<std::vector<tree_line>> parse_tree_lines(std::istream& input) {
           return error(
               formatted("no earlier line has the parent of {}; put each parent before its children",
                         znode.path));
-        lines[parent->second].has_children = true;
+        auto& above = lines[parent->second];
+        ++above.children;
+        if (!states_sequence[parent->second])
+          above.next_sequence = std::max(above.next_sequence, sequence_after_name(znode.path));
       }
-      lines.push_back({std::move(znode)});
+      lines.push_back({std::move(znode), 0, next_sequence.value_or(0)});
+      states_sequence.push_back(next_sequence.has_value());
     }
   } catch (const std::invalid_argument& problem) {
     return error(problem.what());

@@ -3,12 +3,14 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <iosfwd>
 #include <string>
 #include <vector>
 
 #include <troupe/base/operation.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/base/stat.hpp>
 
 namespace troupe::cli::backup {
 
@@ -17,8 +19,14 @@ inline constexpr std::size_t max_tree_line_bytes = 200 << 20;
 
 struct tree_line {
   create_op znode;
-  bool has_children = false;
+  std::uint32_t children = 0;  ///< The number of lines whose parent this is.
+  /// The number that the next sequential child must get at least. If the line does not state it, it
+  /// follows from the names of the children.
+  std::uint32_t next_sequence = 0;
 };
+
+/// Returns the number that the next sequential child of a znode gets.
+[[nodiscard]] std::uint32_t next_sequence_of(const stat& parent);
 
 /// Reads at least one znode. The first is the top; every other follows its parent, and no path
 /// occurs twice. An error begins with the number of its line.

@@ -149,8 +149,10 @@ void add_call_verb(command_spec& app, const take_job& take) {
                   "Read the JSON object from this file, or - for stdin")
       ->type_name("FILE")
       ->local_path()
+      ->needs(command.get_option("METHOD"))
       ->excludes(command.get_option("ARGUMENT"));
   command.add_option("--wait", request->wait_s, "How long the call may wait, such as 5s")
+      ->needs(command.get_option("METHOD"))
       ->seconds()
       ->check([](const std::string& seconds) {
         constexpr double year = 365 * 86400;

@@ -87,9 +87,6 @@ int require_stuck_handler(timers_request request, workplace& at) {
 }
 
 int show_recipe_timers(timers_request request, bool force, workplace& at) {
-  if (force && request.drop.empty())
-    at.err << "troupe: warning: --force has no effect without --drop HANDLER, so the timers are "
-              "only counted\n";
   const auto name = std::exchange(request.mount, mount_of_recipe(request.mount, at));
   if (request.mount.empty()) {
     at.err << "troupe: this server has no recipe named " << harmless(name)
@@ -160,9 +157,11 @@ void declare_mount_commands(command_spec& group, command_host& host) {
   timers.example("recipe timers presence --drop expire");
   timers.add_option("NAME", listing->mount, "The component's name, or its mount")->required();
   timers.add_option("--drop", listing->drop, "Delete all timers of this failing handler")
-      ->type_name("HANDLER");
+      ->type_name("HANDLER")
+      ->not_empty();
   const auto force = std::make_shared<bool>(false);
-  timers.add_flag("--force", *force, "Drop them even if none is overdue");
+  timers.add_flag("--force", *force, "Drop them even if none is overdue")
+      ->needs(timers.get_option("--drop"));
   timers.footer("Only for administrators. Drop only the timers of a handler that fails or is gone: "
                 "their work, such as ending a delay or a lease, is never done.");
   timers.callback([take = host.take, listing, force] {
@@ -174,7 +173,8 @@ void declare_mount_commands(command_spec& group, command_host& host) {
   purge.example("recipe purge /old-mount --apply");
   purge.add_option("MOUNT", removal->mount, "The path at which the recipe was mounted")->required();
   purge.add_flag("--apply", removal->apply, "Delete the znodes; the default only shows them");
-  purge.add_flag("--force", removal->force, "Accept a path without the recipes' child .sdk");
+  purge.add_flag("--force", removal->force, "Accept a path without the recipes' child .sdk")
+      ->needs(purge.get_option("--apply"));
   purge.footer("Only for administrators. The purge ignores ACLs, and needs all members connected.");
   purge.callback([take = host.take, removal] {
     take([removal](workplace& at) { return purge_recipe_mount(*removal, at); });

@@ -116,7 +116,7 @@ void declare_help(parser& commands, const take_deferred& take, std::ostream& out
   });
 }
 
-void declare_completion(command_spec& program, std::ostream& out) {
+void declare_completion(command_spec& program, const take_deferred& take, std::ostream& out) {
   if (program.find_subcommand("completion") != nullptr) return;
   const auto shell_name = std::make_shared<std::string>();
   auto& command = *program.add_subcommand("completion", "Print a shell's completion script");
@@ -126,8 +126,11 @@ void declare_completion(command_spec& program, std::ostream& out) {
                  "~/.zshrc, after compinit. Names and paths come from the server, if it answers "
                  "within 300 ms.");
   command.example("completion bash > troupe.bash");
-  command.callback([&out, shell_name] {
-    out << (*shell_name == "bash" ? bash_completion_script : zsh_completion_script);
+  command.callback([&out, take, shell_name] {
+    take([&out, shell_name]() -> int {
+      out << (*shell_name == "bash" ? bash_completion_script : zsh_completion_script);
+      return exit_ok;
+    });
   });
 }
 

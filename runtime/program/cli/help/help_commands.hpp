@@ -16,7 +16,7 @@ using take_deferred = std::function<void(std::function<int()>)>;
 // A plugin's command of the same name replaces either of these.
 void declare_help(parser& commands, const take_deferred& take, std::ostream& out,
                   std::ostream& err);
-void declare_completion(command_spec& program, std::ostream& out);
+void declare_completion(command_spec& program, const take_deferred& take, std::ostream& out);
 
 /// Returns one message for each command without an example, and for each example that does not
 /// parse or that selects another command, and for each suggested form that does not exist.

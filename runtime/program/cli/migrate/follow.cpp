@@ -372,7 +372,7 @@ void declare_follow(command_spec& program, std::function<void(const deployment_r
                   "A member's zoo.cfg; or, without quorum TLS and SASL, the members' quorum "
                   "addresses")
       ->required();
-  add_deployment_options(command, *request);
+  add_set_option(command, *request);
   command.footer("ZooKeeper's configuration stays as it is, and ZooKeeper decides every write. "
                  "Clients connect to 127.0.0.1:2182, or to the next free port, and the copy is "
                  "kept in ./troupe-trial. `troupe status` shows the lag and the mismatches.");

@@ -8,6 +8,7 @@
 #include <ostream>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/membership.hpp>
@@ -208,6 +209,10 @@ member_request reconfig_request(const std::vector<std::string>& words) {
   for (auto word = words.begin(); word != words.end(); ++word) {
     const auto& flag = *word;
     if (flag == "-s") continue;
+    if (std::find(words.begin(), word, flag) != word)
+      throw usage_error{"reconfig", formatted("{} is given twice; write it once, and separate "
+                                              "several servers by commas",
+                                              flag)};
     if (++word == words.end())
       throw usage_error{
           "reconfig",
@@ -230,7 +235,9 @@ member_request reconfig_request(const std::vector<std::string>& words) {
                                               "-file, or -v with a hexadecimal version",
                                               flag, *word)};
     }
-    if (flag == "-members" || flag == "-file") request.what = member_request::kind::replace;
+    if (flag != "-members" && flag != "-file") continue;
+    if (std::exchange(request.what, member_request::kind::replace) == member_request::kind::replace)
+      throw usage_error{"reconfig", "-members excludes -file; leave out one of them"};
   }
   const bool is_whole = request.what == member_request::kind::replace;
   if ((request.members.empty() && request.leaving.empty()) ||
@@ -296,11 +303,18 @@ void add_member_verbs(command_spec& app, const take_job& take) {
          "The new leader (default: any voter that is in sync)");
 
   auto& reconfig = *app.add_subcommand(
-      "reconfig", "Change the members as zkCli does: -add, -remove, -members, -file, -v");
+      "reconfig", "Change the members as zkCli does: -add, -remove, -members, -file, -v, -s");
   reconfig.example("reconfig -remove 3");
   reconfig.keep_remaining()->callback([take, &reconfig] {
-    take(reporting_errors([request = reconfig_request(reconfig.remaining())](workplace& at) {
+    const auto words = reconfig.remaining();
+    const bool shows_stat = std::ranges::count(words, "-s") > 0;
+    take(reporting_errors([request = reconfig_request(words), shows_stat](workplace& at) {
       at.show.text("config", ask_leader(at, request));
+      if (!shows_stat) return;
+      const std::string path{config_path};
+      at.with.write(sync_op{path});
+      const auto answer = at.with.read(exists_op{path});
+      if (answer.error == error_code::ok) at.show.facts(path, answer.stat);
     }));
   });
 }

@@ -192,6 +192,11 @@ int set_quota(const quota_wish& wish, workplace& at) {
   const auto old = at.with.read(get_data_op{limits_of(wish.path)});
   if (old.error != error_code::ok && old.error != error_code::no_node)
     return refused(at, wish.path, old.error);
+  if (has_star && old.error == error_code::ok && !old.data.view().contains(pattern_key)) {
+    return refused(at, wish.path, error_code::bad_arguments,
+                   "a quota exists that covers only the znode with a * in its name; for a pattern, "
+                   "remove it with `quota-remove` first");
+  }
   auto error = old.error == error_code::no_node
                    ? create(limits_of(wish.path), wish.upon(fresh).text(), at)
                    : change_limits(wish.path, old, wish.upon(limits_in(old.data.view())), at);
@@ -201,11 +206,6 @@ int set_quota(const quota_wish& wish, workplace& at) {
     return refused(at, wish.path, error);
   at.show.done();
   warn_of_quotas(ask_for_quotas(wish.path, at), at);
-  if (has_star && old.error == error_code::ok &&
-      old.data.view().find(pattern_key) == std::string_view::npos) {
-    at.err << "troupe: warning: this quota already existed, and covers only the znode with a * in "
-              "its name; for a pattern, remove it and set it again\n";
-  }
   return exit_ok;
 }
 
@@ -252,10 +252,10 @@ void add_quota_verbs(command_spec& app, const take_job& take) {
   auto& set = add("quota-set", "setquota", "Set a quota on the znodes or the bytes of a subtree");
   set.example("quota-set /app --nodes 1000 --hard-bytes 64MiB");
   set.example("quota-set '/app/billing-*' --hard-bytes 64MiB");
-  set.footer("Omitted limits stay unchanged. Hard limits apply only with `enforce_quota: true` on "
-             "tree.znode. All matches of a pattern share one limit. A quota on a recipe's object "
-             "also counts what the recipe keeps elsewhere for it, and never refuses consuming or "
-             "deleting. Of nested quotas, every pattern and the deepest other quota are checked.");
+  set.footer("Omitted limits stay unchanged. All matches of a pattern share one limit. A quota on "
+             "a recipe's object also counts what the recipe keeps elsewhere for it, and never "
+             "refuses consuming or deleting. Of nested quotas, every pattern and the deepest other "
+             "quota are checked.");
   set.add_option("-n,--nodes", wish->nodes,
                  "Soft limit on the number of znodes; it is only stored and shown");
   set.add_option("-b,--bytes", wish->bytes,
@@ -268,6 +268,11 @@ void add_quota_verbs(command_spec& app, const take_job& take) {
                  "Hard limit: refuse writes above this amount of data")
       ->bytes()
       ->or_unlimited();
+  for (const auto* const option : {"--nodes", "--hard-nodes"}) {
+    set.get_option(option)->check([](const std::string& count) {
+      return count.starts_with('-') && count != "-1" ? "write a count, or -1 for no limit" : "";
+    });
+  }
   set.callback([take, wish] {
     if (wish->names_none())
       throw usage_error("name at least one limit: --nodes, --bytes, --hard-nodes or --hard-bytes");

@@ -47,14 +47,16 @@ void add_watch(command_spec& command, const shared_reading& wish) {
                    "returns at once, and the change is printed later");
   add_duration(command, "--max-wait", wish->max_wait_s,
                "With -w, outside the shell: exit with 3 if nothing changes in this time")
-      ->needs(command.get_option("--watch"));
+      ->needs(command.get_option("--watch"))
+      ->check([](const std::string&) {
+        return this_invocation().is_shell ? "the shell prints the change whenever it comes; leave "
+                                            "out this option, or run the command outside the shell"
+                                          : "";
+      });
 }
 
 /// What `-w` adds.
 int then_wait(const reading& wish, workplace& at) {
-  if (at.in_shell && wish.max_wait_s >= 0)
-    at.err << "troupe: warning: --max-wait has no effect in the shell, which prints the change "
-              "whenever it comes\n";
   if (!wish.watch || at.in_shell) return exit_ok;
   std::optional<milliseconds> limit;
   if (wish.max_wait_s >= 0) limit = milliseconds{to_milliseconds(wish.max_wait_s)};
@@ -73,11 +75,12 @@ const stat* shown(const reading& wish, const read_result& answer) {
 int get(const reading& wish, workplace& at) {
   const auto answer = at.with.read(get_data_op{wish.path, wish.watch});
   if (answer.error != error_code::ok) return refused(at, wish.path, answer.error);
-  if (wish.raw && !this_invocation().prints_json) {
+  const bool is_exact =
+      wish.raw || (!wish.stat && !wish.watch && prints_exact_bytes(answer.data.view()));
+  if (is_exact && !this_invocation().prints_json) {
     at.show.record("", std::string{answer.data.view()});
     return exit_ok;
   }
-  warn_of_added_newline(answer.data.view(), at.err);
   at.show.node(wish.path, answer.data, shown(wish, answer));
   return then_wait(wish, at);
 }
@@ -94,8 +97,6 @@ int stat_of(const reading& wish, workplace& at) {
 }
 
 int list(const reading& wish, workplace& at) {
-  if (wish.recursive && (wish.stat || wish.watch))
-    at.err << "troupe: warning: -R ignores -s and -w; `troupe watch -r` watches a subtree\n";
   if (wish.recursive)
     return walk(at, wish.path, [&](const std::string& path, std::size_t) {
       at.show.descendant(path, 0);
@@ -141,7 +142,7 @@ void add_reading_verbs(command_spec& app, const take_job& take) {
   add_path(get_command, wish);
   add_stat(get_command, wish);
   add_watch(get_command, wish);
-  get_command.add_flag("--raw", wish->raw, "Print the exact bytes, and add no line break")
+  get_command.add_flag("--raw", wish->raw, "Add no line break, even if the data is text")
       ->excludes(get_command.get_option("--stat"))
       ->excludes(get_command.get_option("--watch"));
 
@@ -156,8 +157,9 @@ void add_reading_verbs(command_spec& app, const take_job& take) {
   add_path(list_command, wish, false);
   add_stat(list_command, wish);
   add_watch(list_command, wish);
-  list_command.add_flag("-R,--recursive", wish->recursive,
-                        "List the paths of the subtree; -s and -w are then ignored");
+  list_command.add_flag("-R,--recursive", wish->recursive, "List the paths of the subtree")
+      ->excludes(list_command.get_option("--stat"))
+      ->excludes(list_command.get_option("--watch"));
 
   auto& tree_command =
       add(app, take, "tree", "Print a subtree as an indented list", wish, draw_tree);

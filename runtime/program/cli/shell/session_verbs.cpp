@@ -154,7 +154,7 @@ void add_session_verbs(command_spec& app, const take_job& take) {
   auto& sync_command = *app.add_subcommand(
       "sync", "Wait until the connected server has applied all committed writes");
   sync_command.example("sync");
-  sync_command.add_option("PATH", *path, "Ignored; accepted for compatibility with zkCli");
+  sync_command.add_option("PATH", *path, "As in zkCli; the wait covers this and every other znode");
   sync_command.callback([take, path] { take([path](workplace& at) { return sync(*path, at); }); });
 
   const auto stat = std::make_shared<bool>(false);
@@ -162,8 +162,6 @@ void add_session_verbs(command_spec& app, const take_job& take) {
       *app.add_subcommand("config", "Print the ensemble's members from /zookeeper/config");
   config_command.example("config");
   config_command.add_flag("-s,--stat", *stat, "Also show the znode's versions, times and sizes");
-  config_command.add_flag_callback(
-      "-w,-c", [] {}, "Ignored; accepted for compatibility with zkCli");
   config_command.callback(
       [take, stat] { take([stat](workplace& at) { return config(*stat, at); }); });
   add_member_verbs(app, take);

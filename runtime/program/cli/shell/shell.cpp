@@ -68,7 +68,7 @@ bool is_secret(const std::string& line) { return line.find("addauth") != std::st
 shell::shell(begin_session begin, printer& show, std::ostream& out, std::ostream& err)
     : begin_(std::move(begin)), show_(show), out_(out), err_(err), with_(begin_(servers_)) {}
 
-int shell::run(const ask_line& ask) {
+int shell::run(const ask_line& ask, bool keeps_going) {
   line_outcome last;
   for (std::size_t number = 1; !last.quit && !show_.failed(); ++number) {
     const auto typed = ask();
@@ -78,13 +78,19 @@ int shell::run(const ask_line& ask) {
     if (has_unreadable_command(line)) {
       err_ << formatted("troupe: stdin:{}: {}\n", number, encoding_error::message);
       last.code = exit_usage;
-      continue;
+    } else {
+      const auto before = last.code;
+      last = run_line(line);
+      if (last.quit || has_no_command(line)) last.code = before;
+      say_changes();
+      out_.flush();
     }
-    const auto before = last.code;
-    last = run_line(line);
-    if (last.quit || has_no_command(line)) last.code = before;
-    say_changes();
-    out_.flush();
+    if (last.code != exit_ok && !keeps_going) {
+      err_ << formatted("troupe: stdin:{}: the script stops at this failed line; `troupe shell "
+                        "--keep-going` would continue\n",
+                        number);
+      break;
+    }
   }
   return last.code;
 }

@@ -47,11 +47,10 @@ public:
   /// Declares the shell's built-in commands without making them runnable, to detect name clashes.
   static void declare_names(command_spec& app);
 
-  /// Reads lines and carries out the commands in them, until the input ends or somebody says
-  /// `quit`. A command that fails is said, and the next one comes. Returns the exit code of the
-  /// last command, so that a script in the standard input can be trusted.
+  /// Runs lines until the input ends, a line is `quit`, or a line fails without `keeps_going`.
+  /// Returns the exit code of the last command.
   /// @throws not_connected if the session is lost
-  int run(const ask_line& ask);
+  int run(const ask_line& ask, bool keeps_going);
 
   /// @throws not_connected if the session is lost
   line_outcome run_line(const std::string& line);

@@ -104,14 +104,18 @@ void shell::add_own_verbs(shell* self, command_spec& app, const take_step& take)
   remove_command.example("removewatches /app -d");
   remove_command.add_option("PATH", *words, "The watched znode")->required();
   const auto add_kind = [&](const char* name, watch_selector kind, const char* summary) {
-    remove_command.add_flag_callback(
-        name, [=] { *which = kind; }, summary);
+    return remove_command.add_flag_callback(name, [=] { *which = kind; }, summary);
   };
-  add_kind("-d", watch_selector::data, "Remove only the watches of `get -w` and `stat -w`");
-  add_kind("-c", watch_selector::children, "Remove only the watches of `ls -w`");
-  add_kind("-a", watch_selector::any, "Remove all watches (default)");
+  auto* const data =
+      add_kind("-d", watch_selector::data, "Remove only the watches of `get -w` and `stat -w`");
+  auto* const children =
+      add_kind("-c", watch_selector::children, "Remove only the watches of `ls -w`");
+  children->excludes(data);
+  add_kind("-a", watch_selector::any, "Remove all watches (default)")
+      ->excludes(data)
+      ->excludes(children);
   remove_command.add_flag_callback(
-      "-l", [] {}, "Ignored; accepted for compatibility with zkCli");
+      "-l", [] {}, "As in zkCli; the watches always end in this client too");
   remove_command.callback([=] {
     take([=] {
       return self->work([=](workplace& at) { return remove_watches(*words, *which, at); });

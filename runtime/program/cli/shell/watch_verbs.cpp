@@ -156,6 +156,7 @@ void add_watch_verb(command_spec& app, const take_job& take) {
                                           "With -r: first print the subtree's current contents");
   command.add_option("--after", wish->after, "With -r: start after this transaction")
       ->type_name("ZXID")
+      ->not_empty()
       ->needs(all)
       ->excludes(contents);
   contents->needs(all);

@@ -180,7 +180,7 @@ class Caller:
 
     @functools.cached_property
     def _shell(self):
-        process = self._cleanup.enter_context(self._start("shell"))
+        process = self._cleanup.enter_context(self._start("shell --keep-going"))
         self._cleanup.callback(process.kill)
         return process
 
