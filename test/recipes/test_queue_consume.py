@@ -4,6 +4,7 @@
 import os
 import pathlib
 import signal
+import subprocess
 
 from support.case import main
 from support.messaging import MessagingCase
@@ -77,8 +78,12 @@ class Consume(MessagingCase):
 
     def test_a_descendant_finishes_before_the_ack(self):
         self.queue.put("a")
-        late = "(tail --pid $$ -s 0.05 -f /dev/null; echo finished) &"
-        consumer = self.background("queue", "consume", self.name, "-n", "1", "--", "sh", "-c", late)
+        os.mkfifo(self.home / "gate")
+        consumer = self.background("queue", "consume", self.name, "-n", "1", "--", "sh", "-c",
+                                   "cat gate &", stderr=subprocess.PIPE)
+        self.read_until(consumer.stderr.fileno(), "waiting for its background processes: cat")
+        self.assertEqual(self.queue.stats().in_flight, 1)
+        (self.home / "gate").write_text("finished\n")
         self.assertEqual(self.started(consumer), ["finished"])
         self.assertEqual(consumer.wait(DEADLINE_S), 0)
 

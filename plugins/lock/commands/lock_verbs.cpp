@@ -121,32 +121,40 @@ std::string describe_held_lock(const std::string& path, lock_calls& calls) {
   return holders > 1 ? formatted("{} and {} more", text, holders - 1) : text;
 }
 
-/// This is no error, because a command in the background gets the lock when its parent has ended.
-void warn_of_own_holder(const lock_wish& wish, lock_calls& calls, workplace& at) {
-  const char* const path = std::getenv("TROUPE_LOCK_PATH");
-  const char* const token = std::getenv("TROUPE_LOCK_TOKEN");
-  if (path == nullptr || token == nullptr || wish.path != path) return;
-  const auto listed = calls.call(locks::claims{wish.path});
-  if (!listed) return;
-  const bool is_blocked = std::ranges::any_of(listed->claims, [&](const auto& claim) {
-    return claim.holds && std::to_string(claim.token) == token &&
-           (wish.kind != "read" || claim.kind != locks::lock_kind::read);
-  });
-  if (!is_blocked) return;
-  at.err << "troupe: warning: the `troupe lock` that has started this command holds "
-         << harmless(wish.path)
-         << " until its own command ends; if that command waits for this one, remove the inner "
-            "`troupe lock`\n";
+/// Lists the tokens of all enclosing `troupe lock` commands, separated by spaces.
+constexpr const char* enclosing_variable = "TROUPE_LOCK_ENCLOSING";
+
+std::string enclosing_tokens() {
+  const char* const tokens = std::getenv(enclosing_variable);
+  return tokens != nullptr ? tokens : "";
+}
+
+/// Whether a `troupe lock` that has started this process, at any depth, still holds the lock.
+bool is_held_by_ancestor(const std::string& path, lock_calls& calls) {
+  const auto enclosing = enclosing_tokens();
+  if (enclosing.empty()) return false;
+  const auto tokens = split(enclosing, " ");
+  const auto listed = calls.call(locks::claims{path});
+  return listed && std::ranges::any_of(listed->claims, [&](const auto& claim) {
+           return claim.holds && std::ranges::count(tokens, std::to_string(claim.token)) > 0;
+         });
 }
 
 int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
-  warn_of_own_holder(wish, door, at);
-  const client::lock_terms terms{wish.wait_s < 0 ? milliseconds{-1} : milliseconds_of(wish.wait_s),
-                                 wish.owner, read_optional_value(wish.data, at.err)};
+  // An ancestor releases the lock only after this process has ended, so waiting cannot help. A
+  // reader inside a reader still gets the lock, unless a writer is queued between the two.
+  const bool is_nested = is_held_by_ancestor(wish.path, door);
+  const auto wait = wish.wait_s < 0 ? milliseconds{-1} : milliseconds_of(wish.wait_s);
+  const client::lock_terms terms{is_nested ? milliseconds{0} : wait, wish.owner,
+                                 read_optional_value(wish.data, at.err)};
   const auto got = [&] {
     const wait_notice notice{at.err, [&] { return describe_held_lock(wish.path, door); }};
     return door.acquire({wish.path, kinds.at(wish.kind)}, terms);
   }();
+  if (is_nested && got.why.what == client::lock_fault::busy)
+    return print_refusal(at, wish.path, "deadlock",
+                         "an enclosing `troupe lock` holds this lock until this command has ended; "
+                         "remove the inner `troupe lock`");
   if (!got.why.ok())
     return print_refusal(at, wish.path, std::string{to_string(got.why.what)}, got.why.text);
   const auto token = got.got->token();
@@ -156,6 +164,7 @@ int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
     done = run_held(wish.command,
                     {{"TROUPE_LOCK_PATH", wish.path},
                      {"TROUPE_LOCK_TOKEN", std::to_string(token.value)},
+                     {enclosing_variable, formatted("{} {}", token.value, enclosing_tokens())},
                      {"TROUPE_LOCK_SIGNED_TOKEN", signature ? signature->signed_token : ""}},
                     got.got->lost(), grace_ms);
   } catch (const std::system_error& problem) {
@@ -171,22 +180,11 @@ int hold(const lock_wish& wish, lock_calls& door, workplace& at) {
 }
 
 int lock(const lock_wish& wish, lock_calls& door, workplace& at) {
-  if (wish.revoke != 0 && !wish.command.empty())
-    at.err << "troupe: warning: the command is not run, because --revoke acquires no lock; "
-              "run it without --revoke\n";
   if (wish.revoke != 0) return revoke(wish, door, at);
-  if (wish.force)
-    at.err << "troupe: warning: --force has no effect without --revoke TOKEN; `troupe lock "
-           << harmless(wish.path) << "` shows the holder's token\n";
   if (!wish.command.empty()) return hold(wish, door, at);
-  const bool has_claim_options =
-      wish.wait_s >= 0 || wish.kind != "exclusive" || !wish.owner.empty() || wish.data.is_given();
-  if (has_claim_options)
-    at.err << "troupe: warning: without `-- COMMAND`, the lock is only listed, so --kind, --wait, "
-              "--owner and --data have no effect\n";
   const bool is_verb = wish.path.ends_with("/list") || wish.path.ends_with("/ls");
   const int code = print_claims(wish, door, at, !is_verb);
-  if (code == exit_ok && !has_claim_options && ::isatty(STDERR_FILENO) != 0)
+  if (code == exit_ok && ::isatty(STDERR_FILENO) != 0)
     at.err << "troupe: no lock was acquired; to hold it while a command runs, add `-- COMMAND`\n";
   return code;
 }
@@ -239,7 +237,8 @@ void add_mount(command_spec& command, lock_wish& wish) {
 
 constexpr const char* lock_footer =
     "The exit code is that of COMMAND, 128 + N if signal N kills it, 127 if it is not found, 3 if "
-    "the lock is refused, and 4 if it is lost. If the mount has a signing key, COMMAND also gets "
+    "the lock is refused or held by an enclosing `troupe lock`, and 4 if it is lost. If the mount "
+    "has a signing key, COMMAND also gets "
     "TROUPE_LOCK_SIGNED_TOKEN, except for a read lock. COMMAND keeps the terminal, with Ctrl-C and "
     "Ctrl-Z.\n\n"
     "A supervisor process tracks the descendants of COMMAND, including daemons:\n"
@@ -247,7 +246,8 @@ constexpr const char* lock_footer =
     "  troupe gets SIGHUP, SIGINT, SIGQUIT or SIGTERM: it forwards the signal and keeps the lock\n"
     "    until COMMAND exits. While waiting, it leaves the queue, which can take up to --timeout.\n"
     "  COMMAND exits after such a signal, or is killed: the descendants are ended as above.\n"
-    "  COMMAND exits normally: background processes continue without the lock.\n"
+    "  COMMAND exits normally: the lock is held until its last background process ends, except\n"
+    "    for those that have started a session of their own (setsid), which keep running.\n"
     "  troupe gets SIGKILL: all get SIGKILL, and the lock ends when the session expires.\n\n"
     "Work can outlive the lock if the supervisor is killed, if troupe is stopped (SIGSTOP), if it "
     "may not signal a process (sudo) or cannot find it (no /proc), or if the work runs in a "
@@ -273,6 +273,19 @@ void add_flock_options(command_spec& command, lock_wish& wish) {
   command.add_option("-c", wish.script, "Run this text with /bin/sh -c, instead of COMMAND")
       ->excludes(command.get_option("COMMAND"))
       ->only_before_program();
+}
+
+/// Without these rules, `troupe lock NAME --wait 1m && work` would list the holder and succeed.
+void add_lock_rules(command_spec& command) {
+  auto* const program = command.get_option("COMMAND");
+  auto* const script = command.get_option("-c");
+  auto* const token = command.get_option("--revoke");
+  token->excludes(program)->excludes(script);
+  command.get_option("--force")->needs(token);
+  for (const char* const name : {"--wait", "-w", "-n"})
+    command.get_option(name)->needs_one_of({program, script, token});
+  for (const char* const name : {"--kind", "--owner", "--data", "--file"})
+    command.get_option(name)->needs_one_of({program, script});
 }
 
 void add_lock(command_spec& app, const take_job& take) {
@@ -307,9 +320,14 @@ void add_lock(command_spec& app, const take_job& take) {
   command.add_flag("--force", wish->force,
                    "With --revoke: release the lock even if the holder does not");
   add_flock_options(command, *wish);
+  add_lock_rules(command);
   command.footer(lock_footer);
-  command.callback([take, wish, script = command.get_option("-c")] {
-    if (script->given()) wish->command = {"/bin/sh", "-c", wish->script};
+  command.callback([take, wish, &command] {
+    const bool has_wait =
+        command.get_option("--wait")->given() || command.get_option("-w")->given();
+    if (wish->revoke != 0 && has_wait && wish->wait_s < 0)
+      throw usage_error("--wait", "with --revoke, it needs a limit; write a duration such as 1m");
+    if (command.get_option("-c")->given()) wish->command = {"/bin/sh", "-c", wish->script};
     take(at_door(wish, lock));
   });
 }

@@ -362,7 +362,7 @@ void add_consume_command(const cli::recipe_commands& commands) {
                     "Exit when no message arrives for this long (default: never; with -n, 3s once "
                     "the consumer is active)");
   cli::add_duration(command, "--time-limit", given.time_limit_s,
-                    "Stop a command that runs longer, and exit with 124 (default: no limit)");
+                    "Stop a command that runs longer, and exit with 124 (default 0: no limit)");
   command.add_flag("--takeover", given.takeover,
                    "Replace the group's active consumer instead of waiting for it to end");
   cli::add_duration(command, "--max-outage", given.max_outage_s,

@@ -4,9 +4,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <deque>
 #include <filesystem>
 #include <map>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,14 +33,18 @@ public:
   [[nodiscard]] const std::string& id() const noexcept { return id_; }
   [[nodiscard]] bool exists() const { return !parent().empty(); }
 
-  /// The id of its parent; empty if it is gone itself.
-  [[nodiscard]] std::string parent() const {
+  /// The fields are empty if the process is gone.
+  struct status {
+    std::string state, parent, group, session;
+  };
+  [[nodiscard]] status read_status() const {
     const auto line = stat_line();
     internal::text_input rest{line.substr(line.rfind(')') + 1)};
-    std::string state, found;
-    rest >> state >> found;
+    status found;
+    rest >> found.state >> found.parent >> found.group >> found.session;
     return found;
   }
+  [[nodiscard]] std::string parent() const { return read_status().parent; }
 
   /// Returns "NAME (ID)", or an empty string if the process has ended.
   [[nodiscard]] std::string description() const {
@@ -93,32 +99,50 @@ std::deque<known_process> family_of(const std::string& self) {
   return found;
 }
 
-std::deque<known_process> own_descendants() {
+/// This process comes first. The list is empty without /proc.
+std::deque<known_process> own_family() {
   std::error_code error;
   // Not `getpid`: /proc may count as another namespace does.
   const auto self = std::filesystem::read_symlink("/proc/self", error);
   if (error) return {};
-  auto all = family_of(self.string());
-  all.pop_front();
-  return all;
+  return family_of(self.string());
+}
+
+/// An unreaped child of `self` counts, because it may have forked after /proc was listed.
+bool shares_session(const known_process& descendant, const known_process& self) {
+  const auto status = descendant.read_status();
+  return status.session == self.read_status().session &&
+         (status.state != "Z" || status.parent == self.id());
 }
 
 }  // namespace
+
+bool are_descendants_detached() {
+  const auto family = own_family();
+  return family.size() > 1 &&
+         std::ranges::none_of(family | std::views::drop(1), [&](const known_process& process) {
+           return shares_session(process, family.front());
+         });
+}
 
 std::string describe_descendants() {
   constexpr std::size_t max_named = 3;
   std::vector<std::string> names;
   std::size_t count = 0;
-  for (const auto& process : own_descendants())
+  const auto family = own_family();
+  for (const auto& process : family | std::views::drop(1)) {
+    if (!shares_session(process, family.front())) continue;
     if (const auto name = process.description(); !name.empty() && ++count <= max_named)
       names.push_back(name);
+  }
   const auto text = joined(names, ", ");
   return count > max_named ? formatted("{} and {} more", text, count - max_named) : text;
 }
 
 bool signal_descendants(int number) {
   bool reached = false;
-  for (const auto& one : own_descendants())
+  const auto family = own_family();
+  for (const auto& one : family | std::views::drop(1))
     reached = one.send(number) || reached;
   return reached;
 }

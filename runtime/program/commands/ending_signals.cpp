@@ -4,7 +4,6 @@
 #include <sys/eventfd.h>
 #include <sys/signalfd.h>
 
-#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -34,11 +33,12 @@ ending_signals::ending_signals()
 
 ending_signals::~ending_signals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
 
-bool ending_signals::any_waits() const {
+int ending_signals::pending() const {
   sigset_t waiting;
   ::sigpending(&waiting);
-  return std::any_of(std::begin(ending_numbers), std::end(ending_numbers),
-                     [&](int number) { return ::sigismember(&waiting, number) == 1; });
+  for (const int number : ending_numbers)
+    if (::sigismember(&waiting, number) == 1) return number;
+  return 0;
 }
 
 before_ending::before_ending(std::function<void()> tidy)

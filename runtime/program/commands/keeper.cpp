@@ -31,8 +31,10 @@ namespace {
 
 /// Between two rounds of SIGKILL: a process may have begun another one meanwhile.
 constexpr int kill_again_ms = 50;
-/// The time that descendants get to finish after the command's normal exit.
-constexpr std::chrono::seconds descendants_linger{5};
+/// No event reports that a process has called `setsid`, so the keeper looks, at growing intervals.
+constexpr std::chrono::milliseconds min_session_check{5};
+/// A longer wait for background processes is reported on the command's stderr.
+constexpr std::chrono::seconds background_notice_delay{5};
 
 /// A connection that the program closes must not stay open here.
 void close_all_but(int kept) {
@@ -65,28 +67,32 @@ int ends_of_children() {
 class keeper {
 public:
   keeper(pid_t command, const kept_command& how, int orders, const ending_signals& signals)
-      : command_(command), grace_ms_(how.grace_ms), tree_(how.detached), orders_(orders),
-        signals_(signals) {}
+      : command_(command), grace_ms_(how.grace_ms), is_detached_(how.detached.has_value()),
+        orders_(orders), signals_(signals) {}
 
   [[nodiscard]] bool is_orphaned() const { return orders_ < 0; }
 
-  /// Until the command has ended by itself, or nothing is left of it. Returns its code.
+  /// Returns the command's code when no descendant is left, or after the command's normal exit
+  /// when all that are left have sessions of their own.
   int run() {
     while (reap()) {
       if (status_ && !kill_at_) {
-        if (!tree_ && !was_disturbed()) {
-          report_survivors();
-          break;
-        }
         if (draining_)
           kill_in(grace_ms_);
+        else if (WIFSIGNALED(*status_) || received_signal() != 0)
+          end_all();
+        else if (are_descendants_detached())
+          break;
         else
-          tree_ && !WIFSIGNALED(*status_) ? linger() : end_all();
+          note_background_wait();
       }
       if (kill_at_ && patience_ms() == 0) kill_all();
       wait();
     }
-    return exit_code_in(status_.value_or(0));
+    const int code = exit_code_in(status_.value_or(0));
+    // The command's success does not cover background work that a later signal has interrupted.
+    return code == 0 && background_since_ && received_signal() != 0 ? 128 + received_signal()
+                                                                    : code;
   }
 
 private:
@@ -101,38 +107,20 @@ private:
     }
   }
 
-  /// A signal to the whole group waits here before the program can tell of it.
-  [[nodiscard]] bool was_disturbed() const {
-    return signalled_ || signals_.any_waits() || WIFSIGNALED(status_.value_or(0));
+  /// Returns the signal that was meant for a command under a lock, or zero. A signal to the whole
+  /// group is pending here before the program can forward it.
+  [[nodiscard]] int received_signal() const {
+    return forwarded_signal_ != 0 || is_detached_ ? forwarded_signal_ : signals_.pending();
   }
 
-  /// A command under a lock has exited normally, and its descendants may go on.
-  static void report_survivors() {
+  void note_background_wait() {
+    if (!background_since_) background_since_ = now();
+    if (now() - *background_since_ < background_notice_delay || std::exchange(has_reported_, true))
+      return;
     if (const auto names = describe_descendants(); !names.empty())
-      warn(formatted("the command has exited, so these processes continue without the lock: {}; to "
-                     "keep the lock for them, make the command wait for them",
+      warn(formatted("the command has exited; waiting for its background processes: {}; start a "
+                     "daemon with `setsid`, so that it is not waited for",
                      names));
-  }
-
-  /// The command has exited normally, and descendants still run.
-  void linger() {
-    if (!linger_until_) {
-      linger_until_ = end_of_lingering();
-      notify(process_tree_event::kind::descendants_remain, {});
-    }
-    if (now() < *linger_until_) return;
-    const auto names = describe_descendants();
-    end_all();
-    if (!names.empty())
-      notify(process_tree_event::kind::descendants_terminated,
-             "terminated the processes that outlived the command: " + names);
-  }
-
-  [[nodiscard]] clock::time_point end_of_lingering() const {
-    if (tree_->waits_for_descendants) return clock::time_point::max();
-    const clock::time_point usual = now() + descendants_linger;
-    if (!tree_->max_lifetime_ms) return usual;
-    return std::min(usual, started_ + std::chrono::milliseconds{*tree_->max_lifetime_ms});
   }
 
   /// Never blocks, because the keeper must still send SIGKILL if the reader has stalled or gone.
@@ -141,16 +129,6 @@ private:
     if (::poll(&errors, 1, 0) <= 0) return;
     ::signal(SIGPIPE, SIG_IGN);
     ::dprintf(STDERR_FILENO, "troupe: %s\n", message.c_str());
-  }
-
-  /// Never blocks either.
-  void notify(process_tree_event::kind what, const std::string& message) const {
-    if (tree_->reports_events) {
-      const auto packet = static_cast<char>(what) + message;
-      ::send(orders_, packet.data(), packet.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    } else if (!message.empty()) {
-      warn(message + "; to let them finish, make the command wait for them");
-    }
   }
 
   void wait() {
@@ -172,7 +150,7 @@ private:
     } else if (order.what == keeper_order::kind::drain) {
       if (!std::exchange(draining_, true) && !kill_at_) signal_all(SIGTERM);
     } else {
-      signalled_ = true;
+      forwarded_signal_ = order.signal;
       const bool has_it =
           order.what == keeper_order::kind::typed && ::getpgid(command_) == ::getpgrp();
       if (!has_it) signal_command(order.signal);
@@ -201,22 +179,23 @@ private:
   void kill_in(int ms) { kill_at_ = now() + std::chrono::milliseconds{ms}; }
   /// Negative: for ever.
   [[nodiscard]] int patience_ms() const {
-    const auto deadline = kill_at_ ? kill_at_ : linger_until_;
-    if (!deadline) return -1;
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(*deadline - now());
+    if (!kill_at_ && !background_since_) return -1;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(
+        kill_at_ ? *kill_at_ - now() : min_session_check + (now() - *background_since_) / 2);
     return static_cast<int>(std::clamp(left, {}, client::suspend_meter::check_interval).count());
   }
 
   const pid_t command_;
   const int grace_ms_;
-  const std::optional<process_tree_options>& tree_;
+  const bool is_detached_;
   int orders_;
   const ending_signals& signals_;
   const kj::AutoCloseFd ends_{ends_of_children()};
   client::suspend_meter suspended_;
-  const clock::time_point started_ = now();
-  std::optional<clock::time_point> linger_until_;  ///< Set at the command's normal exit.
-  bool signalled_ = false, draining_ = false;
+  /// Set at the command's normal exit, if descendants remain in the keeper's session.
+  std::optional<clock::time_point> background_since_;
+  int forwarded_signal_ = 0;
+  bool draining_ = false, has_reported_ = false;
   std::optional<int> status_;                 ///< of the command, once it has ended
   std::optional<clock::time_point> kill_at_;  ///< set once everything has to end
 };
@@ -241,6 +220,11 @@ int supervise(pid_t child, const kept_command& command, int orders, const ending
   return code;
 }
 
+bool has_child_process() {
+  siginfo_t ignored{};
+  return ::waitid(P_ALL, 0, &ignored, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
 /// Runs `command` and then each requested one. Between two commands, the keeper has no descendant.
 [[noreturn]] void serve_pool(kept_command& command, kj::AutoCloseFd orders, int control,
                              const ending_signals& signals) {
@@ -249,6 +233,7 @@ int supervise(pid_t child, const kept_command& command, int orders, const ending
   for (;;) {
     command_process process{command, signals.before()};
     const int code = supervise(process.start_in_new_group(), command, orders.get(), signals);
+    if (has_child_process()) ::_exit(code);  // A daemon must not end with the next command.
     for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
       ::dup2(placeholder, stream);
     if (::send(control, &code, sizeof code, MSG_NOSIGNAL) < 0) ::_exit(code);

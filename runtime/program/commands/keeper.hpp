@@ -2,6 +2,7 @@
 ///
 /// Orphans of the command become the keeper's children, and it has no others: so it knows exactly
 /// what belongs to the command, and when all of that is gone. It outlives a program that is killed.
+/// A descendant with a session of its own is not waited for, but ends if the command is stopped.
 /// All stay in the program's process group, so a terminal treats them as one job.
 #pragma once
 
@@ -34,7 +35,7 @@ struct kept_command {
   std::vector<std::string> words;
   std::vector<std::string> variables;  ///< NAME=VALUE
   int grace_ms = 0;                    ///< between SIGTERM and SIGKILL
-  /// See `process_tree`: the keeper leaves the program's session, and always ends all descendants.
+  /// See `process_tree`: the keeper leaves the program's session.
   std::optional<process_tree_options> detached = {};
 };
 

@@ -69,10 +69,9 @@ struct request_reader {
 /// The binding stops compiling when the options get another field.
 template <class Options, class Visitor>
 void visit_sent_fields(Options& options, Visitor& visit) {
-  auto& [words, variables, streams, grace, scratch, directory, inherits, waits, lifetime, reports,
-         pool] = options;
+  auto& [words, variables, streams, grace, scratch, directory, inherits, pool] = options;
   [&visit](auto&... fields) { (visit(fields), ...); }(words, variables, grace, scratch, directory,
-                                                      inherits, waits, lifetime, reports);
+                                                      inherits);
 }
 
 /// The arguments of `sendmsg` and `recvmsg`.

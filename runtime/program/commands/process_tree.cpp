@@ -1,7 +1,6 @@
 #include <troupe/commands/process_tree.hpp>
 
-#include <cerrno>
-#include <sys/socket.h>
+#include <utility>
 
 #include "runtime/program/commands/keeper.hpp"
 
@@ -20,15 +19,6 @@ process_tree::~process_tree() noexcept {
 void process_tree::terminate() const { tell_keeper(line_.get(), {keeper_order::kind::end_all}); }
 
 void process_tree::request_exit() const { tell_keeper(line_.get(), {keeper_order::kind::drain}); }
-
-std::optional<process_tree_event> process_tree::next_event() const {
-  std::array<char, 1024> packet{};
-  const auto size = ::recv(line_.get(), packet.data(), packet.size(), MSG_DONTWAIT);
-  if (size < 0 && errno == EAGAIN) return std::nullopt;
-  if (size <= 0) return process_tree_event{};
-  return process_tree_event{static_cast<process_tree_event::kind>(packet.front()),
-                            std::string(packet.data() + 1, packet.data() + size)};
-}
 
 int process_tree::wait() {
   const auto pid = std::exchange(keeper_, -1);

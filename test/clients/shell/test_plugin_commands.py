@@ -107,7 +107,8 @@ class DefaultMounts(CommandCase):
     def test_a_relative_name_is_below_the_lock_mount(self):
         done = self.troupe("lock", "backup", "--wait", "5s", "--", "printenv", "TROUPE_LOCK_PATH")
         self.assertEqual(done.stdout, "/troupe/locks/backup\n")
-        inner = [servers.troupe_program(), "lock", "/troupe/locks/backup", "--wait", "50ms"]
+        inner = ["env", "-u", "TROUPE_LOCK_ENCLOSING",
+                 servers.troupe_program(), "lock", "/troupe/locks/backup", "--wait", "50ms"]
         self.assertIn("timed", self.troupe("lock", "backup", "--", *inner, "--", "true",
                                            code=3).stderr)
         self.assertIn("the server has /troupe/locks",

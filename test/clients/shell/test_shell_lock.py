@@ -72,13 +72,41 @@ class Locks(unittest.TestCase):
         self.assertEqual(self.claims("/locks/a"), [])
         self.assertEqual(self.run_it("/elsewhere/a")[0], 3)
 
-    def test_a_process_that_outlives_the_lock_is_named(self):
-        holder = self.start("/locks/bg", "--", "sh", "-c", f"{ENDLESS} >/dev/null 2>&1 & echo $!")
-        survivor = self.process(holder.stdout)
-        self.assertEqual(holder.wait(DEADLINE_S), 0)
-        self.assertRegex(holder.stderr.read(), r"^troupe: .* continue without the lock: .*\n$")
-        self.assertFalse(has_ended(survivor))
-        self.assertEqual(self.run_it("/locks/bg", "--", "sh", "-c", "true & wait"), (0, "", ""))
+    def background_work(self, path):
+        """Returns a holder whose command has exited, its background process, and its daemon."""
+        holder = self.start(
+            path, "--", "sh", "-c",
+            f"setsid {ENDLESS} & (tail --pid $$ -s 0.05 -f /dev/null; "
+            f"exec sh -c 'echo $$; echo $0; exec {ENDLESS}' $!) &")
+        return holder, self.process(holder.stdout), self.process(holder.stdout)
+
+    def test_the_lock_is_held_for_a_background_process_but_not_for_a_daemon(self):
+        holder, work, daemon = self.background_work("/locks/bg")
+        self.assertEqual(self.run_it("/locks/bg", "--wait", "0", "--", "true")[0], 3)
+        signal.pidfd_send_signal(work, signal.SIGTERM)
+        self.assertEqual((holder.wait(DEADLINE_S), has_ended(daemon)), (0, False))
+
+    def test_interrupted_background_work_is_no_success(self):
+        holder, work, daemon = self.background_work("/locks/stopped")
+        holder.terminate()
+        self.assertEqual(holder.wait(DEADLINE_S), 128 + signal.SIGTERM)
+        self.assertTrue(has_ended(work) and has_ended(daemon))
+
+    def test_a_lost_lock_ends_background_work_and_daemons(self):
+        holder, work, daemon = self.background_work("/locks/g")
+        self.run_it("/locks/g", "--revoke", self.claims("/locks/g")[0]["token"], "--force")
+        self.assertEqual(holder.wait(DEADLINE_S), 4)
+        self.assertTrue(has_ended(work) and has_ended(daemon))
+
+    def test_a_lock_inside_itself_is_a_deadlock(self):
+        for chain, code in ((["own", "own"], 3), (["own", "other", "own"], 3),
+                            (["own", "other"], 0), (["rw --kind read", "rw --kind write"], 3),
+                            (["rw --kind read", "rw --kind read"], 0)):
+            with self.subTest(chain):
+                words = [word for lock in chain
+                         for word in (servers.troupe_program(), "lock", *lock.split(), "--")]
+                done, _, err = self.run_it(*words[2:], "true")
+                self.assertEqual((done, "deadlock" in err), (code, code != 0), err)
 
     def test_a_store_can_check_a_token(self):
         """By the very lines that the documentation has for it."""
@@ -199,11 +227,6 @@ class Locks(unittest.TestCase):
         holder.wait(DEADLINE_S)
         servers.wait_until(lambda: has_ended(worker), "the worker ends")
 
-    def test_a_command_that_ends_by_itself_may_leave_something(self):
-        holder = self.start("/locks/g", "--", "sh", "-c", f"{ENDLESS} & echo $!")
-        left = self.process(holder.stdout)
-        self.assertEqual((holder.wait(DEADLINE_S), has_ended(left)), (0, False))
-
     def test_a_command_has_the_terminal(self):
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
@@ -224,7 +247,7 @@ class Locks(unittest.TestCase):
         self.addCleanup(holder.wait, DEADLINE_S)
         self.addCleanup(holder.terminate)
         servers.wait_until(lambda: self.claims("/locks/i"), "the lock is held")
-        waiter = self.start("/locks/i", "--timeout", "40", "--", "true")
+        waiter = self.start("/locks/i", "--timeout", "20", "--", "true")
         servers.wait_until(lambda: len(self.claims("/locks/i")) == 2, "somebody waits")
         waiter.terminate()
         self.assertEqual(waiter.wait(DEADLINE_S), -signal.SIGTERM)

@@ -135,8 +135,8 @@ class Habits(CommandCase):
         self.assertEqual(self.troupe("lock", "-n", "a", "-c", "echo b; exit 7", code=7).stdout,
                          "b\n")
         for limit in (["-n"], ["-w", "0.05"]):
-            self.troupe("lock", "a", "--", servers.troupe_program(), "lock", *limit, "a", "-c",
-                        "true", code=3)
+            self.troupe("lock", "a", "--", "env", "-u", "TROUPE_LOCK_ENCLOSING",
+                        servers.troupe_program(), "lock", *limit, "a", "-c", "true", code=3)
         self.troupe("lock", "a", "-c", "true", "--", "true", code=2)
 
     def test_lock_takes_no_option_from_its_program(self) -> None:

@@ -24,8 +24,8 @@ public:
   [[nodiscard]] int told() const noexcept { return told_.get(); }
   /// What the thread blocked before.
   [[nodiscard]] const sigset_t& before() const noexcept { return before_; }
-  /// Whether one has come to the calling process, and was not read.
-  [[nodiscard]] bool any_waits() const;
+  /// Returns one that has come to the calling process and was not read, or zero.
+  [[nodiscard]] int pending() const;
 
 private:
   const sigset_t taken_;

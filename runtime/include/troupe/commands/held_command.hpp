@@ -18,6 +18,8 @@ struct held_outcome {
 /// becomes readable, or the command ends after a signal, it and all its descendants are asked to
 /// end (SIGTERM) and killed after `grace_ms`; then this returns only when they are gone. A command
 /// that cannot be run is said on the standard error, and has the code 127 or 126.
+/// After the command's normal exit, this waits for its descendants, except for those that have
+/// started a session of their own.
 /// @throws std::system_error if no process can be made.
 held_outcome run_held(const std::vector<std::string>& words,
                       const std::vector<std::pair<std::string, std::string>>& added, int lost,

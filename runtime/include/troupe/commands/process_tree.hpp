@@ -7,9 +7,7 @@
 
 #include <array>
 #include <chrono>
-#include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,12 +34,6 @@ struct process_tree_options {
   std::string directory = {};
   /// If false, the command gets only `variables`.
   bool inherits_environment = true;
-  /// After the command's normal exit, its descendants get unlimited time instead of 5 seconds.
-  bool waits_for_descendants = false;
-  /// Those 5 seconds end at the latest so long after the command's start.
-  std::optional<std::int64_t> max_lifetime_ms = std::nullopt;
-  /// The caller reads `next_event`. Otherwise, the command's stderr names terminated descendants.
-  bool reports_events = false;
   /// Must outlive the `process_tree`. Without a pool, the start forks the program.
   keeper_pool* keepers = nullptr;
 };
@@ -77,18 +69,9 @@ private:
   std::map<pid_t, member> members_;
 };
 
-struct process_tree_event {
-  enum class kind : char {
-    descendants_remain,      ///< The command has exited normally, and descendants still run.
-    descendants_terminated,  ///< Their time is over.
-    ended,                   ///< Every process of the tree has ended.
-  };
-  kind what = kind::ended;
-  std::string message = {};  ///< Names the terminated descendants.
-};
-
-/// Runs a command in a session of its own, so that the caller's terminal does not signal it. No
-/// descendant outlives this object or the calling process.
+/// Runs a command in a session of its own, so that the caller's terminal does not signal it. The
+/// tree ends with the last process of that session. A descendant that has started another session
+/// then keeps running. Until then, it is stopped with the others, and when the caller dies.
 class process_tree {
 public:
   /// A command that cannot be run reports that on its stderr, and exits with 126 or 127.
@@ -105,10 +88,8 @@ public:
   /// Sends SIGTERM to every process of the tree, unless an earlier call has. The command gets
   /// unlimited time; descendants that outlive it get the grace period.
   void request_exit() const;
-  /// A descriptor that reaches end of file when every process of the tree has ended.
+  /// A descriptor that reaches end of file when the tree has ended.
   [[nodiscard]] int ended() const noexcept { return line_.get(); }
-  /// Returns the next event without waiting. With `reports_events`, each makes `ended` readable.
-  [[nodiscard]] std::optional<process_tree_event> next_event() const;
   /// Waits for the end. Returns the command's exit code, or 128 plus the number of the signal that
   /// ended it. Call it at most once.
   int wait();
