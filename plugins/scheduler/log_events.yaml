@@ -17,16 +17,11 @@ sections:
     scheduler_cannot_begin:
       meaning: The scheduler failed to start on a new leader and retries.
       action: Follow `reason`.
-    scheduler_command_unused:
-      meaning: A pool of actors got a task that has a `command`, and does not run that command.
     scheduler_handler_hung:
       meaning: An actor of a pool still runs although its attempt has ended. The pool offers one slot less.
       action: Give the handler's blocking calls a timeout. A restart of the process frees the slot.
     scheduler_handler_returned:
       meaning: A hung actor of a pool has ended, and the pool offers its slot again.
-    scheduler_pool_takes_all_jobs:
-      meaning: A pool of actors without `jobs` has got the tasks of a second job.
-      action: Set the pool's `jobs`. The pattern `*` takes all jobs on purpose.
     scheduler_retry_overlaps:
       meaning: A pool starts a task's retry although the actor of an earlier attempt is still hung.
     scheduler_load_unknown:

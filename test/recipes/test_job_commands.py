@@ -47,7 +47,7 @@ class JobCommands(CommandCase):
                                   ("0 3 * * *", "0 25 * * *", "25"),
                                   ("5m", "300", "job.yaml:5:")):
             self.assertIn(message, self.check(JOB.replace(old, new), code=2).stderr)
-        self.assertIn("never fires", self.check(JOB.replace("* * *", "31 2 *")).stdout)
+        self.assertIn("never fires", self.check(JOB.replace("* * *", "31 2 *"), code=2).stderr)
 
     def test_check_warns_of_a_fan_out_that_can_exceed_a_limit(self):
         job = "name: wide\ntasks:\n  - { name: list }\n" + "".join(
@@ -62,13 +62,6 @@ class JobCommands(CommandCase):
     def test_check_refuses_set_for_a_job_file(self):
         self.assertIn("--set applies only to a deployment file",
                       self.check(JOB, "--set", "name=other", code=2).stderr)
-
-    def test_lock_warns_of_arguments_without_effect(self):
-        done = self.troupe("lock", "backup", "--force", "--", "echo", "held")
-        self.assertEqual(done.stdout, "held\n")
-        self.assertIn("--force has no effect without --revoke", done.stderr)
-        self.assertIn("the command is not run",
-                      self.troupe("lock", "backup", "--revoke", "1", "--", "true", code=3).stderr)
 
     def test_wait_names_pauses_and_full_pools(self):
         self.define("held", {"name": "a", "pool": "db"})
@@ -169,8 +162,8 @@ class JobCommands(CommandCase):
         self.assertIn("no such task",
                       self.troupe("tasks", "result", "keyed", "first", "b", code=3).stderr)
         self.troupe("tasks", "cancel", "keyed", "first")
-        done = self.troupe("tasks", "run", "keyed", "--key", "first", "--wait", code=1)
-        self.assertIn("run k-first: cancelled", done.stderr)
+        done = self.troupe("tasks", "run", "keyed", "--key", "first", "--wait", code=3)
+        self.assertIn("cancelled", done.stderr)
 
     def test_explain_has_readable_times_and_the_original_text(self):
         self.define("timed", {"name": "a"})

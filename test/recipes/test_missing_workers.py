@@ -47,10 +47,10 @@ class MissingWorkers(unittest.TestCase):
         self.assertEqual(self.define(payload="input"),
                          f"troupe: the task a of job etl will wait for a worker: {NEEDS_HANDLER}\n")
         self.check_reason(NEEDS_HANDLER)
-        self.assertEqual(self.finish_with("--", "cat"), "input")
+        self.assertEqual(self.finish_with("--job", "etl", "--", "cat"), "input")
 
     def test_a_command_waits_beside_a_handler(self) -> None:
-        self.access.api().session().call("tasks", "register", worker="handler",
+        self.access.api().session().call("tasks", "register", worker="handler", jobs=["*"],
                                          features=["no-commands"]).ok()
         self.assertIn(NEEDS_SHELL, self.define(command="echo ran"))
         self.check_reason(NEEDS_SHELL)

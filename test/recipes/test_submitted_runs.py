@@ -212,11 +212,11 @@ class Keys(SubmitCase):
 
     def test_a_used_key_gives_the_state_of_its_run(self) -> None:
         self.define("used", {"name": "a"})
-        for key, words, ending in (("a", "cancel used a", "was cancelled.*delete used k-a`"),
-                                   ("b", "succeed used b a", "has succeeded")):
+        for key, words, ending, code in (("a", "cancel used a", "cancelled", 3),
+                                         ("b", "succeed used b a", "that run has succeeded", 0)):
             self.tasks(f"run used --key {key}")
             self.tasks(words)
-            self.assertRegex(self.tasks(f"run used --key {key}").stderr, "that run " + ending)
+            self.assertIn(ending, self.tasks(f"run used --key {key}", code=code).stderr)
 
     def test_the_result_of_the_only_final_task_needs_no_name(self) -> None:
         first = {"name": "z", "command": "echo first"}

@@ -2,7 +2,6 @@
 """A command's interpreter, parameters and result, and the inputs of a large fan-in."""
 
 import json
-import re
 import subprocess
 import threading
 
@@ -47,7 +46,7 @@ class Interpreters(ShellCase):
             "env": f"#!/usr/bin/env own -e\n{NEEDS_BASH}",
             "quotes": "#!/usr/bin/env -S A='wor ked' bash\nprintf ${A/ /}",
             "stdin": "#!/usr/bin/python3\nprint(input(), end='')",
-            "comment": "\n#!/bin/false\nprintf worked",
+            "empty": "#!\nprintf worked",
         }
         self.run_tasks(*({"name": name, "command": command, "payload": "worked",
                           "env": {"PATH": f"/usr/bin:/bin:{self.home}"}}
@@ -55,32 +54,34 @@ class Interpreters(ShellCase):
         self.assertEqual({name: self.read("result", name) for name in commands},
                          dict.fromkeys(commands, "worked"))
 
-    def test_sh_replaces_a_missing_interpreter_and_the_log_says_so(self) -> None:
+    def test_a_missing_interpreter_fails_the_attempt(self) -> None:
         lines = {"path": "/no/such", "env": "/usr/bin/env no-such", "directory": "/usr",
-                 "split": "/usr/bin/env -S no-such -e", "data": "/etc/passwd", "empty": ""}
-        self.run_tasks(*({"name": name, "command": f"#!{line}\nprintf $0"}
-                         for name, line in lines.items()))
-        for name in lines:
-            self.assertEqual(self.read("result", name), "/bin/sh")
-            self.assertIn("so /bin/sh runs the command", self.read("logs", name))
-        self.assertIn("/no/such", self.troupe("tasks", "explain", self.job, "1").stdout)
+                 "split": "/usr/bin/env -S no-such -e", "data": "/etc/passwd", "name": "no-such"}
+        self.define(self.job, *({"name": name, "command": f"#!{line}\ntouch ran", "max_attempts": 1}
+                                for name, line in lines.items()))
+        self.troupe("tasks", "run", self.job, "--key=1", "--wait", code=1)
+        for task in self.json("tasks", "explain", self.job, "1")["tasks"]:
+            self.assertRegex(task["attempts"][0]["error"],
+                             "^exit code 12[67]: .*(no.such|/usr|passwd)")
+        self.assertFalse((self.home / "ran").exists())
 
-    def test_a_late_interpreter_line_causes_a_warning(self) -> None:
-        late = {"empty": "\n#!/bin/bash\ntrue", "space": " #!/bin/bash\ntrue",
-                "comment": "# Nightly.\r\n\n  # By Ann.\n#!/usr/bin/env bash\ntrue"}
-        fine = {"first": "#!/bin/bash\n#!/bin/sh\ntrue", "only-comment": "# Nothing.",
-                "document": "# Writes a script.\ncat <<END\n#!/bin/bash\nEND"}
-        job = {"name": self.job, "tasks": [{"name": name, "command": command}
-                                           for name, command in (late | fine).items()]}
-        for verb, schedule in (("check", ""), ("apply", "@yearly"), ("define", "@yearly"),
-                               ("define", "")):
-            (self.home / "job.yaml").write_text(json.dumps(job | {"schedule": schedule}))
-            done = self.troupe(*([] if verb == "check" else ["tasks"]), verb, "job.yaml")
-            warned = re.findall(r'warning: the task "(.*)" has (.*) before the #! line',
-                                done.stdout + done.stderr)
-            self.assertEqual(warned, [("empty", "an empty line or a space"),
-                                      ("space", "an empty line or a space"),
-                                      ("comment", "a comment")], verb)
+    def test_a_late_interpreter_line_is_refused(self) -> None:
+        late = ["\n#!/bin/bash\ntrue", " #!/bin/bash\ntrue",
+                "# Nightly.\r\n\n  # By Ann.\n#!/usr/bin/env bash\ntrue"]
+        fine = ["#!/bin/bash\n#!/bin/sh\ntrue", "# Nothing.",
+                "# Writes a script.\ncat <<END\n#!/bin/bash\nEND"]
+        job = {"name": self.job, "tasks": [{"name": f"t{index}", "command": command}
+                                           for index, command in enumerate(late + fine)]}
+        for words in (["check"], ["tasks", "apply"], ["tasks", "define"]):
+            errors = self.troupe(*words, "-", stdin=json.dumps(job, indent=1), code=2).stderr
+            self.assertEqual(errors.count("precedes the #! line"), len(late), errors)
+
+    def test_a_retired_key_may_only_ask_for_what_always_happens(self) -> None:
+        for key in ("wait_for_children", "strict_secrets"):
+            self.define(self.job, {"name": "a", "command": "true", key: True})
+            self.assertNotIn(key, self.troupe("tasks", "show", self.job).stdout)
+            job = json.dumps({"name": self.job, "tasks": [{"name": "a", key: False}]})
+            self.assertIn("delete this key", self.troupe("check", "-", stdin=job, code=2).stderr)
 
 
 class ParametersAndResults(ShellCase):
@@ -88,23 +89,27 @@ class ParametersAndResults(ShellCase):
     def test_empty_parameters(self) -> None:
         self.define(self.job, {"name": "a", "command": 'printf %s "$TROUPE_PARAMETERS"'},
                     parameters="all")
-        cases = [((), "all", False), (("--parameters", ""), "all", True),
-                 (("--file", "/dev/null"), "all", True),
-                 (("--parameters", "", "--allow-empty"), "", False),
-                 (("--parameters", "one", "--allow-empty"), "one", False)]
-        for key, (options, result, warns) in enumerate(cases):
-            done = self.troupe("tasks", "run", self.job, f"--key={key}", "--wait", *options)
-            self.assertEqual("default parameters; --allow-empty" in done.stderr, warns, options)
+        (self.home / "empty").touch()
+        cases = [((), "all"), (("--parameters", ""), ""), (("--file", "empty"), ""),
+                 (("--parameters", "one"), "one")]
+        for key, (options, result) in enumerate(cases):
+            self.troupe("tasks", "run", self.job, f"--key={key}", "--wait", *options)
             self.assertEqual(self.troupe("tasks", "result", self.job, str(key), "a").stdout, result)
 
-    def test_a_cut_result_causes_a_warning(self) -> None:
-        self.run_tasks({"name": "cut", "command": "seq 20000"},
-                       {"name": "whole", "command": "seq 9"})
-        for task, is_cut in (("cut", True), ("whole", False)):
-            words = ("tasks", "result", self.job, "1", task)
-            self.assertEqual("the result is cut: the command wrote 108894 bytes"
-                             in self.troupe(*words).stderr, is_cut)
-            self.assertEqual(self.json(*words).get("cut", False), is_cut)
+    def test_a_key_refuses_other_parameters(self) -> None:
+        self.define(self.job, {"name": "a", "command": "true"})
+        start = ("tasks", "run", self.job, "--key=1")
+        for options in (("--parameters", "Lima"), ("--parameters", "Lima"), ()):
+            self.troupe(*start, *options)
+        for other in ("Oslo", ""):
+            self.assertIn("k-1", self.troupe(*start, "--parameters", other, code=3).stderr)
+
+    def test_a_cut_result_cannot_be_read(self) -> None:
+        self.run_tasks({"name": "cut", "command": "seq 20000"})
+        for form in ((), ("--json",)):
+            done = self.troupe(*form, "tasks", "result", self.job, "1", "cut", code=1)
+            self.assertEqual(done.stdout, "")
+            self.assertIn("the command wrote 108894 bytes", done.stderr)
 
     def test_the_results_of_a_marked_fan_out(self) -> None:
         self.define(self.job, {"name": "price", "shards": 3, "max_attempts": 1,

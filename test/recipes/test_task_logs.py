@@ -89,7 +89,6 @@ class OneServer(LogCase):
     def test_much_output_is_cut_in_the_ensemble_and_complete_in_the_file(self):
         self.prepare({"name": "a", "command": "seq 20000"}, options=("--log-dir", "logs"))
         self.start("--wait")
-        self.assertRegex(self.result("a"), r"(?s)^1\n2\n.*\n\[troupe: this result is cut: .*\]\n$")
         stored = self.logs("a")
         self.assertTrue(NUMBERS.endswith(stored.stdout))
         self.assertGreaterEqual(len(stored.stdout), 60 << 10)

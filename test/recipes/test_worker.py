@@ -58,6 +58,13 @@ class WorkerCase(CommandCase):
     def result(self, task):
         return self.troupe("tasks", "result", self.label, "1", task).stdout
 
+    def log_of(self, task):
+        return self.troupe("tasks", "logs", self.label, "1", task).stdout
+
+    def await_cancellation(self):
+        wait_until(lambda: self.json("tasks", "explain", self.label, "1")["run"]["state"]
+                   == "cancelled", "the run's end", DEADLINE_S)
+
     def attempts(self):
         return self.json("tasks", "explain", self.label, "1")["tasks"][0]["attempts"]
 
@@ -79,8 +86,9 @@ class OneServer(WorkerCase):
         self.job({"name": "a", "command": "echo login $PW now"}, secrets=["PW"])
         self.worker("--shell", "--secrets-dir", ".")
         self.start("--wait")
-        self.assertEqual(self.result("a"), "login *** now\n")
-        self.assertIn("login *** now", self.troupe("tasks", "logs", self.label, "1", "a").stdout)
+        self.assertIn("login *** now", self.log_of("a"))
+        done = self.troupe("tasks", "result", self.label, "1", "a", code=1)
+        self.assertEqual((done.stdout, "incomplete" in done.stderr), ("", True))
 
     def test_each_line_of_a_key_is_masked(self):
         (self.home / "KEY").write_text("-----BEGIN KEY-----\r\nMC4CAQAwBQYDK2Vw\r\nBCIEIJ+DYv\r\n")
@@ -89,7 +97,6 @@ class OneServer(WorkerCase):
         self.worker("--shell", "--secrets-dir", ".")
         self.start("--wait")
         expected = "key: -----BEGIN KEY-----\nkey: ***\nkey: ***\n"
-        self.assertEqual(self.result("a"), expected)
         self.assertIn(expected, self.troupe("tasks", "logs", self.label, "1", "a").stdout)
 
     def test_inputs_reach_the_command_as_data(self):
@@ -106,18 +113,21 @@ class OneServer(WorkerCase):
         self.assertNotIn("Broken pipe", (self.home / "worker.log").read_text())
         wait_until(lambda: not list(self.home.glob("troupe-task-*")), "the cleanup", DEADLINE_S)
 
-    def test_a_fixed_program_gets_the_payload_and_never_the_command(self):
-        self.job({"name": "a", "payload": "abc", "command": "touch ran"})
-        self.worker("--", "tr", "[a-z]", "[A-Z]")
+    def test_a_fixed_program_gets_the_payload_and_no_task_with_a_command(self):
+        self.job({"name": "a", "payload": "abc"},
+                 {"name": "b", "priority": 9, "payload": "abc", "command": "echo ran"})
+        self.worker("--job", self.label, "--", "tr", "[a-z]", "[A-Z]")
+        self.start()
+        self.logged("succeeded")
+        self.worker(log="shell.log")
         self.start("--wait")
-        self.assertEqual(self.result("a"), "ABC")
-        self.assertFalse((self.home / "ran").exists())
+        self.assertEqual((self.result("a"), self.result("b")), ("ABC", "ran\n"))
 
     def test_secrets_reach_the_command_and_no_output(self):
         (self.home / "secrets").mkdir()
         (self.home / "secrets/TOKEN").write_text("hunter2\n")
-        # The last task's result would be cut inside the secret, if that were masked afterwards.
-        self.job({"name": "a", "env": {"STAGE": "test"}, "command":
+        # The last task's result fits only if it is masked before it is cut.
+        self.job({"name": "a", "env": {"STAGE": "test"}, "result": "none", "command":
                   'echo "$STAGE ${#TOKEN} $TOKEN $TROUPE_DATE $TROUPE_FIRE_TIME"; '
                   'echo item > "$TROUPE_ITEMS_FILE"'},
                  {"name": "b", "depends_on": "a", "for_each": "a", "max_attempts": 1,
@@ -127,9 +137,9 @@ class OneServer(WorkerCase):
                  env={"STAGE": "prod"}, secrets=["TOKEN"])
         self.worker("--shell", "--secrets-dir", "secrets", "--log-dir", "logs")
         self.assertIn("item ***", self.start("--wait", code=1).stderr)
-        self.assertRegex(self.result("a"), r"^test 7 \*\*\* (\d{4}-\d\d-\d\d) \1T")
-        self.assertEqual(self.result("c"), " " * 65533 + "***")
-        self.assertIn("7 ***", self.troupe("tasks", "logs", self.label, "1", "a").stdout)
+        self.assertRegex(self.log_of("a"), r"^test 7 \*\*\* (\d{4}-\d\d-\d\d) \1T")
+        self.assertNotIn("is cut",
+                         self.troupe("tasks", "result", self.label, "1", "c", code=1).stderr)
         self.assertIn("7 ***", (self.home / "logs" / self.label / "k-1/a.1.log").read_text())
         self.logged("b~0: item ***")
         self.assertNotIn("hunter", (self.home / "worker.log").read_text())
@@ -137,56 +147,62 @@ class OneServer(WorkerCase):
     def test_masking_changes_no_data_in_silence(self):
         (self.home / "DB_USER").write_text("app")
         path, words = "echo spool/app.tmp", "echo as app"
-        self.job({"name": "read", "command": path}, {"name": "words", "command": words},
+        self.job({"name": "path", "command": path}, {"name": "words", "command": words},
                  {"name": "none", "command": path, "result": "none"},
-                 {"name": "reader", "depends_on": ["read", "words", "none"],
-                  "command": "ls $TROUPE_UPSTREAM_DIR"},
-                 {"name": "unread", "command": path},
+                 {"name": "last", "command": path},
                  {"name": "file", "command": f"{path} > $TROUPE_RESULT_FILE"},
                  {"name": "items", "command": f"{words} > $TROUPE_ITEMS_FILE"},
-                 {"name": "strict", "command": words, "strict_secrets": True},
-                 {"name": "next", "depends_on": ["unread", "file", "items", "strict"],
-                  "for_each": "items", "command": "true"}, secrets=["DB_USER"])
+                 {"name": "next", "depends_on": ["path", "words", "none", "file", "items"],
+                  "for_each": "items", "command": "./load.sh"}, secrets=["DB_USER"])
         self.worker("--shell", "--secrets-dir", ".")
         self.start("--wait", code=1)
         tasks = {task["name"]: task["attempts"]
                  for task in self.json("tasks", "explain", self.label, "1")["tasks"]}
-        for name in ("read", "file", "items", "strict"):
+        for name in ("path", "words", "file", "items"):
             self.assertEqual([attempt["reason"] for attempt in tasks[name]], ["non_retryable"])
             self.assertIn("the value of a secret", tasks[name][0]["error"])
         note = "masked a secret in the result"
         self.assertEqual([(tasks[name][0]["reason"], tasks[name][0].get("note"))
-                          for name in ("words", "unread", "none")],
-                         [("completed", note), ("completed", note), ("completed", None)])
-        self.assertIn(note, self.troupe("tasks", "logs", self.label, "1", "unread").stdout)
+                          for name in ("last", "none")],
+                         [("completed", note), ("completed", None)])
+        self.assertIn(note, self.log_of("last"))
 
-    def test_descendants_finish_or_are_named(self):
-        # The timeout shortens their 5 seconds, and must not fail the task.
-        self.job({"name": "a", "timeout": "3s", "command":
-                  f"cat gate & echo $! > pid; ({AFTER_EXIT}; echo finished) &"})
-        self.worker()
-        self.start("--wait")
-        self.assertEqual(self.result("a"), "finished\n")
-        self.assertFalse(is_alive(self.pid_in("pid")))
-        for text in (self.attempts()[-1]["note"],
-                     self.troupe("tasks", "logs", self.label, "1", "a").stdout):
-            self.assertIn(f"outlived the command: cat ({self.pid_in('pid')});", text)
-
-    def test_a_task_waits_for_its_children_without_a_slot(self):
-        self.job({"name": "a", "priority": 9, "wait_for_children": True, "command": "cat gate &"},
-                 {"name": "b", "command": "echo opened > gate"})
-        self.worker("--shell", "--slots", "1")
-        self.start("--wait")
-        self.assertEqual(self.result("a"), "opened\n")
-
-    def test_a_cancellation_ends_the_wait_for_children(self):
-        self.job({"name": "a", "wait_for_children": True,
-                  "command": f"cat gate & ({AFTER_EXIT}; echo $! > pid) &"})
+    def test_a_task_ends_with_its_last_process(self):
+        self.job({"name": "a", "command": "#!/bin/bash\necho data | tee >(cat gate; cat > dump)"},
+                 {"name": "b", "depends_on": "a", "command": "cat dump"})
         self.worker()
         self.start()
-        child = self.pid_in("pid")
+        self.logged("waiting for its background processes: ")
+        self.open_gate()
+        self.start("--wait")
+        self.assertEqual((self.result("a"), self.result("b")), ("data\ndone", "data\n"))
+
+    def test_a_timeout_fails_a_task_whose_background_process_runs(self):
+        self.job({"name": "a", "timeout": "1s", "max_attempts": 1,
+                  "command": "cat gate & echo $! > pid"})
+        self.worker()
+        self.assertIn("timeout", self.start("--wait", code=1).stderr)
+        self.wait_for_end_of(self.pid_in("pid"))
+
+    def test_a_daemon_outlives_its_task_and_the_next_one(self):
+        # The daemon leaves the session only after the command has exited.
+        self.job({"name": "a", "command": f"({AFTER_EXIT}; exec setsid cat gate) & echo $! > pid"},
+                 {"name": "b", "depends_on": "a", "max_attempts": 1, "command": "kill -9 $$"})
+        self.worker()
+        self.start("--wait", code=1)
+        daemon = self.pid_in("pid")
+        self.assertTrue(is_alive(daemon))
+        os.kill(daemon, signal.SIGKILL)
+
+    def test_a_cancellation_ends_background_processes_and_daemons(self):
+        self.job({"name": "a", "command":
+                  f"setsid cat gate & ({AFTER_EXIT}; echo $! > pid; cat gate) &"})
+        self.worker()
+        self.start()
+        daemon = self.pid_in("pid")
         self.troupe("tasks", "cancel", self.label, "1")
-        self.wait_for_end_of(child)
+        self.await_cancellation()
+        self.wait_for_end_of(daemon)
 
     def test_a_fixed_program_gets_only_allowed_variables(self):
         def once(name, error_class, **keys):
@@ -197,7 +213,8 @@ class OneServer(WorkerCase):
                  once("b", "env_not_allowed", env={"BASH_ENV": "x"}),
                  once("c", "env_not_allowed", secrets=["OTHER"]),
                  once("d", "missing_secret", secrets=["TOKEN"]))
-        self.worker("--allow-env", "STAGE,TOKEN", "--secrets-dir", ".", "--", "printenv", "STAGE")
+        self.worker("--job", self.label, "--allow-env", "STAGE,TOKEN", "--secrets-dir", ".", "--",
+                    "printenv", "STAGE")
         self.start("--wait", code=1)
         self.assertEqual(self.result("a"), "prod\n")
         for text in ("sets BASH_ENV", "sets OTHER", "cannot read the secret TOKEN"):
@@ -241,7 +258,7 @@ class OneServer(WorkerCase):
         self.start()
         stubborn = self.pid_in("pid")
         self.troupe("tasks", "cancel", self.label, "1")
-        self.assertIn("cancelled", self.start("--wait", code=1).stderr)
+        self.await_cancellation()
         self.assertFalse(is_alive(stubborn))
         self.assertEqual(self.attempts()[0]["reason"], "cancel_acknowledged")
 

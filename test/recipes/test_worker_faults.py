@@ -61,8 +61,7 @@ class HungCommands(FaultCase):
         self.assertNotIn("\nhung", self.record("stuck"))
 
     def test_hung_children_take_a_slot(self) -> None:
-        self.job({"name": "a", "command": f"({AFTER_EXIT}; {DEAF}) &", "wait_for_children": True},
-                 cancel_grace="1ms")
+        self.job({"name": "a", "command": f"({AFTER_EXIT}; {DEAF}) &"}, cancel_grace="1ms")
         self.launch("--name", "parent", "--slots", "2", *NO_KILL)
         self.start()
         self.pid_in("pid.1")

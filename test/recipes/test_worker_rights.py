@@ -116,7 +116,7 @@ class Logins(TeamCase):
         self.assertNotIn("warning", errors)
 
     def test_a_worker_refuses_the_implicit_certificate_of_the_administrator(self):
-        for words, stdin in ((["worker", "--shell"], ""), (["worker", "--", "true"], ""),
+        for words, stdin in ((["worker", "--shell"], ""), (["worker", "--job=*", "--", "true"], ""),
                              (["shell"], "worker --shell\n")):
             done = run_troupe(*words, variables={"TROUPE_SECURITY_DIR": "keys"}, cwd=self.home,
                               stdin=stdin, code=2)
@@ -125,17 +125,6 @@ class Logins(TeamCase):
 
 
 class Secrets(TeamCase):
-
-    def test_the_log_of_a_dependent_task_warns_of_a_masked_result(self):
-        logs, _ = self.run_job(
-            [{"name": "masked", "command": "echo spool/$NAME.tmp", "secrets": ["NAME"]},
-             {"name": "stars", "command": "echo 'spool/***.tmp'", "secrets": ["NAME"]},
-             {"name": "warned", "command": "echo done", "depends_on": ["masked", "stars"]},
-             {"name": "quiet", "command": "echo done", "depends_on": ["stars"]}],
-            "--secrets-dir=secrets", *self.server.admin.flags)
-        self.assertRegex(logs["warned"],
-                         r"^\[troupe: warning: the result of task masked has \*\*\* .*\]\ndone\n$")
-        self.assertEqual(logs["quiet"], "done\n")
 
     def test_a_python_handlers_own_output_is_masked(self):
         self.define("billing-print", {"name": "show", "secrets": ["PASSWORD"]})

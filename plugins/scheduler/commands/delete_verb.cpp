@@ -40,6 +40,7 @@ void add_backlog_deletion(command_spec& command, task_wish& wish) {
   auto* backlog = command.add_flag("--backlog", wish.backlog,
                                    "Delete only the runs in the backlog, and print their number");
   backlog->excludes(command.get_option("RUN"))->excludes(command.get_option("--force"));
+  command.get_option("--force")->excludes(command.get_option("RUN"));
   command
       .add_option("--tenant", wish.only_tenant, "Only this tenant's runs; '' for those without one")
       ->type_name("NAME")

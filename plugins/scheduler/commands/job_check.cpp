@@ -9,11 +9,8 @@
 #include "codec/job_codec.hpp"
 #include "commands/apply_plan.hpp"
 #include "commands/crontab.hpp"
-#include "commands/ineffective_keys.hpp"
 #include "commands/json_output.hpp"
-#include "commands/script_warnings.hpp"
 #include "core/cron/portable_schedule.hpp"
-#include "core/cron/schedule_warnings.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "zones/zone_files.hpp"
 
@@ -30,7 +27,7 @@ struct schedule_preview {
   std::vector<fire_time> times;
   std::vector<std::string> warnings;
   std::string zone;  ///< Empty for UTC.
-  bool pauses_for_dst = false;
+  bool is_over = false;  ///< The job has a schedule, but no further fire time.
 };
 
 /// The number of items is unknown until a run produces them, so the job itself is valid.
@@ -58,29 +55,8 @@ std::vector<std::string> size_warnings(const scheduler::job_definition& job) {
 
 /// Returns the warnings that do not concern the fire times.
 std::vector<std::string> task_warnings(const scheduler::job_definition& job) {
-  auto warnings = ineffective_key_warnings(job);
-  for (auto& warning : size_warnings(job))
-    warnings.push_back(std::move(warning));
-  for (const auto& task : job.tasks)
-    if (auto warning = script_warning(task.name, task.command))
-      warnings.push_back(*std::move(warning));
+  auto warnings = size_warnings(job);
   return warnings;
-}
-
-/// Whether `repeat_dst` would add a fire time at one of the zone's next two clock changes.
-bool omits_repeated_time(const scheduler::schedule& schedule, scheduler::instant now) {
-  auto repeating = schedule;
-  auto* const cron = std::get_if<scheduler::cron_schedule>(&repeating);
-  if (cron == nullptr) return false;
-  cron->repeat_dst = true;
-  auto change = now / 1000;
-  for (int i = 0; i < 2; ++i) {
-    change = cron->zone.at(change).end;
-    if (change == scheduler::time_zone::always) return false;
-    const auto before = change * 1000 - 1;
-    if (next_after(schedule, before) != next_after(repeating, before)) return true;
-  }
-  return false;
 }
 
 result<schedule_preview> preview_schedule(const scheduler::job_definition& job) {
@@ -96,9 +72,7 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
   if (!schedule) return schedule.error();
   schedule->skipped = {*zone, job.skip_dates};
   const auto now = wall_clock_ms();
-  preview.pauses_for_dst = is_wildcard_schedule(text) && omits_repeated_time(*schedule, now);
-  for (auto& warning : scheduler::schedule_warnings(text, *schedule, now))
-    preview.warnings.push_back(std::move(warning));
+  preview.is_over = !next_after(*schedule, now);
   for (auto at = next_after(*schedule, now); at && preview.times.size() < fire_times_shown;
        at = next_after(*schedule, *at)) {
     auto local = utc_text(*at + std::int64_t{1000} * zone->at(*at / 1000).offset);
@@ -111,6 +85,7 @@ result<schedule_preview> preview_schedule(const scheduler::job_definition& job) 
 
 std::string preview_text(const schedule_preview& preview) {
   std::string text = preview.times.empty() ? "" : "next fire times:\n";
+  if (preview.is_over) text = "the schedule has no further fire time\n";
   for (const auto& time : preview.times)
     text += formatted("  {}{}\n", time.utc,
                       preview.zone.empty() ? "" : formatted("  {} {}", time.local, preview.zone));
@@ -140,6 +115,7 @@ void print_job(const std::string& name, const scheduler::job_definition& job,
 int check_crontab(const std::string& name, const std::string& text, standalone_workplace& at) {
   loaded_jobs loaded;
   load_crontab(name, text, false, loaded);
+  loaded.errors += missing_zone_error(loaded.jobs);
   at.err << loaded.warnings << loaded.errors;
   if (!loaded.errors.empty()) {
     at.err << "troupe: " << harmless(name) << " was read as a crontab\n";
@@ -172,16 +148,8 @@ std::optional<int> check_job_file(const std::string& name, const std::string& te
     at.err << loaded.errors;
     return exit_usage;
   }
-  for (const auto& source : loaded.jobs) {
-    const auto& job = source.job;
-    auto preview = *preview_schedule(job);
-    if (preview.pauses_for_dst)
-      preview.warnings.push_back(
-          formatted("when the clocks go back in {}, the job does not fire in the repeated hour; "
-                    "set `repeat_dst: true` to keep it firing",
-                    preview.zone));
-    print_job(name, job, preview, at.show);
-  }
+  for (const auto& source : loaded.jobs)
+    print_job(name, source.job, *preview_schedule(source.job), at.show);
   return exit_ok;
 }
 

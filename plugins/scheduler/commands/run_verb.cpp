@@ -31,7 +31,7 @@ tasks::start_run start_request(const task_wish& wish, workplace& at) {
                            .mount = wish.mount,
                            .tenant = wish.tenant,
                            .delay = milliseconds{to_milliseconds(wish.delay_s)}};
-  request.allow_empty = wish.allow_empty && request.parameters.empty();
+  request.allow_empty = wish.parameters.is_given() && request.parameters.empty();
   if (wish.run_priority) request.priority = static_cast<std::int32_t>(*wish.run_priority);
   if (const auto time = read_utc(wish.start_at); time > 0) request.start_at = time_at(*time);
   // A task that books a later run of its own job does not wait for that run.
@@ -73,9 +73,6 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
   if (reply.started && reply.reused_key)
     at.err << "troupe: an earlier run had the key " << harmless(request.key)
            << ", and all tasks run again; set `unique_keys: true` in the job to prevent this\n";
-  if (reply.used_default && wish.parameters.is_given())
-    at.err << "troupe: warning: the parameters are empty, so the run " << reply.run
-           << " has the job's default parameters; --allow-empty passes an empty value\n";
   if (reply.started && !wish.start_at.empty() && epoch_ms(request.start_at) < wall_clock_ms())
     at.err << "troupe: the time " << wish.start_at << " has passed, so it does not delay the run\n";
   if (reply.started && has_start_time(request) && !reply.waiting.empty())

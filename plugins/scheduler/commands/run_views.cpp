@@ -25,7 +25,7 @@
 #include "commands/task_names.hpp"
 #include "commands/task_verbs.hpp"
 #include "commands/wait_reporter.hpp"
-#include "core/runs/cut_result.hpp"
+#include "core/runs/masked_result.hpp"
 #include "core/znodes/layout.hpp"
 
 namespace troupe::cli {
@@ -414,15 +414,15 @@ int show_result(const task_wish& wish, task_door& door, workplace& at) {
                      formatted("its state is {}; see `troupe tasks explain {} {}`",
                                task_status(*task), wish.on.job, wish.on.run),
                      at);
+  if (const auto reason = scheduler::incomplete_reason(*task); !reason.empty()) {
+    at.err << "troupe: the result of the task " << harmless(wish.on.task)
+           << " is incomplete: " << harmless(reason) << '\n';
+    return exit_failure;
+  }
   json_value object{{"job", wish.on.job}, {"run", wish.on.run}, {"task", wish.on.task}};
   const auto encoded = base64_if_binary(task->result);
   object[encoded ? "result_base64" : "result"] = encoded.value_or(task->result);
-  const auto cut = scheduler::cut_reason(task->result);
-  if (!cut.empty()) object["cut"] = true;
   at.show.record(json_line(object), task->result);
-  if (!cut.empty())
-    at.err << "troupe: warning: the result is cut: " << harmless(std::string{cut})
-           << "; store large output elsewhere, and return its location\n";
   return exit_ok;
 }
 

@@ -21,6 +21,7 @@
 #include "commands/missing_workers.hpp"
 #include "commands/task_names.hpp"
 #include "core/znodes/layout.hpp"
+#include "core/znodes/records.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -32,14 +33,16 @@ int wrong(workplace& at, const std::string& words) {
   return exit_usage;
 }
 
-scheduler::job_definition define_encoded_job(std::string bytes, const task_wish& wish,
+scheduler::job_definition define_encoded_job(const job_file::entry& entry, const task_wish& wish,
                                              task_door& door, workplace& at) {
-  auto job = scheduler::decode_job(bytes).value_or(scheduler::job_definition{});
+  const auto written = scheduler::decode_job(entry.job).value_or(scheduler::job_definition{});
+  auto job = written;
   // A copy from `tasks show` names its original's set, whose next `--prune` would delete it.
-  if (!job.job_set.empty()) {
-    job.job_set.clear();
-    bytes = std::string{scheduler::encode(job).view()};
-  }
+  job.job_set.clear();
+  // The server reports the other errors.
+  if (const auto error = settle_dependent_keys(job, entry.tree); error && check_new_job(job))
+    throw call_refused(harmless(*error));
+  const auto bytes = job == written ? entry.job : std::string{scheduler::encode(job).view()};
   if (const auto error = scheduler::definition_size_error(job))
     throw call_refused(harmless(*error));
   const bool was_programs = is_defined_by_program(wish.mount, job.name, at);
@@ -74,22 +77,9 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   std::vector<scheduler::job_definition> defined;
   defined.reserve(file.jobs.size());
   for (const auto& entry : file.jobs)
-    defined.push_back(define_encoded_job(entry.job, wish, door, at));
+    defined.push_back(define_encoded_job(entry, wish, door, at));
   warn_of_missing_workers(defined, wish.mount, at);
   return file.jobs.empty() ? exit_usage : exit_ok;
-}
-
-int set_pool(const task_wish& wish, task_door& door, workplace& at) {
-  door.call(tasks::set_pool{
-      .pool = wish.pool, .limit = wish.limit, .paused = wish.paused, .mount = wish.mount});
-  at.show.done();
-  return exit_ok;
-}
-
-int delete_pool(const task_wish& wish, task_door& door, workplace& at) {
-  door.call(tasks::delete_pool{.pool = wish.pool, .mount = wish.mount});
-  at.show.done();
-  return exit_ok;
 }
 
 int act(tasks::action what, const task_wish& wish, task_door& door, workplace& at) {
@@ -306,11 +296,12 @@ void add_apply(declarer& to) {
   apply.add_option("-f,PATH", to.wish().paths, "Job files, or directories that contain them")
       ->local_path()
       ->check(not_empty_word);
-  auto* const table =
-      apply.add_option("--crontab", to.wish().crontab, "Read this crontab, or - for stdin")
-          ->type_name("FILE")
-          ->local_path()
-          ->check(not_empty_word);
+  auto* const table = apply
+                          .add_option("--crontab", to.wish().crontab,
+                                      "Replace the jobs of this crontab; - is stdin")
+                          ->type_name("FILE")
+                          ->local_path()
+                          ->check(not_empty_word);
   apply
       .add_flag("--user-column", to.wish().user_column,
                 "The crontab names a user before each command, as /etc/crontab does")
@@ -325,7 +316,7 @@ void add_apply(declarer& to) {
   apply.add_flag("--prune", to.wish().prune,
                  "Delete the jobs that an earlier apply took from this set, and that it now lacks");
   apply.add_flag("--force", to.wish().force, force_deletion_help)
-      ->needs(apply.get_option("--prune"));
+      ->needs_one_of({apply.get_option("--prune"), table});
   apply
       .add_option("--job-set", to.wish().job_set,
                   "The set's name (default: the Git remote or the host, and the path)")
@@ -367,9 +358,8 @@ void add_beginnings(declarer& to) {
       .add_option("--tenant", to.wish().tenant, "Its customer; in the backlog, tenants take turns")
       ->type_name("NAME")
       ->check(not_empty_word);
-  add_value(run_command, "--parameters", to.wish().parameters, "Input for all tasks of the run");
-  run_command.add_flag("--allow-empty", to.wish().allow_empty,
-                       "Keep empty parameters empty, instead of using the job's default");
+  add_value(run_command, "--parameters", to.wish().parameters,
+            "Input for all tasks (default: the job's parameters)");
   run_command
       .add_option("--priority", to.wish().run_priority,
                   "The priority of all its tasks; 9 is the highest (default: each task's own)")
@@ -397,6 +387,11 @@ void add_beginnings(declarer& to) {
                            0, 2);
   dismiss.add_flag("--all", to.wish().all, "Drop the held fire times and bookings of all jobs")
       ->excludes(dismiss.get_option("JOB"));
+  auto& release = to.about(
+      to.add("release", "Let the runs that a restore has held go on", release_restored_runs, "etl"),
+      0, 2);
+  release.add_flag("--all", to.wish().all, "Release the held runs of all jobs")
+      ->excludes(release.get_option("JOB"));
 }
 
 void add_controls(declarer& to) {
@@ -437,12 +432,15 @@ void add_controls(declarer& to) {
                         "etl first");
   to.about(remove, 1, 2).add_flag("--force", to.wish().force, force_deletion_help);
   add_backlog_deletion(remove, to.wish());
-  auto& pool = to.add("pool", "Limit the concurrent tasks of a pool", set_pool, "db --limit 4");
+  auto& pool =
+      to.add("pool", "Limit the concurrent tasks of a pool", configure_pool, "db --limit 4");
   pool.add_option("POOL", to.wish().pool, "The pool (default: all tasks)")->check(not_empty_word);
-  pool.add_option("--limit", to.wish().limit, "The maximum number of assigned tasks")->required();
-  pool.add_flag("--pause", to.wish().paused,
-                "Stop assigning the pool's tasks; without this flag, a paused pool resumes");
-  to.add("delete-pool", "Remove an unused pool's limit, or the overall limit", delete_pool, "db")
+  pool.add_option("--limit", to.wish().pool_limit, "The maximum number of assigned tasks")
+      ->between(0, scheduler::no_limit);
+  auto* const pause_flag =
+      pool.add_flag("--pause", to.wish().paused, "Stop assigning the pool's tasks");
+  pool.add_flag("--resume", to.wish().resumed, "End the pool's pause")->excludes(pause_flag);
+  to.add("delete-pool", "Remove an unused pool's limit, or the overall limit", remove_pool, "db")
       .add_option("POOL", to.wish().pool, "The pool (default: all tasks)")
       ->check(not_empty_word);
 }

@@ -31,7 +31,8 @@ struct task_wish {
   std::int32_t priority = 0;
   std::optional<std::int64_t> run_priority;
   std::string pool;
-  bool paused = false;
+  std::optional<std::int64_t> pool_limit;
+  bool paused = false, resumed = false;
   bool all = false;  ///< jobs
   bool wait = false;
   bool follow = false;
@@ -42,7 +43,6 @@ struct task_wish {
   std::vector<std::string> paths;
   std::string crontab, job_set, prefix;
   bool dry_run = false, prune = false, user_column = false;
-  bool allow_empty = false;
   std::string tenant, start_at;  ///< `start_at` is a valid time, or empty.
   std::optional<std::string> only_tenant;
   double delay_s = 0;
@@ -87,8 +87,11 @@ int start_job_run(const task_wish& wish, task_door& door, workplace& at);
 void add_backlog_list(command_spec& command, task_wish& wish);
 void add_backlog_deletion(command_spec& command, task_wish& wish);
 int delete_job_or_run(const task_wish& wish, task_door& door, workplace& at);
+int configure_pool(const task_wish& wish, task_door& door, workplace& at);
+int remove_pool(const task_wish& wish, task_door& door, workplace& at);
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at);
 int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at);
+int release_restored_runs(const task_wish& wish, task_door& door, workplace& at);
 int rerun_tasks(const task_wish& wish, task_door& door, workplace& at);
 /// Skips a task, or marks it as succeeded.
 int mark_task(tasks::action action, const task_wish& wish, task_door& door, workplace& at);

@@ -1,5 +1,6 @@
 #include "commands/worker_verb.hpp"
 
+#include <pwd.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -25,6 +26,7 @@
 #include <troupe/commands/shutdown_signals.hpp>
 #include <troupe/config/diagnostic.hpp>
 
+#include "commands/account_label.hpp"
 #include "commands/task_environment.hpp"
 #include "commands/task_names.hpp"
 #include "commands/worker_output.hpp"
@@ -56,6 +58,16 @@ std::vector<std::string> split_at(char separator, const std::string& text) {
   return parts;
 }
 
+/// Splits the values of an option at commas. An empty value, as of an unset variable, stays an
+/// item, so that it is refused.
+std::vector<std::string> listed_items(const std::vector<std::string>& lists) {
+  std::vector<std::string> items;
+  for (const auto& list : lists)
+    for (auto& item : list.empty() ? std::vector{list} : split_at(',', list))
+      items.push_back(std::move(item));
+  return items;
+}
+
 void require_name(const std::string& option, const std::string& word) {
   if (!scheduler::is_name(word))
     throw usage_error(option,
@@ -79,32 +91,29 @@ scheduler::worker_record record_of(const worker_options& options) {
   record.load = options.load;
   record.features = workers::worker_features(options.secrets_directory);
   record.features.emplace_back(scheduler::processes_feature);
-  if (options.shell) record.features.emplace_back(scheduler::shell_feature);
-  for (const auto& list : options.labels)
-    for (const auto& label : split_at(',', list)) {
-      require_name("--label", label);
-      record.labels.push_back(label);
-    }
-  for (const auto& list : options.jobs) {
-    // An empty variable in a script must not lift the limit.
-    for (const auto& pattern : list.empty() ? std::vector{list} : split_at(',', list)) {
-      if (!scheduler::is_job_pattern(pattern)) require_name("--job", pattern);
-      record.jobs.push_back(pattern);
-    }
+  record.features.emplace_back(options.shell ? scheduler::shell_feature
+                                             : scheduler::handler_feature);
+  record.labels = listed_items(options.labels);
+  for (const auto& label : record.labels)
+    require_name("--label", label);
+  if (const auto* const account = options.shell ? ::getpwuid(::geteuid()) : nullptr) {
+    const auto own = account_label(account->pw_name);
+    if (std::ranges::count(record.labels, own) == 0) record.labels.push_back(own);
   }
-  for (const auto& list : options.resources)
-    for (const auto& resource : split_at(',', list)) {
-      const auto equals = std::min(resource.find('='), resource.size());
-      const auto digits = resource.substr(std::min(equals + 1, resource.size()));
-      const auto amount = parse_number<std::int64_t>(digits).value_or(-1);
-      if (amount < 0)
-        throw usage_error(
-            "--resource",
-            config::quoted(resource) +
-                " is not NAME=AMOUNT; write a name and a whole number, such as cpu=8");
-      require_name("--resource", resource.substr(0, equals));
-      record.capacity[resource.substr(0, equals)] = amount;
-    }
+  record.jobs = listed_items(options.jobs);
+  for (const auto& pattern : record.jobs)
+    if (!scheduler::is_job_pattern(pattern)) require_name("--job", pattern);
+  for (const auto& resource : listed_items(options.resources)) {
+    const auto equals = std::min(resource.find('='), resource.size());
+    const auto digits = resource.substr(std::min(equals + 1, resource.size()));
+    const auto amount = parse_number<std::int64_t>(digits).value_or(-1);
+    if (amount < 0)
+      throw usage_error("--resource",
+                        config::quoted(resource) +
+                            " is not NAME=AMOUNT; write a name and a whole number, such as cpu=8");
+    require_name("--resource", resource.substr(0, equals));
+    record.capacity[resource.substr(0, equals)] = amount;
+  }
   return record;
 }
 
@@ -127,9 +136,8 @@ void require_executable(const std::string& program) {
 }
 
 /// A worker that cannot start processes would fail its tasks faster than others can take them.
-/// Returns the number of attempts that it can keep in the background, beyond its slots.
-std::size_t require_resources(std::uint32_t slots) {
-  constexpr rlim_t files_per_slot = 5, other_files = 64, max_background = 100, max_slots = 10'000;
+void require_resources(std::uint32_t slots) {
+  constexpr rlim_t files_per_slot = 5, other_files = 64;
   const auto needed = files_per_slot * slots + other_files;
   rlimit limit{};
   or_throw(::getrlimit(RLIMIT_NOFILE, &limit), "getrlimit");
@@ -138,9 +146,7 @@ std::size_t require_resources(std::uint32_t slots) {
                                            "or raise the hard limit (`ulimit -Hn`)",
                                            slots, slots == 1 ? " slot needs " : " slots need ",
                                            needed, limit.rlim_max));
-  const auto background =
-      std::min({max_background, max_slots - slots, (limit.rlim_max - needed) / files_per_slot});
-  limit.rlim_cur = std::max(limit.rlim_cur, needed + files_per_slot * background);
+  limit.rlim_cur = std::max(limit.rlim_cur, needed);
   or_throw(::setrlimit(RLIMIT_NOFILE, &limit), "setrlimit");
   try {
     workers::task_inputs inputs;
@@ -150,7 +156,6 @@ std::size_t require_resources(std::uint32_t slots) {
     throw usage_error(
         formatted("{}; set TMPDIR to a writable directory with free space", error.what()));
   }
-  return background;
 }
 
 /// Creates the directory, and returns its absolute path. Returns "" without `--log-dir`.
@@ -261,7 +266,7 @@ kj::Promise<void> handle_signals(shutdown_signals& signals, kj::UnixEventPort::F
 
 int run_worker(const worker_options& options, workers::worker_settings settings,
                standalone_workplace& at) {
-  settings.max_background = require_resources(options.slots);
+  require_resources(options.slots);
   const auto allowed_env = allowed_env_of(options);
   const auto secrets_directory = checked_secrets_directory(options.secrets_directory);
   const auto log_directory = prepare_log_directory(options.log_directory);
@@ -343,9 +348,13 @@ workers::worker_settings checked_settings(const worker_options& options) {
                                             " was read as a PROGRAM; write either --shell or a "
                                             "PROGRAM, and separate labels with commas");
   if (!options.shell && options.program.empty())
-    throw usage_error("troupe: worker", "write either --shell, to run each task's `command`, or "
-                                        "-- PROGRAM, to run one program for every task");
+    throw usage_error("troupe: worker",
+                      "write either --shell, to run each task's `command`, or "
+                      "-- PROGRAM, to run one program for the tasks of its --job");
   if (!options.shell) require_executable(options.program.front());
+  if (!options.shell && options.jobs.empty())
+    throw usage_error("troupe: worker", "a PROGRAM needs --job; name the jobs that it is written "
+                                        "for, or pass --job '*' for all");
   if (!options.name.empty()) require_name("--name", options.name);
   return {{}, {}, options.name, record_of(options)};
 }
@@ -356,8 +365,9 @@ void add_worker_verb(command_host& host) {
   const auto options = std::make_shared<worker_options>();
   auto& command = *host.root.add_subcommand("worker", "Run the scheduler's tasks as commands");
   command.add_flag("--shell", options->shell, "Run each task's `command` with /bin/sh");
-  command.add_program("PROGRAM", options->program,
-                      "After `--`: run this program for every task, with the payload on stdin");
+  command.add_program(
+      "PROGRAM", options->program,
+      "After `--`: run this program for each task without a command; stdin has the payload");
   command.add_option("--slots", options->slots, "The maximum number of tasks that run at a time")
       ->between(1, 10'000)
       ->show_default();
@@ -376,7 +386,7 @@ void add_worker_verb(command_host& host) {
       ->type_name("NAME=AMOUNT");
   command
       .add_option("--job,--jobs", options->jobs,
-                  "Run only tasks of this job; the name may end in *")
+                  "Run only tasks of this job; the name may end in * (required with PROGRAM)")
       ->type_name("NAME");
   command.add_option("--name", options->name,
                      "The worker's name (default: HOST-PID, or for a team TEAM-HOST-PID)");
@@ -413,6 +423,8 @@ The environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_
 TROUPE_KEY, TROUPE_TENANT, TROUPE_FIRE_TIME, TROUPE_DATE, TROUPE_PARAMETERS, TROUPE_ITEM,
 TROUPE_UPSTREAM_DIR (one file per upstream result), and the task's `env` and `secrets`.
 Output shows a secret as ***.
+A task ends with its last process, except for those that start a session of their own (setsid).
+With --shell, the worker also has the label user-ACCOUNT, for the account that it runs as.
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
   command.callback([take = host.take_standalone, options] {
     take([options, settings = checked_settings(*options)](standalone_workplace& at) {

@@ -27,15 +27,15 @@ assignment_text to_entry(const assignment& received);
 attempts::task_inputs inputs_of(const auto& details) {
   // A lost attempt may have started in an earlier session, so it must not start again.
   const bool is_lost = details.state == "lost";
+  const auto kept_result =
+      details.result_use == "cut" ? attempts::result_use::may_be_cut : attempts::result_use::whole;
   return {.command = details.command,
           .parameters = details.parameters,
           .upstream = {},
           .grace = details.worker_grace.count(),
           .state = is_lost ? ::scheduler::task_state::lost : ::scheduler::task_state::assigned,
           .was_started = is_lost || details.state == "running",
-          .result = details.result_use == "none" ? attempts::result_use::discarded
-                                                 : attempts::result_use::whole,
-          .result_masking = ::scheduler::masking_named(details.masking),
+          .result = details.result_use == "none" ? attempts::result_use::discarded : kept_result,
           .key = details.key,
           .tenant = details.tenant};
 }

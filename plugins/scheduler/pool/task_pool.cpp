@@ -16,9 +16,9 @@
 #include <troupe/patterns/task_pool.hpp>
 #include <troupe/sdk/log.hpp>
 
+#include "core/znodes/layout.hpp"
 #include "pool/conversions.hpp"
 #include "pool/hung_log.hpp"
-#include "pool/job_notices.hpp"
 #include "pool/load_reader.hpp"
 #include "pool/shared_outbox.hpp"
 #include "worker/core/attempt_table.hpp"
@@ -36,11 +36,6 @@ using namespace detail;
 constexpr milliseconds busy_poll{1'000};
 constexpr milliseconds idle_poll{30'000};
 constexpr milliseconds load_interval{1'000};
-
-constexpr const char* unused_command =
-    "the task's command is not run, because its labels have sent it to a handler";
-constexpr const char* returned_command =
-    "a handler has returned the task, because its command needs `troupe worker --shell`";
 
 /// Drives the same `attempt_table` as `troupe worker`, with actors in the place of commands.
 class task_pool final : public embed::worker_pool {
@@ -233,25 +228,11 @@ private:
     const auto name = table_.assignment(id).task;
     const auto given =
         given_details_.find({::scheduler::entry_of(name), table_.assignment(id).fence});
-    if (given != given_details_.end()) return use_details(id, name, given->second);
+    if (given != given_details_.end()) return table_.prepared(id, inputs_of(given->second));
     read_input(id, describe_task{name.job, name.run, name.task, pool_.mount},
-               [=, this](const describe_task_result& details) { use_details(id, name, details); });
-  }
-
-  void use_details(attempts::attempt_id id, const ::scheduler::task_name& name,
-                   const auto& details) {
-    if (details.command.empty()) return table_.prepared(id, inputs_of(details));
-    prepare_command(id, name, inputs_of(details), details.worker_kind == "any");
-  }
-
-  /// Without labels, the task comes from the inbox of an earlier worker with this name.
-  void prepare_command(attempts::attempt_id id, const ::scheduler::task_name& name,
-                       const attempts::task_inputs& inputs, bool has_labels) {
-    if (inputs.was_started) return table_.prepared(id, inputs);
-    notices_.command_unused(pool_.worker, name, has_labels ? unused_command : returned_command,
-                            has_labels);
-    if (has_labels) return table_.prepared(id, inputs);
-    table_.decline(id, returned_command);
+               [=, this](const describe_task_result& details) {
+                 table_.prepared(id, inputs_of(details));
+               });
   }
 
   /// Returns the report for an actor's answer, and a remark for the attempt's log.
@@ -261,25 +242,27 @@ private:
     auto outcome = report_of(without_secrets(answer, values));
     std::string remark;
     if (answer)
-      remark = attempts::account_for_masking(
-          outcome, attempts::masked(answer->output, values).extent,
-          table_.inputs(id).result_masking, outcome.items != answer->items);
-    if (!table_.inputs(id).command.empty())
-      outcome.note.append(outcome.note.empty() ? "" : "; ").append(unused_command);
+      remark = attempts::account_for_masking(outcome, table_.inputs(id).result,
+                                             attempts::masked(answer->output, values).is_masked,
+                                             outcome.items != answer->items);
     return {std::move(outcome), std::move(remark)};
+  }
+
+  /// Ends the attempt in a later turn, because the caller, `advance`, is not re-entrant.
+  void fail_unstarted(attempts::attempt_id id, const report_text& outcome) {
+    after(milliseconds{0}, [this, id, outcome] {
+      table_.ended(id, outcome);
+      advance();
+    });
   }
 
   void start_attempt(attempts::attempt_id id) {
     const auto& entry = table_.assignment(id);
-    if (pool_.jobs.empty()) notices_.got_job(pool_.worker, entry.task.job);
+    if (!table_.inputs(id).command.empty()) return fail_unstarted(id, attempts::no_shell_report());
     const auto secrets = attempts::read_secrets(pool_.secrets_dir, entry.secrets);
-    if (!secrets) {
-      // `advance` is the caller, and is not re-entrant.
-      return after(milliseconds{0}, [this, id, reason = secrets.error().message] {
-        table_.ended(id, attempts::failure_report("missing_secret", reason));
-        advance();
-      });
-    }
+    if (!secrets)
+      return fail_unstarted(id,
+                            attempts::failure_report("missing_secret", secrets.error().message));
     logs_->locked([&](auto& outbox) { outbox.started(id, entry); });
     // The mutex of `logs_` also guards the masker.
     const auto masker = std::make_shared<attempts::secret_masker>(*secrets);
@@ -415,7 +398,6 @@ private:
   bool is_sending_ = false;  ///< A call other than a poll or a read, or its retry, is pending.
   ::scheduler::worker_record offer_;  ///< The table's part of the newest registration.
   bool is_offer_due_ = false;         ///< The scheduler has not acknowledged `offer_`.
-  job_notices notices_;
 };
 
 }  // namespace
@@ -425,6 +407,11 @@ caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options 
   if (options.size == 0)
     throw std::invalid_argument{
         formatted("troupe: the pool of worker \"{}\" needs a positive size", options.worker)};
+  if (options.jobs.empty())
+    throw std::invalid_argument{
+        formatted("troupe: the pool of worker \"{}\" needs `jobs`; name the jobs that its actors "
+                  "are written for, or \"*\" for all",
+                  options.worker)};
   // Handlers that block may take all threads of CAF's scheduler, so the pool has its own.
   return system.spawn<task_pool, caf::detached>(std::move(servers), std::move(options),
                                                 std::move(spawn_worker));

@@ -325,21 +325,19 @@ TEST_CASE("worker: a retry waits for a hung attempt until that has survived its 
   CHECK((next.prepare == ids{2} && next.overlapping == ids{2}));
 }
 
-TEST_CASE("worker: hung children take a slot again, and the record names the oldest", "[worker]") {
-  attempt_table table{1};
+TEST_CASE("worker: the record names the oldest hung tasks", "[worker]") {
+  attempt_table table{10};
   std::vector<assignment_text> inbox;
   for (attempt_id id = 1; id <= 10; ++id) {
     inbox.push_back(assignment_for("t" + std::to_string(id)));
     table.assigned(inbox);
     REQUIRE(answer_all(table, 0).start == ids{id});
-    table.went_to_background(id);
   }
-  CHECK(record_of(table).slots == 11);
   table.assigned({});
   REQUIRE(table.step(0).stop.size() == 10);
   REQUIRE(table.step(3000).hung.size() == 10);
   const auto record = record_of(table);
-  CHECK((record.slots == 0 && record.hung_slots == 1 && record.hung.size() == 8));
+  CHECK((record.slots == 0 && record.hung_slots == 10 && record.hung.size() == 8));
   CHECK(record.hung.front() == "job.k-1.t1");
 }
 

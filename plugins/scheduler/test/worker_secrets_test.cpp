@@ -93,13 +93,9 @@ TEST_CASE("worker: each line of a secret is masked, unless it is trivial", "[wor
   CHECK(masked("1 MC4CAQAw\n2 BQYDK2Vw\n", key_file).text == "1 ***\n2 ***\n");
 }
 
-TEST_CASE("worker: the masker knows how far it has changed the text", "[worker]") {
-  const auto extent = [](const char* text) { return masked(text, {{"USER", "app"}}).extent; };
-  CHECK(extent("a***b\n***\nap p") == masking::none);
-  for (const auto* const text : {"as app", "app\tis\n\n", "***\nas app app\r\n"})
-    CHECK(extent(text) == masking::words);
-  for (const auto* const text : {"app", "a\n app \r\nb", "app app", "a/app b", "apple\nas app"})
-    CHECK(extent(text) == masking::any);
+TEST_CASE("worker: the masker knows whether it has changed the text", "[worker]") {
+  CHECK_FALSE(masked("a***b\n***\nap p", {{"USER", "app"}}).is_masked);
+  CHECK(masked("as app", {{"USER", "app"}}).is_masked);
 }
 
 TEST_CASE("worker: masking does not depend on the chunks", "[worker]") {

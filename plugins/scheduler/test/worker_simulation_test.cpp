@@ -24,8 +24,7 @@ public:
   explicit simulated_machine(kj::Timer& timer) : timer_(timer) {}
 
   kj::Promise<report_text> run(const assignment_text& task, const task_inputs& inputs,
-                               kj::Promise<void> stop, output_sink on_output,
-                               std::function<void()>) override {
+                               kj::Promise<void> stop, output_sink on_output) override {
     REQUIRE(running_.insert(task.task.task).second);
     command_output output;
     output.add_stdout(inputs.command);
@@ -55,6 +54,12 @@ private:
   kj::Timer& timer_;
   std::set<std::string> running_;
 };
+
+worker_record shell_record() {
+  worker_record record;
+  record.features.emplace_back(shell_feature);
+  return record;
+}
 
 /// Each task depends on the one before, so the last result contains all commands in reverse.
 job_definition chain_of(const std::string& letters) {
@@ -124,7 +129,8 @@ int run_chain_under_faults(std::uint64_t seed) {
 
   simulated_machine machine{world.kj_timer()};
   const std::string takeover_key = seed % 4 < 2 ? "key" : "";
-  worker driver{{connection, "/tasks", "w1", {}, {}, takeover_key}, around, machine, machine};
+  worker driver{
+      {connection, "/tasks", "w1", shell_record(), {}, takeover_key}, around, machine, machine};
   std::optional<std::size_t> unreported;
   const auto working =
       driver.run().then([&](std::size_t count) { unreported = count; }).eagerlyEvaluate(nullptr);
@@ -182,7 +188,7 @@ TEST_CASE("worker: a long task runs once across an outage that outlasts the sess
   // The shorter task ends during an outage that also outlasts the grace period.
   const bool ends_in_outage = GENERATE(false, true);
   machine.task_time = (ends_in_outage ? 15 : 30) * kj::SECONDS;
-  worker driver{{connection, "/tasks", "w1", {}, {}, "key"}, around, machine, machine};
+  worker driver{{connection, "/tasks", "w1", shell_record(), {}, "key"}, around, machine, machine};
   const auto working = driver.run().ignoreResult().eagerlyEvaluate(nullptr);
   REQUIRE(ensemble.run_until([&] { return machine.starts == 1; }));
   for (std::uint32_t member = 1; member <= ensemble.size(); ++member)
@@ -226,7 +232,7 @@ TEST_CASE("worker: a command that cannot be killed traps no other task", "[simul
   simulated_machine machine{world.kj_timer()};
   machine.task_time = 120 * kj::SECONDS;
   machine.ignores_stops = true;
-  worker driver{{connection, "/tasks", "w1", {}, {}, "key"}, around, machine, machine};
+  worker driver{{connection, "/tasks", "w1", shell_record(), {}, "key"}, around, machine, machine};
   const auto working = driver.run().ignoreResult().eagerlyEvaluate(nullptr);
   REQUIRE(ensemble.run_until([&] { return machine.starts == 1; }));
   ensemble.run_for(30s);

@@ -8,7 +8,6 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
-#include "core/runs/job_inputs.hpp"
 #include "core/runs/masked_result.hpp"
 
 namespace scheduler::worker {
@@ -106,9 +105,6 @@ private:
       inputs_.command = task->command;
       inputs_.grace = job.grace;
       inputs_.result = result_use_of(*task, job);
-      inputs_.result_masking = allowed_masking(job, *task, false);
-      inputs_.stdout_masking = allowed_masking(job, *task, true);
-      inputs_.wait_for_children = task->wait_for_children;
       inputs_.cron_environment = task->cron_environment;
       unread_ = task->upstream;
       return read_results();
@@ -132,7 +128,10 @@ private:
       for (std::uint32_t i = 0; record.expanded && i < record.items; ++i)
         unread_.push_back(name + "~" + std::to_string(i));
       if (record.expanded || record.state != task_state::succeeded) return;
-      if (has_masked_result(record)) inputs_.masked_upstream.insert(name);
+      if (const auto reason = incomplete_reason(record); !reason.empty())
+        inputs_.incomplete_upstream = troupe::formatted(
+            "the result of the upstream task {} is incomplete: {}; then rerun that task", name,
+            reason);
       inputs_.upstream[name] = std::move(record.result);
     });
   }

@@ -5,16 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include <troupe/base/result.hpp>
-
 namespace scheduler::worker {
 
-/// Returns the program and its arguments, or fails if this machine lacks the program.
-/// @param command begins with `#!`.
-/// @param search_path the command's PATH.
-/// @param directory the command's working directory, or empty for the worker's.
-troupe::result<std::vector<std::string>> find_interpreter(std::string_view command,
-                                                          const std::string& search_path,
-                                                          const std::string& directory);
+/// Returns the program and its arguments, or nothing if the command names no interpreter.
+std::vector<std::string> interpreter_of(std::string_view command);
 
 }  // namespace scheduler::worker

@@ -19,10 +19,8 @@ public:
   /// Runs the task, and returns its report when all its processes have ended. Dropping the promise
   /// kills them.
   /// @param stop resolves when the command must end early.
-  /// @param on_background is called if the command has exited, and the task waits for its children.
   virtual kj::Promise<report_text> run(const assignment_text& task, const task_inputs& inputs,
-                                       kj::Promise<void> stop, output_sink on_output,
-                                       std::function<void()> on_background) = 0;
+                                       kj::Promise<void> stop, output_sink on_output) = 0;
 
 protected:
   ~launcher() = default;

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <system_error>
@@ -32,8 +31,6 @@ using troupe::cli::or_throw;
 constexpr std::size_t max_log_line = 4096;
 /// How often an attempt that waits for its log file looks at the disk's progress.
 constexpr auto log_file_poll_interval = 2 * kj::MILLISECONDS;
-/// Descendants are terminated so long before the task's timeout, which they must not cause.
-constexpr duration timeout_margin_ms = 1'000;
 
 /// A pipe from a command, which passes everything that it reads to `sink`. It reads nothing while
 /// `file` is full, so a command prints no faster than the disk writes.
@@ -127,23 +124,14 @@ void add_cron_variables(variables& all) {
   all.emplace("SHELL", "/bin/sh");
 }
 
-std::string search_path_of(const variables& added) {
-  if (const auto own = added.find("PATH"); own != added.end()) return own->second;
-  const auto* const inherited = std::getenv("PATH");
-  return inherited != nullptr ? inherited : "/usr/bin:/bin";
-}
-
 }  // namespace
 
 class process_launcher::execution {
 public:
   execution(process_launcher& owner, const assignment_text& task, const task_inputs& inputs,
-            variables secrets, output_sink on_output, std::function<void()> on_background)
+            variables secrets, output_sink on_output)
       : owner_(owner), name_(entry_of(task.task)), on_output_(std::move(on_output)),
-        on_background_(inputs.wait_for_children ? std::move(on_background) : nullptr),
-        keeps_result_(inputs.result != result_use::discarded),
-        result_masking_(inputs.result_masking), stdout_masking_(inputs.stdout_masking),
-        secrets_(std::move(secrets)), directory_(task, inputs),
+        result_use_(inputs.result), secrets_(std::move(secrets)), directory_(task, inputs),
         file_(owner.log_writer_.get(), owner.settings_.log_directory, task, owner.settings_.log),
         output_(inputs.result),
         stdout_(owner.events_, owner.timer_, file_,
@@ -156,7 +144,7 @@ public:
 
   kj::Promise<report_text> wait(kj::Promise<void> stop) {
     stopping_ = stop.then([this] { tree_.terminate(); }).eagerlyEvaluate(nullptr);
-    return follow_tree().then([this] {
+    return tree_end_.whenBecomesReadable().then([this] {
       stopping_ = nullptr;
       const int code = tree_.wait();
       stdout_.finish();
@@ -169,32 +157,13 @@ public:
   }
 
 private:
-  /// Resolves when all processes have ended.
-  kj::Promise<void> follow_tree() {
-    using kind = troupe::cli::process_tree_event::kind;
-    return tree_end_.whenBecomesReadable().then([this]() -> kj::Promise<void> {
-      while (const auto event = tree_.next_event()) {
-        if (event->what == kind::ended) return kj::READY_NOW;
-        if (event->what == kind::descendants_remain && on_background_) on_background_();
-        if (event->what == kind::descendants_terminated)
-          termination_ = masked(event->message, secrets_).text +
-                         "; `wait_for_children: true` lets them finish";
-      }
-      return follow_tree();
-    });
-  }
-
   report_text make_report(int code) {
     const auto items = directory_.read_items(secrets_);
     const auto file = directory_.read_result(secrets_);
     auto report = output_.report(code, items.text, file ? std::optional{file->text} : std::nullopt);
-    const auto extent = file ? file->extent : stdout_masker_.extent();
-    add_to_logs(account_for_masking(report, keeps_result_ ? extent : masking::none,
-                                    file ? result_masking_ : stdout_masking_,
-                                    items.extent != masking::none));
-    if (!termination_.empty()) add_to_logs(log_remark(termination_));
-    for (const auto& remark : {fallback_, termination_})
-      if (!remark.empty()) report.note += (report.note.empty() ? "" : "; ") + remark;
+    add_to_logs(account_for_masking(report, result_use_,
+                                    file ? file->is_masked : stdout_masker_.has_masked(),
+                                    items.is_masked));
     if (!report.note.empty())
       owner_.settings_.log(troupe::formatted("troupe: {}: {}\n", name_, report.note));
     return report;
@@ -219,8 +188,6 @@ private:
     all.insert(secrets_.begin(), secrets_.end());
     all.insert(task.env.begin(), task.env.end());
     all.insert(settings.default_env.begin(), settings.default_env.end());
-    if (!inputs.masked_upstream.empty())  // No unfinished line precedes the remark.
-      add_to_logs(log_remark(masked_upstream_warning(inputs.masked_upstream)).substr(1));
     // A job must not change where and how the worker's own program runs.
     const bool is_like_cron = inputs.cron_environment && settings.program.empty();
     if (is_like_cron) add_cron_variables(all);
@@ -233,30 +200,18 @@ private:
         settings.kill_after_ms,
         directory_.path()};
     if (is_like_cron) options.directory = all.at("HOME");
-    if (options.words.empty()) options.words = words_for(inputs.command, all, options.directory);
+    if (options.words.empty()) options.words = words_for(inputs.command);
     options.inherits_environment = !is_like_cron;
-    options.waits_for_descendants = inputs.wait_for_children;
-    if (const auto timeout = task.limits.start_to_close; timeout > 0)
-      options.max_lifetime_ms = timeout - timeout_margin_ms;
-    options.reports_events = true;
     options.keepers = &owner_.keepers_;
     return {options, owner_.signals_};
   }
 
   /// The interpreter gets the script as an argument, because TMPDIR may be mounted with `noexec`.
-  std::vector<std::string> words_for(const std::string& command, const variables& added,
-                                     const std::string& working_directory) {
-    if (command.starts_with("#!")) {
-      auto words = find_interpreter(command, search_path_of(added), working_directory);
-      if (words) {
-        words->push_back(directory_.write_script(command));
-        return std::move(*words);
-      }
-      fallback_ = masked(words.error().message, secrets_).text +
-                  ", so /bin/sh runs the command; install one, or correct the #! line";
-      add_to_logs(log_remark(fallback_).substr(1));  // No unfinished line precedes it.
-    }
-    return {"/bin/sh", "-c", "--", command};
+  std::vector<std::string> words_for(const std::string& command) {
+    auto words = interpreter_of(command);
+    if (words.empty()) return {"/bin/sh", "-c", "--", command};
+    words.push_back(directory_.write_script(command));
+    return words;
   }
 
   void add_to_logs(std::string_view bytes) {
@@ -287,11 +242,7 @@ private:
   process_launcher& owner_;
   const std::string name_;
   const output_sink on_output_;
-  const std::function<void()> on_background_;  ///< Empty unless the task waits for its children.
-  const bool keeps_result_;
-  const masking result_masking_, stdout_masking_;
-  std::string termination_;  ///< Names the descendants that were terminated.
-  std::string fallback_;     ///< Says why /bin/sh runs a command with a `#!` line.
+  const result_use result_use_;
   const variables secrets_;
   secret_masker stdout_masker_{secrets_}, stderr_masker_{secrets_};
   const task_directory directory_;
@@ -306,21 +257,23 @@ private:
 
 kj::Promise<report_text> process_launcher::run(const assignment_text& task,
                                                const task_inputs& inputs, kj::Promise<void> stop,
-                                               output_sink on_output,
-                                               std::function<void()> on_background) {
+                                               output_sink on_output) {
   // The inbox can hold the task of an earlier worker with this name.
   if (settings_.program.empty() && inputs.command.empty())
     return failure_report(
         "no-command", troupe::formatted("the task has no `command`, and the worker {} runs with "
-                                        "--shell; add a command, or pick another worker by labels",
+                                        "--shell; add a command, or give each worker its own name",
                                         settings_.worker));
+  if (!settings_.program.empty() && !inputs.command.empty()) return no_shell_report();
+  if (!inputs.incomplete_upstream.empty())
+    return permanent_failure("cannot-start", inputs.incomplete_upstream);
   if (const auto reason = find_forbidden_env(settings_, task))
     return failure_report("env_not_allowed", *reason);
   auto secrets = read_secrets(settings_.secrets_directory, task.secrets);
   if (!secrets) return failure_report("missing_secret", secrets.error().message);
   try {
-    auto running = kj::heap<execution>(*this, task, inputs, std::move(*secrets),
-                                       std::move(on_output), std::move(on_background));
+    auto running =
+        kj::heap<execution>(*this, task, inputs, std::move(*secrets), std::move(on_output));
     auto report = running->wait(kj::mv(stop));
     return report.attach(kj::mv(running));
   } catch (const std::system_error& error) {

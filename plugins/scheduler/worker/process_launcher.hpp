@@ -42,8 +42,7 @@ public:
         log_writer_(settings_.log_directory.empty() ? nullptr : std::make_unique<log_writer>()) {}
 
   kj::Promise<report_text> run(const assignment_text& task, const task_inputs& inputs,
-                               kj::Promise<void> stop, output_sink on_output,
-                               std::function<void()> on_background) override;
+                               kj::Promise<void> stop, output_sink on_output) override;
 
 private:
   class execution;

@@ -44,7 +44,7 @@ std::optional<masked_text> read_output_file(const std::string& path, std::size_t
   }
   contents += masker.finish();
   if (contents.size() > max_bytes) contents.resize(max_bytes + 1);
-  return masked_text{std::move(contents), masker.extent()};
+  return masked_text{std::move(contents), masker.has_masked()};
 }
 
 /// An environment variable cannot hold a zero byte. The file beside it has the data in any case.

@@ -306,16 +306,10 @@ void worker::start(attempt_id id) {
   const auto key = table_.inputs(id).key;
   log_.started(table_.assignment(id), key);
   outbox_.started(id, table_.assignment(id));
-  const auto free_slot = [this, id] {
-    if (table_.in_background() >= settings_.max_background) return;
-    table_.went_to_background(id);
-    advance();
-  };
   tasks_.add(
       commands_
-          .run(
-              table_.assignment(id), table_.inputs(id), new_signal(stops_[id]),
-              [this, id](std::string_view bytes) { add_output(id, bytes); }, free_slot)
+          .run(table_.assignment(id), table_.inputs(id), new_signal(stops_[id]),
+               [this, id](std::string_view bytes) { add_output(id, bytes); })
           .then([this, id, key](report_text&& outcome) {
             log_.ended(table_.assignment(id), key, table_.was_stopped(id) ? nullptr : &outcome);
             if (table_.is_hung(id))

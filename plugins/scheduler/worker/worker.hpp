@@ -29,8 +29,6 @@ struct worker_settings {
   worker_record record;
   std::optional<troupe::nanoseconds> max_outage = std::nullopt;  ///< Empty for no limit.
   std::string takeover_key = {};  ///< Without it, a new session waits for the lost one to expire.
-  /// So many attempts may wait for their children without a slot. Further ones keep theirs.
-  std::size_t max_background = 0;
   duration kill_after = 0;  ///< The time from the stop of a command to its kill.
 };
 

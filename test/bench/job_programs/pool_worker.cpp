@@ -34,9 +34,9 @@ int main(int argc, char** argv) {
   caf::actor_system_config config;
   troupe::adapter::set_idle_scheduler(config);
   caf::actor_system system{config};
-  const auto pool =
-      tasks::spawn_pool(system, std::vector<std::string>{argv[1]},
-                        {.worker = "bench", .size = slots}, [&] { return system.spawn(worker); });
+  const auto pool = tasks::spawn_pool(system, std::vector<std::string>{argv[1]},
+                                      {.worker = "bench", .size = slots, .jobs = {"*"}},
+                                      [&] { return system.spawn(worker); });
   finished.get_future().wait();
   caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
   system.await_all_actors_done();

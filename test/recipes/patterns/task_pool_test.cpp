@@ -21,7 +21,8 @@ struct task_pool_world : pattern_world {
     std::ofstream{secrets.path + "/TOKEN"} << "hunter2\n";
     std::ofstream{secrets.path + "/KEY"} << "first\"\\\nlast";
     pool = keep(tasks::spawn_pool(
-        app.system, servers, {.worker = "ann", .labels = {"actors"}, .secrets_dir = secrets.path},
+        app.system, servers,
+        {.worker = "ann", .labels = {"actors"}, .jobs = {"report"}, .secrets_dir = secrets.path},
         workers<tasks::work_result>(started)));
   }
 
@@ -59,7 +60,7 @@ TEST_CASE("task pool: its load follows a function, which may throw", "[embed]") 
   heavy.labels = {"measured"};
   task_pool_world world{std::vector{heavy}};
   const auto load = std::make_shared<std::atomic<std::int64_t>>(0);
-  tasks::pool_options options{.worker = "bob", .load = 7, .labels = heavy.labels};
+  tasks::pool_options options{.worker = "bob", .load = 7, .labels = heavy.labels, .jobs = {"*"}};
   options.load_function = [load] {
     return *load > 0 ? load->load() : throw std::runtime_error{"unknown"};
   };
@@ -74,18 +75,16 @@ TEST_CASE("task pool: its load follows a function, which may throw", "[embed]") 
   CHECK(world.await_state("heavy", "succeeded").attempt == 1);
 }
 
-TEST_CASE("task pool: it gets a task with a command only through a label", "[embed]") {
-  tasks::task shell{.name = "shell", .priority = 9}, sent{.name = "sent"};
-  shell.command = sent.command = "true";
-  sent.labels = {"actors"};
-  task_pool_world world{std::vector{shell, sent}};
-  const auto first = world.started->pop();
-  CHECK(first.job.task == "sent");
-  caf::anon_send(first.worker, tasks::work_result{});
-  world.await_state("sent", "succeeded");
-  CHECK_THAT(world.call(tasks::describe_run{"report", world.run}).text,
-             Catch::Contains("the task's command is not run"));
+TEST_CASE("task pool: it needs jobs, and gets no command, even with its label", "[embed]") {
+  tasks::task shell{.name = "shell", .priority = 9}, plain{.name = "plain"};
+  shell.command = "true";
+  shell.labels = {"actors"};
+  task_pool_world world{std::vector{shell, plain}};
+  CHECK(world.started->pop().job.task == "plain");
   CHECK(world.await_state("shell", "ready").attempt == 0);
+  CHECK_THROWS_WITH(tasks::spawn_pool(world.app.system, world.servers, {.worker = "bob"},
+                                      world.workers<tasks::work_result>(world.started)),
+                    Catch::Contains("needs `jobs`"));
 }
 
 TEST_CASE("task pool: the failure of its deployment is its exit reason", "[embed]") {
@@ -150,7 +149,9 @@ TEST_CASE("task pool: an actor gets variables and secrets, and its output is mas
   std::string log = "a *** hunt";
   SECTION("a result") {
     caf::anon_send(first.worker, tasks::work_result{"<hunter2>"});
-    CHECK(world.await_state("sum", "succeeded").result == "<***>");
+    world.call_until(tasks::describe_run{"report", world.run}, [](const auto& run) {
+      return run.summary && run.summary->state == tasks::state::succeeded;
+    });
     log += "\n[troupe: masked a secret in the result]\n";
   }
   SECTION("an error that is cut") {
@@ -165,7 +166,7 @@ TEST_CASE("task pool: masking does not change the data of another task", "[embed
   tasks::task sum{.name = "sum"};
   sum.secrets = {"TOKEN"};
   task_pool_world world{std::vector{sum, tasks::task{.name = "next", .depends_on = {"sum"}}}};
-  caf::anon_send(world.started->pop().worker, tasks::work_result{"spool/hunter2.tmp"});
+  caf::anon_send(world.started->pop().worker, tasks::work_result{"logged in with hunter2"});
   CHECK_THAT(world.await_state("sum", "dead").error, Catch::Contains("the value of a secret"));
 }
 
@@ -208,7 +209,7 @@ TEST_CASE("task pool: the text of an actor's exception is not printed", "[embed]
 TEST_CASE("task pool: a session actor can register with a text record", "[embed]") {
   task_pool_world world{{{.name = "sum"}}};
   // A server refuses a record beside `settings`, even blank ones.
-  world.call(tasks::register_{.worker = "bob", .record = "slots: 0\nfeatures: env\n"});
+  world.call(tasks::register_{.worker = "bob", .record = "jobs: *\nslots: 0\nfeatures: env\n"});
 }
 
 TEST_CASE("task pool: a missing secret fails the attempt before an actor gets it", "[embed]") {
@@ -241,9 +242,9 @@ TEST_CASE("task pool: an answer of another type fails its task once", "[embed]")
   const auto worker = []() -> caf::behavior {
     return {[](const tasks::work&) { return std::string{"charged"}; }};
   };
-  world.keep(
-      tasks::spawn_pool(world.app.system, world.servers, {.worker = "bob", .labels = charge.labels},
-                        [&system = world.app.system, worker] { return system.spawn(worker); }));
+  world.keep(tasks::spawn_pool(
+      world.app.system, world.servers, {.worker = "bob", .labels = charge.labels, .jobs = {"*"}},
+      [&system = world.app.system, worker] { return system.spawn(worker); }));
   const auto details = world.await_state("charge", "dead");
   CHECK(details.attempt == 1);
   CHECK_THAT(details.error, Catch::EndsWith(CAF_MAJOR_VERSION == 0 ? "it has returned std::string"
@@ -266,9 +267,10 @@ TEST_CASE("task pool: it withdraws its slots although handlers block all of CAF'
       return tasks::work_result{};
     }};
   };
-  world.keep(tasks::spawn_pool(
-      world.app.system, world.servers, {.worker = "bob", .size = size, .labels = {"blocking"}},
-      [&system = world.app.system, worker] { return system.spawn(worker); }));
+  world.keep(
+      tasks::spawn_pool(world.app.system, world.servers,
+                        {.worker = "bob", .size = size, .labels = {"blocking"}, .jobs = {"*"}},
+                        [&system = world.app.system, worker] { return system.spawn(worker); }));
   const auto await_slots = [&](std::uint32_t slots) {
     world.call_until(tasks::list_workers{},
                      [&](const auto& page) { return page.workers.back().slots == slots; });

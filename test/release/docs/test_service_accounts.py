@@ -108,7 +108,7 @@ class ServiceAccounts(unittest.TestCase):
         self.ssh("systemctl stop troupe-worker")
         self.edit("troupe-worker@postgres", self.blocks("ini")[0])
         self.ssh(*self.blocks("sh")[0].splitlines())
-        self.assert_as_under_cron(labels=["postgres"])
+        self.assert_as_under_cron(labels=["user-postgres"])
         self.ssh("dpkg --remove troupe", "! systemctl is-active troupe-worker@postgres")
         self.assert_shared_memory()
 

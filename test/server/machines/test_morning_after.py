@@ -45,6 +45,7 @@ tasks:
     command: |
       echo "extract $STAGE $TROUPE_DATE $DB_PASSWORD" >> trace
       echo "rows from db://etl:$DB_PASSWORD@host"
+      echo rows > "$TROUPE_RESULT_FILE"
   - name: load
     depends_on: extract
     max_attempts: 1
@@ -190,8 +191,7 @@ class MorningAfter(unittest.TestCase):
         self.troupe("tasks", "rerun", "etl", RUN, "--task", "load", "--latest")
         self.wait(lambda: self.runs("etl")[RUN]["state"] == "succeeded", "the repaired run")
         self.assertEqual(list(self.runs("etl")), [RUN])
-        self.assertRegex(self.troupe("tasks", "result", "etl", RUN, "load"),
-                         "loaded rows from db://etl:.+@host")
+        self.assertEqual(self.troupe("tasks", "result", "etl", RUN, "load"), "loaded rows\n")
         self.assertEqual((self.home / "trace").read_text().splitlines(), [
             f"extract prod {NIGHT:%F} {SECRET}", "broken", f"corrected {NIGHT:%F}"])
         self.wait(lambda: not self.findings_about_the_job(), "the finding's end")

@@ -21,6 +21,7 @@
 #include "client/codec/message_bytes.hpp"
 #include "codec/job_keys.hpp"
 #include "commands/foreign_formats.hpp"
+#include "commands/refused_values.hpp"
 #include "commands/yaml_documents.hpp"
 #include "core/cron/firing.hpp"
 
@@ -148,6 +149,7 @@ private:
     }
     std::vector<std::string> names, old_names;
     for (const auto field : fields) {
+      if (is_retired_job_field(name_of(field))) continue;
       names.push_back(standard_key(name_of(field.getContainingStruct()), name_of(field)));
       old_names.emplace_back(name_of(field));
     }
@@ -164,6 +166,8 @@ private:
     const auto type = field.getType();
     if (type.which() == kind::LIST) return put_list(into, field, value);
     if (!expect(value, located_value::shape::scalar)) return;
+    if (const auto refused = check_job_value(name_of(field), value.text))
+      errors_.error(value.where, refused->message, refused->hint);
     if (type.which() == kind::TEXT)
       return into.set(field, capnp::Text::Reader{value.text.c_str(), value.text.size()});
     if (entry.key.text.ends_with(base64_suffix)) return put_base64(into, field, value);
@@ -352,7 +356,8 @@ bool is_nothing(const nlohmann::ordered_json& value) {
 nlohmann::ordered_json json_of(capnp::DynamicStruct::Reader from) {
   auto all = nlohmann::ordered_json::object();
   for (const auto field : from.getSchema().getFields()) {
-    if (!from.has(field, capnp::HasMode::NON_DEFAULT)) continue;
+    if (!from.has(field, capnp::HasMode::NON_DEFAULT) || is_retired_job_field(name_of(field)))
+      continue;
     const std::string name = field.getProto().getName().cStr();
     if (field.getType().which() == kind::DATA) {
       if (const auto bytes = from.get(field).as<capnp::Data>(); bytes.size() > 0)

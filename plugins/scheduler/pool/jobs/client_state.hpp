@@ -4,10 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <iostream>
-#include <mutex>
 #include <random>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,8 +28,6 @@ inline std::uint64_t random_number() {
   return std::uniform_int_distribution<std::uint64_t>{}(source);
 }
 
-inline void warn(const std::string& text) { std::clog << formatted("troupe: warning: {}\n", text); }
-
 inline std::string title_of(const run_handle& run) {
   return formatted("run {} of job {}", run.name(), run.job());
 }
@@ -47,18 +42,10 @@ struct job_client_state {
   job_client_state(client::settings settings, std::string mount)
       : session(std::move(settings), std::move(mount)) {}
 
-  /// Returns true only once for each job.
-  bool should_warn_of_default(const std::string& job_name) {
-    const std::lock_guard lock{mutex};
-    return warned_jobs.insert(job_name).second;
-  }
-
   renewed_session session;
   run_monitor monitor{session, random_name()};
   /// Consecutive ids cost the server's retry store less than random ones.
   std::atomic<std::uint64_t> next_start{random_number()};
-  std::mutex mutex;  ///< Guards `warned_jobs`.
-  std::set<std::string> warned_jobs;
 };
 
 }  // namespace troupe::tasks::detail

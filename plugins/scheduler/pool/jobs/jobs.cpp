@@ -21,15 +21,6 @@ call_error explained(const detail::start_outcome<start_run>& outcome, const run_
   return error;
 }
 
-/// The start has succeeded, so a failure of this read is no error.
-void warn_if_cancelled(detail::renewed_session& session, const run_handle& run,
-                       detail::call_deadline deadline) {
-  const auto found = session.call(describe_run{.job = run.job(), .run = run.name()}, deadline);
-  if (!found || !found->summary || found->summary->state != state::cancelled) return;
-  detail::warn(title_of(run) + " was cancelled, and its key starts no other run; call the run's "
-                               "remove() first, or use another key");
-}
-
 }  // namespace
 
 detail::single_start detail::start_one(job_client_state& state, const run_handle& run,
@@ -41,14 +32,7 @@ detail::single_start detail::start_one(job_client_state& state, const run_handle
   const auto outcome = send_start(state, request, deadline);
   const auto& reply = outcome.reply;
   if (!reply) return {explained(outcome, run), outcome.is_in_doubt};
-  if (reply->used_default && !options.allow_empty && state.should_warn_of_default(run.job())) {
-    warn(formatted("the parameters are empty, so {} has the job's default parameters; set "
-                   "allow_empty to true to pass an empty value, or to false to choose the default",
-                   title_of(run)));
-  }
-  const bool is_new = options.key.empty() || reply->started;
-  if (!is_new && reply->waiting.empty()) warn_if_cancelled(state.session, run, deadline);
-  return {is_new};
+  return {options.key.empty() || reply->started};
 }
 
 bool is_job_full(const call_error& error) noexcept {
@@ -62,12 +46,14 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
   only.timeout = options.timeout;
   only.max_attempts = options.max_attempts;
   only.backoff = options.backoff;
-  only.max_backoff = options.max_backoff;
+  if (options.max_backoff) only.max_backoff = *options.max_backoff;
   only.pool = options.pool;
-  if (options.backoff > options.max_backoff) {
-    detail::warn(formatted(
-        "job {} has a backoff of {} ms, but its retries wait at most {} ms; raise max_backoff",
-        name_, options.backoff.count(), options.max_backoff.count()));
+  if (options.backoff != define_options{}.backoff &&
+      options.backoff > options.max_backoff.value_or(options.backoff)) {
+    return error_of(fault::bad_arguments,
+                    formatted("job {} has a backoff of {} ms, which exceeds its max_backoff; raise "
+                              "max_backoff, or leave it out",
+                              name_, options.backoff.count()));
   }
   tasks::job definition{.name = name_, .tasks = {only}};
   definition.max_active = options.max_active;

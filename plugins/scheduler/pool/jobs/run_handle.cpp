@@ -14,7 +14,7 @@ namespace troupe::tasks {
 namespace {
 
 using client::fault;
-using detail::error_of, detail::run_end, detail::title_of, detail::wait_clock, detail::warn;
+using detail::error_of, detail::run_end, detail::title_of, detail::wait_clock;
 
 /// Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's
 /// runs.
@@ -57,11 +57,11 @@ struct named_task {
   /// `details` is a `describe_task_result` or a `task_details`.
   named_task(std::string task_name, auto details)
       : name(std::move(task_name)), result(std::move(details.result)), items(details.items),
-        is_fanned_out(details.fanned_out) {}
+        is_fanned_out(details.fanned_out), is_masked(details.result_masked) {}
 
   std::string name, result;
   std::uint32_t items;
-  bool is_fanned_out;
+  bool is_fanned_out, is_masked;
 };
 
 /// Gives a run without a summary the error of a missing one. Its text says why it was dropped.
@@ -107,13 +107,17 @@ public:
     return found;
   }
 
-  [[nodiscard]] std::string result_of(const named_task& found) const {
-    if (const auto reason = ::scheduler::cut_reason(found.result); !reason.empty()) {
-      warn(formatted("the result of task {} of {} is cut: {}; store large output elsewhere, and "
-                     "return its location",
-                     found.name, title_, reason));
-    }
-    return found.result;
+  /// Below feature level 9, the server returns an incomplete result instead of this error.
+  [[nodiscard]] call_result<std::string> result_of(const named_task& found) const {
+    const std::string cut{::scheduler::cut_reason(found.result)};
+    if (cut.empty() && !found.is_masked) return found.result;
+    return error_of(
+        fault::incomplete_result,
+        formatted("the result of task {} of {} is {}", found.name, title_,
+                  cut.empty() ? "masked, because it contains a secret; leave the secret out"
+                              : formatted("cut: {}; store large output elsewhere, and return its "
+                                          "location",
+                                          cut)));
   }
 
   /// An item can fail after its fan-out was marked as succeeded or skipped.
@@ -280,7 +284,12 @@ private:
     std::vector<task> graph;
     for (const auto& each : ended.tasks) {
       if (each.task.find('~') != std::string::npos) continue;
-      const auto details = read_task(each.task);
+      describe_task request{.job = run_.job(), .run = run_.name(), .task = each.task};
+      auto details = read(request);
+      if (!details && details.error().is(fault::incomplete_result)) {
+        request.without_result = true;
+        details = read(request);
+      }
       if (!details) return details.error();
       graph.push_back({.name = each.task, .depends_on = details->depends_on});
     }
@@ -351,7 +360,11 @@ call_result<std::vector<std::string>> run_handle::results(const result_options& 
   run_reader reader{*client_, *this, options.timeout, options.caller};
   const auto found = reader.finished_task(options.task);
   if (!found) return found.error();
-  if (!found->is_fanned_out) return std::vector{reader.result_of(*found)};
+  if (!found->is_fanned_out) {
+    auto only = reader.result_of(*found);
+    if (!only) return only.error();
+    return std::vector<std::string>{*std::move(only)};
+  }
   std::vector<std::string> all;
   for (std::uint32_t index = 0; index < found->items; ++index) {
     auto item = reader.item_result(found->name + "~" + std::to_string(index));
@@ -359,10 +372,6 @@ call_result<std::vector<std::string>> run_handle::results(const result_options& 
     all.push_back(*std::move(item));
   }
   return all;
-}
-
-bool run_handle::is_cut(std::string_view result) noexcept {
-  return !::scheduler::cut_reason(result).empty();
 }
 
 std::optional<call_error> run_handle::cancel() const {

@@ -30,9 +30,9 @@ template <class Request>
 Request request_of(const start_options& options, const std::string& key) {
   Request request;
   request.key = key;
-  request.parameters = options.parameters;
+  request.parameters = options.parameters.value_or("");
   request.priority = options.priority;
-  request.allow_empty = options.parameters.empty() && options.allow_empty.value_or(false);
+  request.allow_empty = options.parameters && options.parameters->empty();
   request.tenant = options.tenant;
   // A negative delay is the rest of a time that has passed.
   request.delay = std::max(options.delay, milliseconds{0});
@@ -78,7 +78,7 @@ struct single_start {
   bool is_in_doubt = false;
 };
 
-/// Starts `run` with valid options, explains an error, and writes the warnings.
+/// Starts `run` with valid options, and explains an error.
 single_start start_one(job_client_state& state, const run_handle& run,
                        const start_options& options);
 

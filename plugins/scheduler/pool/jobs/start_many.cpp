@@ -25,8 +25,8 @@ std::optional<std::string> invalid_input(const start_options& input) {
     return excess("the key has", input.key.size(), max_key_bytes);
   if (input.tenant.size() > max_tenant_bytes)
     return excess("the tenant has", input.tenant.size(), max_tenant_bytes);
-  if (input.parameters.size() > max_parameter_bytes)
-    return excess("the parameters have", input.parameters.size(), max_parameter_bytes);
+  if (input.parameters && input.parameters->size() > max_parameter_bytes)
+    return excess("the parameters have", input.parameters->size(), max_parameter_bytes);
   return detail::invalid_option(input);
 }
 
@@ -36,18 +36,11 @@ class bulk_start {
 public:
   bulk_start(detail::job_client_state& state, const std::vector<start_options>& inputs,
              const std::vector<run_handle>& runs)
-      : state_(state), inputs_(inputs), runs_(runs) {
-    const auto may_warn = [](const start_options& input) {
-      return input.parameters.empty() && !input.allow_empty;
-    };
-    first_empty_ =
-        static_cast<std::size_t>(std::ranges::find_if(inputs, may_warn) - inputs.begin());
-  }
+      : state_(state), inputs_(inputs), runs_(runs) {}
 
   std::optional<call_error> send() {
     while (next() < inputs_.size()) {
-      const auto request = next_request();
-      if (auto error = request.runs.empty() ? start_next() : start_list(request)) return error;
+      if (auto error = start_list(next_request())) return error;
     }
     return std::nullopt;
   }
@@ -73,7 +66,7 @@ private:
     const auto end = std::min(inputs_.size(), next() + call_runs_);
     const auto max_bytes = call_size_.clamp(max_call_bytes / unit_bytes) * unit_bytes;
     std::size_t bytes = 0;
-    for (auto index = next(); index < end && index != first_empty_; ++index) {
+    for (auto index = next(); index < end; ++index) {
       auto run = detail::request_of<run_inputs>(inputs_[index], runs_[index].key());
       bytes += bytes_of(run);
       if ((index > next() && bytes > max_bytes) || inputs_[index].now != request.now) break;
@@ -118,8 +111,6 @@ private:
   detail::job_client_state& state_;
   const std::vector<start_options>& inputs_;
   const std::vector<run_handle>& runs_;
-  /// Only a single start reports that the job's parameters have replaced empty ones.
-  std::size_t first_empty_ = 0;
   std::vector<bool> are_new_;
   std::size_t doubt_end_ = 0;
   std::size_t call_runs_ = max_call_runs;  ///< The size of the next call.

@@ -141,16 +141,9 @@ void attempt_table::unreadable(attempt_id id, std::string reason) {
     finish(found->second, failure_report("cannot-start", std::move(reason)));
 }
 
-void attempt_table::decline(attempt_id id, std::string note) {
-  const auto found = attempts_.find(id);
-  if (found == attempts_.end() || found->second.state != phase::preparing) return;
-  cancel(found->second);
-  found->second.outcome.note = std::move(note);
-}
-
 void attempt_table::finish(attempt& one, report_text outcome) {
   one.state = phase::reporting;
-  one.is_in_background = one.is_hung = false;
+  one.is_hung = false;
   one.inputs = {};
   one.outcome = std::move(outcome);
   one.report_at = 0;
@@ -166,12 +159,6 @@ void attempt_table::cancel(attempt& one) {
 void attempt_table::withdraw(attempt& one) {
   cancel(one);
   if (one.state == phase::running) one.stop = stop_reason::withdrawn;
-}
-
-void attempt_table::went_to_background(attempt_id id) {
-  auto& one = attempts_.at(id);
-  TROUPE_CHECK(one.state == phase::running, "a command exited that was not running");
-  one.is_in_background = !one.is_hung;
 }
 
 void attempt_table::interruptible(attempt_id id) {
@@ -253,9 +240,8 @@ bool attempt_table::holds_outcome(const attempt& one) {
 }
 
 std::size_t attempt_table::free_slots() const {
-  const auto used = std::ranges::count_if(attempts_, [](const auto& entry) {
-    return is_active(entry.second) && !entry.second.is_in_background;
-  });
+  const auto used =
+      std::ranges::count_if(attempts_, [](const auto& entry) { return is_active(entry.second); });
   return slots_ - std::min(slots_, static_cast<std::size_t>(used));
 }
 
@@ -307,7 +293,6 @@ void attempt_table::supervise(attempt_id id, instant now, actions& next) {
   }
   if (!one.is_hung && one.in_inbox == listing::gone && now >= *one.stopped_at + hung_after) {
     one.is_hung = true;
-    one.is_in_background = false;
     next.hung.push_back(id);
   }
 }
@@ -344,9 +329,7 @@ attempt_table::actions attempt_table::step(instant now) {
     }
   }
   if (!lost_at_) return_surplus();
-  // A command from the background becomes hung even if no slot is free.
-  TROUPE_CHECK(running() <= slots_ + in_background() + hung(),
-               "more commands run than the worker has slots");
+  TROUPE_CHECK(running() <= slots_, "more commands run than the worker has slots");
   return next;
 }
 
@@ -356,8 +339,7 @@ bool attempt_table::update_record(worker_record& record) const {
     if (one.is_hung && names.size() < max_hung_names)
       names.push_back(entry_of(one.assignment.task));
   const auto hung_slots = static_cast<std::uint32_t>(std::min(hung(), slots_));
-  // The scheduler counts every listed attempt, so each one in the background adds a slot.
-  auto slots = static_cast<std::uint32_t>(slots_ + in_background()) - hung_slots;
+  auto slots = static_cast<std::uint32_t>(slots_) - hung_slots;
   // A free slot could get the task again before its late outcome has arrived, under a new fence.
   const auto is_late = [this](const auto& entry) {
     return lost_at_ ? holds_outcome(entry.second) : entry.second.is_late;
@@ -418,11 +400,6 @@ std::size_t attempt_table::running() const {
   return static_cast<std::size_t>(
       std::count_if(attempts_.begin(), attempts_.end(),
                     [](const auto& entry) { return entry.second.state == phase::running; }));
-}
-
-std::size_t attempt_table::in_background() const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      attempts_, [](const auto& entry) { return entry.second.is_in_background; }));
 }
 
 std::size_t attempt_table::hung() const {

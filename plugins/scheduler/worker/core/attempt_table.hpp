@@ -47,8 +47,7 @@ struct stop_rules {
 class attempt_table {
 public:
   struct actions {
-    /// The driver reads the inputs, and answers with `prepared`, `unreadable`, `decline` or
-    /// `session_lost`.
+    /// The driver reads the inputs, and answers with `prepared`, `unreadable` or `session_lost`.
     std::vector<attempt_id> prepare;
     /// The driver runs the command, and answers with `ended`.
     std::vector<attempt_id> start;
@@ -75,10 +74,6 @@ public:
                  const std::vector<assignment_text>& next);
   void prepared(attempt_id id, task_inputs inputs);
   void unreadable(attempt_id id, std::string reason);
-  /// Returns a task that this worker cannot execute. That does not count as an attempt.
-  void decline(attempt_id id, std::string note);
-  /// The command has exited. Its attempt keeps running for its descendants, but frees its slot.
-  void went_to_background(attempt_id id);
   /// The next heartbeat carries `text`, and is due within a second. The attempt may have ended.
   void progressed(attempt_id id, std::string text, instant now);
   /// Answers `actions::probe`. The attempt may have ended meanwhile.
@@ -112,8 +107,6 @@ public:
   [[nodiscard]] bool is_overdue(attempt_id id, instant now) const;
   [[nodiscard]] bool is_draining() const { return draining_; }
   [[nodiscard]] std::size_t running() const;
-  /// The number of running attempts that occupy no slot.
-  [[nodiscard]] std::size_t in_background() const;
   /// The number of attempts that do not run and still owe the scheduler a report.
   [[nodiscard]] std::size_t unreported() const;
   /// Whether the worker may end. Without a connection, it waits only to report a command's outcome,
@@ -149,11 +142,10 @@ private:
     std::optional<instant> timeout_at = {};
     task_inputs inputs = {};
     report_text outcome = {};
-    bool is_in_background = false;  ///< Only while running.
     listing in_inbox = listing::listed;
     instant prepared_at = 0;
     probe_state probe = probe_state::none;
-    bool is_hung = false;  ///< Only while running, and never in the background.
+    bool is_hung = false;  ///< Only while running.
     bool is_late = false;  ///< Its outcome has waited through an outage, and has no response yet.
     /// When a waiting retry stops waiting for a hung attempt of its task.
     std::optional<instant> overlap_at = {};

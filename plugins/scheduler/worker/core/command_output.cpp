@@ -20,13 +20,6 @@ std::string_view trim_error(std::string_view text) {
   return text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
 }
 
-/// Another attempt would repeat the command's effects and fail in the same way.
-report_text permanent_failure(std::string error_class, std::string message) {
-  auto report = failure_report(std::move(error_class), std::move(message));
-  report.retry = false;
-  return report;
-}
-
 /// Ends the result with a line that says that it is incomplete. Readers of every release see it.
 std::string cut_result(std::string_view result, const std::string& reason) {
   const auto notice = log_remark("this result is cut: " + reason);
@@ -43,33 +36,37 @@ report_text failure_report(std::string error_class, std::string message) {
   return report;
 }
 
+report_text permanent_failure(std::string error_class, std::string message) {
+  auto report = failure_report(std::move(error_class), std::move(message));
+  report.retry = false;
+  return report;
+}
+
+report_text no_shell_report() {
+  return failure_report("no-shell",
+                        "the task has a command, which only `troupe worker --shell` runs");
+}
+
 std::string log_remark(const std::string& remark) {
   return troupe::formatted("\n[troupe: {}]\n", remark);
 }
 
-std::string account_for_masking(report_text& report, masking result, masking allowed,
+std::string account_for_masking(report_text& report, result_use use, bool has_masked_output,
                                 bool has_masked_items) {
   if (report.state != report_text::what::succeeded) return {};
-  if (has_masked_items || result > allowed) {
+  if (has_masked_items || (has_masked_output && use == result_use::whole)) {
     report = permanent_failure(
         "secret_in_output",
         troupe::formatted(
             "{} contains the value of a secret, and other tasks would read *** in its place; leave "
-            "the value out, or move it from `secrets` to `env` if it is not secret",
-            has_masked_items ? "an item" : "the result"));
+            "the value out, or move it from `secrets` to `env` if it is not secret{}",
+            has_masked_items ? "an item" : "the result",
+            has_masked_items ? "" : ", or set `result: none` if they do not need the result"));
     return log_remark(report.body);
   }
-  if (result == masking::none) return {};
+  if (!has_masked_output || use == result_use::discarded) return {};
   report.note = masked_result_note;
   return log_remark(report.note);
-}
-
-std::string masked_upstream_warning(const std::set<std::string>& tasks) {
-  const auto others = tasks.size() - 1;
-  return troupe::formatted("warning: the result of task {}{} has *** in place of a secret's value; "
-                           "if this task needs that text, move the value from `secrets` to `env`",
-                           *tasks.begin(),
-                           others == 0 ? "" : troupe::formatted(" (and of {} more)", others));
 }
 
 void command_output::add_stdout(std::string_view bytes) {

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -41,13 +40,16 @@ private:
 /// Returns the report of a failed attempt.
 report_text failure_report(std::string error_class, std::string message);
 
-/// Notes in a successful report that its result is masked. Makes it a failure instead if its items
-/// are masked, or its result beyond `allowed`. Returns a text for the attempt's log, or "".
-std::string account_for_masking(report_text& report, masking result, masking allowed,
-                                bool has_masked_items);
+/// Returns the report of a failure that another attempt would only repeat.
+report_text permanent_failure(std::string error_class, std::string message);
 
-/// Returns the remark for a task that depends on these masked results. There is at least one.
-std::string masked_upstream_warning(const std::set<std::string>& tasks);
+/// Returns the report of a worker without `--shell` for a task that has a command.
+report_text no_shell_report();
+
+/// Notes in a successful report that its result is masked. Makes it a failure instead if other
+/// tasks would read a masked result or item. Returns a text for the attempt's log, or "".
+std::string account_for_masking(report_text& report, result_use use, bool has_masked_output,
+                                bool has_masked_items);
 
 /// Returns a remark of the worker as a line of an attempt's log.
 std::string log_remark(const std::string& remark);

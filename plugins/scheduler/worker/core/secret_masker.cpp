@@ -39,26 +39,6 @@ void add_secret_lines(std::string value, std::set<std::string>& forms) {
 
 }  // namespace
 
-void masking_meter::add_text(std::string_view bytes) {
-  for (const char byte : bytes) {
-    if (byte == '\n') {
-      extent_ = extent();
-      line_has_mask_ = line_has_text_ = false;
-    }
-    if (byte == '\n' || byte == '\r' || byte == ' ' || byte == '\t') {
-      word_has_mask_ = word_has_text_ = false;
-    } else {
-      word_has_text_ = line_has_text_ = true;
-      if (word_has_mask_) extent_ = masking::any;
-    }
-  }
-}
-
-void masking_meter::add_mask() {
-  word_has_mask_ = line_has_mask_ = true;
-  extent_ = std::max(extent_, word_has_text_ ? masking::any : masking::words);
-}
-
 void secret_masker::matcher::advance(char byte) {
   while (matched > 0 && value[matched] != byte)
     matched = border[matched];
@@ -140,12 +120,10 @@ std::string secret_masker::emit(std::size_t count) {
     const bool is_hidden = next.begin <= position;
     const auto end = std::min(is_hidden ? next.end : next.begin, limit);
     if (!is_hidden) {
-      const auto text = std::string_view{pending_}.substr(position - offset_, end - position);
-      output += text;
-      meter_.add_text(text);
+      output.append(pending_, position - offset_, end - position);
     } else if (!ends_with_mask_) {
       output += "***";
-      meter_.add_mask();
+      has_masked_ = true;
     }
     if (is_hidden && end == next.end) hidden_.pop_front();
     ends_with_mask_ = is_hidden;
@@ -159,7 +137,7 @@ std::string secret_masker::emit(std::size_t count) {
 masked_text masked(std::string_view text, const variables& secrets) {
   secret_masker masker{secrets};
   const auto start = masker.add(text);
-  return {start + masker.finish(), masker.extent()};
+  return {start + masker.finish(), masker.has_masked()};
 }
 
 }  // namespace scheduler::worker

@@ -9,29 +9,12 @@
 #include <vector>
 
 #include "core/runs/job.hpp"
-#include "core/runs/masking_rule.hpp"
 
 namespace scheduler::worker {
 
-/// Measures how far masking has changed a stream. White space separates words.
-class masking_meter {
-public:
-  void add_text(std::string_view bytes);
-  void add_mask();
-  /// The extent if the stream ends here.
-  [[nodiscard]] masking extent() const {
-    return line_has_mask_ && !line_has_text_ ? masking::any : extent_;
-  }
-
-private:
-  masking extent_ = masking::none;
-  bool word_has_mask_ = false, word_has_text_ = false;
-  bool line_has_mask_ = false, line_has_text_ = false;
-};
-
 struct masked_text {
   std::string text;
-  masking extent = masking::none;
+  bool is_masked = false;
 };
 
 /// Returns the values to hide: each secret as it is, without the white space around it, and with
@@ -50,7 +33,7 @@ public:
   [[nodiscard]] std::string add(std::string_view bytes);
   /// Ends the stream, and returns the output for that tail.
   [[nodiscard]] std::string finish() { return emit(pending_.size()); }
-  [[nodiscard]] masking extent() const { return meter_.extent(); }
+  [[nodiscard]] bool has_masked() const { return has_masked_; }
 
 private:
   /// The Knuth-Morris-Pratt automaton of one value.
@@ -77,7 +60,7 @@ private:
   std::string first_bytes_;        ///< Of the values, in the same order.
   /// The indexes of the matchers whose `matched` is not zero.
   std::vector<std::size_t> active_;
-  masking_meter meter_;
+  bool has_masked_ = false;
   std::string pending_;
   std::size_t offset_ = 0;       ///< The offset of `pending_` in the stream.
   std::deque<range> hidden_;     ///< Sorted and disjoint; each ends after `offset_`.

@@ -3,19 +3,17 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "core/cron/schedule.hpp"
-#include "core/runs/masking_rule.hpp"
 #include "core/runs/task_state.hpp"
 
 namespace scheduler::worker {
 
 /// What becomes of a command's result.
 enum class result_use : std::uint8_t {
-  whole,       ///< Other tasks read it, so a result that is too large fails the task.
+  whole,       ///< Other tasks read it, so a cut or masked result fails the task.
   may_be_cut,  ///< No task depends on this one.
   discarded,   ///< The task has `result: none`.
 };
@@ -31,12 +29,10 @@ struct task_inputs {
   task_state state = task_state::assigned;
   bool was_started = false;
   result_use result = result_use::whole;
-  /// How far masking may change a result file or a handler's value, and stdout.
-  masking result_masking = masking::any, stdout_masking = masking::any;
-  bool wait_for_children = false, cron_environment = false;
+  bool cron_environment = false;
   std::string key = {}, tenant = {};  ///< Of the run.
-  /// The names in `upstream` whose results have `***` in place of a secret.
-  std::set<std::string> masked_upstream = {};
+  /// If not empty, says which result in `upstream` is cut or masked.
+  std::string incomplete_upstream = {};
 };
 
 /// What the scheduler returns as a task's details: all inputs but the upstream results.

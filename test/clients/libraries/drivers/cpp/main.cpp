@@ -159,8 +159,8 @@ private:
     options.max_attempts = fields_.value("max_attempts", options.max_attempts);
     options.max_active = fields_.value("max_active", options.max_active);
     options.backlog = fields_.value("backlog", options.backlog);
-    options.max_backoff =
-        milliseconds{fields_.value("max_backoff_ms", options.max_backoff.count())};
+    if (fields_.contains("max_backoff_ms"))
+      options.max_backoff = milliseconds{fields_.value("max_backoff_ms", 0)};
     options.pool = optional_text("pool");
     options.unique_keys = fields_.value("unique_keys", false);
     if (fields_.contains("failure_queue"))
@@ -177,8 +177,7 @@ private:
                                          .now = fields_.value("now", false),
                                          .tenant = run.value("tenant", "")};
     if (fields_.contains("priority")) options.priority = fields_.at("priority").get<int>();
-    if (fields_.value("allow_empty", false)) options.allow_empty = true;
-    if (fields_.value("use_default", false)) options.allow_empty = false;
+    if (fields_.value("use_default", false)) options.parameters.reset();
     if (fields_.contains("delay_ms")) options.delay = time("delay_ms");
     if (fields_.contains("start_at_ms")) options.start_at.emplace(time("start_at_ms"));
     if (fields_.contains("timeout_ms")) options.timeout = time("timeout_ms");
@@ -223,12 +222,6 @@ private:
     if (op == "wait") return std::string{name_of(value_of(run.wait(timeout)))};
     if (op == "result") return value_of(run.result({optional_text("task"), timeout}));
     if (op == "results") return value_of(run.results({optional_text("task"), timeout}));
-    if (op == "is_cut") {
-      auto answers = json::array();
-      for (const auto& result : value_of(run.results()))
-        answers.push_back(troupe::tasks::run_handle::is_cut(result));
-      return answers;
-    }
     if (const auto error = op == "delete" ? run.remove() : run.cancel())
       throw command_error{error->code, error->message};
     return nullptr;

@@ -166,10 +166,8 @@ work_command::work_command(const troupe::client::settings& servers, tasks::job_c
                               .size = fields.value("concurrency", 1U),
                               .resources = {{"vans", 3}},
                               .secrets_dir = fields.value("secrets_dir", "")};
-  if (fields.contains("job"))
-    options.jobs = {fields.at("job").get<std::string>()};
-  else
-    options.labels = {fields.at("label").get<std::string>()};
+  options.jobs = {fields.value("job", "*")};
+  if (!fields.contains("job")) options.labels = {fields.at("label").get<std::string>()};
   if (const std::string path = fields.value("load_file", ""); !path.empty())
     options.load_function = [path] { return read_load(path); };
   state_->pool = tasks::spawn_pool(actors(), servers, options, [shared = state_] {

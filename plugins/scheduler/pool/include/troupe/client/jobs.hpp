@@ -44,25 +44,23 @@ struct define_options {
   std::uint32_t backlog = 100'000;  ///< How many runs may wait beyond `max_active`.
   /// Bounds the pause before the first retry. Each retry doubles the bound, up to `max_backoff`.
   milliseconds backoff{1'000};
-  milliseconds max_backoff{60'000};
+  std::optional<milliseconds> max_backoff = {};  ///< Default: one minute, or a larger `backoff`.
   std::string pool = {};     ///< The task counts against the limit that `troupe tasks pool` sets.
   bool unique_keys = false;  ///< A key starts no second run for 30 days.
   std::optional<failure_action> on_failure = {};  ///< Where a failed run is announced.
 };
 
 struct start_options {
-  std::string parameters = {};  ///< Default: those of the job.
-  /// Any text of up to 256 bytes. If it has a run already, `start` returns that run unchanged.
-  /// Default: a random key.
+  std::optional<std::string> parameters = {};  ///< Default: those of the job.
+  /// Any text of up to 256 bytes. If it has a run already, `start` returns that run unchanged. It
+  /// fails with `fault::key_taken` if that run has other parameters or was cancelled; `run(key)`
+  /// is then its handle. Default: a random key.
   std::string key = {};
   /// From 0 to 9, highest first. It replaces the priorities of the run's tasks.
   std::optional<std::int32_t> priority = {};
   /// Ignores the job's `overlap`, and below `max_active` its backlog. A task that waits for its own
   /// job needs this, unless `overlap` is `allow`.
   bool now = false;
-  /// Decides what empty `parameters` mean. True passes them. False uses those of the job. So does
-  /// the default, but it warns once per job on `std::clog`.
-  std::optional<bool> allow_empty = {};
   std::string tenant = {};  ///< In the job's backlog, the runs of different tenants take turns.
   /// The run starts no earlier than after `delay`, or at `start_at`. Set at most one of them.
   milliseconds delay{0};
@@ -103,14 +101,12 @@ public:
   /// The same in the handler of a pool's task; see `result_options::caller`.
   [[nodiscard]] call_result<state> wait(milliseconds timeout, const task_context& caller) const;
   /// Waits as `wait` does, and returns a task's result. A failed or cancelled run gives an error,
-  /// unless the named task has succeeded. A cut result causes a warning on `std::clog`.
+  /// unless the named task has succeeded. A cut or masked result gives `fault::incomplete_result`.
   [[nodiscard]] call_result<std::string> result(const result_options& options = {}) const;
   /// Like `result`, but returns one result for each item of a fanned-out task, in order. An item
   /// that was skipped or marked as succeeded has an empty result.
   [[nodiscard]] call_result<std::vector<std::string>>
   results(const result_options& options = {}) const;
-  /// Whether `troupe worker` has cut this result of a command at the size limit.
-  [[nodiscard]] static bool is_cut(std::string_view result) noexcept;
   /// Cancels the run, unless it has ended. `wait` returns once its tasks have stopped.
   [[nodiscard]] std::optional<call_error> cancel() const;
   /// Deletes the run with its results, and stops its tasks. Its key can then start a run.
@@ -140,8 +136,7 @@ public:
   [[nodiscard]] call_result<job_handle> define(const define_options& options = {}) const;
   /// After `fault::connection_lost` the run may have started, unless the message says that the
   /// request was not sent; start it again with the same key.
-  [[nodiscard]] call_result<run_handle> start(const start_options& options = {
-                                                  .allow_empty = false}) const;
+  [[nodiscard]] call_result<run_handle> start(const start_options& options = {}) const;
   /// Starts a run for each input as `start` does, but in few calls. It keeps their order. An
   /// invalid input starts no run. Each call has the `timeout` of its first input.
   [[nodiscard]] troupe::result<std::vector<run_handle>, start_many_error>

@@ -33,7 +33,7 @@ struct pool_options {
   std::optional<milliseconds> session_timeout = {};
   milliseconds stop_timeout{30'000};   ///< Actors that outlast a request to stop are then killed.
   std::string mount = {};              ///< Default: /troupe/tasks.
-  std::vector<std::string> jobs = {};  ///< The pool takes only these jobs. Empty: all.
+  std::vector<std::string> jobs = {};  ///< Required. A name may end in `*`, which alone is all.
   /// Has one file for each secret. Without it, the pool gets no task that needs a secret.
   std::string secrets_dir = {};
   /// Is called every second in a thread of its own, and replaces `load`. While it throws or hangs,
@@ -82,8 +82,7 @@ struct work_result {
   return {.output = std::move(message), .error_class = "RetryLater", .retry_after = delay};
 }
 
-/// Registers a worker, and returns the pool's actor. The pool gets no task that has a `command`,
-/// unless the task requires one of its labels.
+/// Registers a worker, and returns the pool's actor. The pool gets no task that has a `command`.
 ///
 /// The pool reports the start, the heartbeats and the end of each attempt. An actor gets an exit
 /// message if its attempt is cancelled, times out or is reassigned, or if the pool has had no
@@ -91,7 +90,7 @@ struct work_result {
 /// the pool returns the tasks that have not started, and lets the actors finish the others.
 ///
 /// @param spawn_worker is called whenever a task needs an actor and none is idle.
-/// @throws std::invalid_argument if `size` is zero.
+/// @throws std::invalid_argument if `size` is zero, or `jobs` is empty.
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker);
 
