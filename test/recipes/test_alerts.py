@@ -14,7 +14,8 @@ from support.servers import wait_until
 from support.webhooks import Receiver
 
 HOSTS = ("127.0.0.1", "127.0.0.2", "127.0.0.3")
-CRONTAB = """TROUPE_RECEIVER=billing
+CRONTAB = """CRON_TZ=UTC
+TROUPE_RECEIVER=billing
 @yearly /usr/bin/python3 -c 'raise KeyError("no such " + "invoice")'
 """
 

@@ -3,6 +3,7 @@
 
 import json
 import os
+import pwd
 import subprocess
 import sys
 
@@ -12,6 +13,9 @@ from support.servers import troupe_program, wait_until
 
 
 class CrontabCase(CommandCase):
+
+    def jobs(self):
+        return {row["job"]: row["state"] for row in self.json("tasks", "jobs")["jobs"]}
 
     def apply(self, text, *words, file="crontab", code=0):
         (self.home / file).write_text(text)
@@ -51,42 +55,62 @@ class Import(CrontabCase):
         wait_until((self.home / "started").exists, "the command")
         self.troupe("tasks", "run", job, "--key", "waiting")
         self.assertIn(f"unschedule {job}: its running command finishes",
-                      self.apply("@yearly edited", "--prune").stdout)
+                      self.apply("@yearly edited").stdout)
         self.assertNotIn("schedule:", self.troupe("tasks", "show", job).stdout)
         (self.home / "gate").write_text("")
         self.troupe("tasks", "run", job, "--key", "running", "--wait")
-        self.troupe("tasks", "run", job, "--key", "waiting", "--wait", code=1)
-        self.assertIn(f"delete {job}", self.apply("@yearly edited", "--prune").stdout)
+        self.assertEqual(self.json("tasks", "explain", job, "waiting")["run"]["state"], "cancelled")
+        self.assertIn(f"delete {job}", self.apply("@yearly edited").stdout)
 
-    def test_the_copies_of_earlier_deployments_are_named(self):
-        def deploy(release, *words):
+    def test_the_copies_of_an_earlier_deployment_stop_the_next(self):
+        def deploy(release, *words, code=0):
             (self.home / release).mkdir()
             (self.home / "current").unlink(missing_ok=True)
             (self.home / "current").symlink_to(release)
-            done = self.apply(f"@yearly {release}.sh", "--prune", "--json", *words,
-                              file="current/crontab")
-            return json.loads(done.stdout)["changes"][0], done.stderr
+            return self.apply(f"@yearly {release}.sh", "--prune", "--json", *words,
+                              file="current/crontab", code=code)
 
-        first, warnings = deploy("r1")
-        self.assertNotIn("copies", warnings)
-        second, warnings = deploy("r2")
-        self.assertTrue(second["job_set"].endswith("/r2/crontab"))
-        self.assertIn(f"keep running: {first['job']}.", warnings)
-        self.assertIn(f"`--job-set {second['job_set']}`", warnings)
-        self.troupe("tasks", "delete", first["job"])
-        self.assertNotIn("copies", deploy("r3", "--job-set", second["job_set"])[1])
-        for line, is_copy in (("@yearly unrelated", False), ("@yearly r3.sh --new", True)):
-            warnings = self.apply(line, "--dry-run", file="r1/crontab").stderr
-            self.assertEqual("copies" in warnings, is_copy, warnings)
+        first = json.loads(deploy("r1").stdout)["changes"][0]
+        self.assertIn(f"keep running: {first['job']}.", deploy("r2", code=2).stderr)
+        self.apply("@yearly unrelated", "--dry-run", file="r2/crontab")
+        self.apply("@yearly r1.sh --new", "--dry-run", file="r2/crontab", code=2)
+        self.assertNotIn("copies", deploy("r3", "--job-set", first["job_set"]).stderr)
+        self.assertNotIn(first["job"], self.jobs())
 
-    def test_the_edit_of_a_paused_line_is_reported(self):
-        job = self.import_job("@yearly billing --old")
-        edited = "@yearly billing --new\n@monthly added"
-        self.assertNotIn("paused", self.apply(edited, "--dry-run").stderr)
+    def test_an_edited_line_replaces_its_job_and_keeps_its_pause(self):
+        self.apply("@yearly billing --old\n@monthly report --old")
+        job, = (name for name in self.jobs() if name.startswith("billing"))
         self.troupe("tasks", "pause", job)
-        for option in ("--dry-run", "--prune"):
-            self.assertRegex(self.apply(edited, option).stderr,
-                             rf"{job} is paused, but the new job (billing-\w+) is not.*pause \1`")
+        done = self.apply("@yearly billing --new\n@monthly report --new\n@weekly added")
+        self.assertIn(f"paused, because it replaces the paused job {job}", done.stdout)
+        self.assertCountEqual(
+            [(name.partition("-")[0], state) for name, state in self.jobs().items()
+             if name.startswith(("billing", "report", "added"))],
+            [("billing", "paused"), ("report", "on"), ("added", "on")])
+        self.assertIn("3 unchanged", self.apply((self.home / "crontab").read_text()).stdout)
+
+    def test_a_set_that_crontabs_may_share_is_replaced_only_with_prune(self):
+        named = ("--job-set", "named")
+        job = self.import_job("@yearly named --old", *named)
+        self.assertIn("--prune", self.apply("@yearly named --new", *named, code=2).stderr)
+        self.assertIn(f"delete {job}", self.apply("@yearly named --new", *named, "--prune").stdout)
+
+    def test_only_a_worker_of_the_lines_user_takes_it(self):
+        own = pwd.getpwuid(os.geteuid()).pw_name
+        done = self.apply(f"@yearly someone-else id -u\n@yearly {own} id -g", "--user-column",
+                          "--json")
+        jobs = {change["line"]: change["job"] for change in json.loads(done.stdout)["changes"]}
+        self.start_worker("id-*")
+        self.troupe("tasks", "run", jobs[1])
+        self.troupe("tasks", "run", jobs[2], "--wait")
+        wait_until(lambda: "has the label user-someone-else"
+                   in self.troupe("tasks", "waiting").stdout, "the missing label")
+
+    def test_a_machine_that_is_not_in_utc_needs_a_zone(self):
+        self.environment["TZ"] = "Europe/London"
+        self.assertRegex(self.apply("A=1\n@yearly zoned", code=2).stderr, "crontab:2: .*CRON_TZ")
+        self.troupe("check", "crontab", code=2)
+        self.apply("CRON_TZ=UTC\n@yearly zoned")
 
     def test_two_crontabs_share_a_command(self):
         line = "@yearly shared"

@@ -36,7 +36,7 @@ class CommandCase(unittest.TestCase):
         self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.environment = {**os.environ, "TROUPE_SERVER": self.native, "HOME": str(self.home),
                             "TMPDIR": str(self.home), "XDG_STATE_HOME": str(self.home),
-                            "NO_COLOR": "1"}
+                            "NO_COLOR": "1", "TZ": "UTC"}
 
     def troupe(self, *words, stdin="", code=0):
         done = subprocess.run([servers.troupe_program(), *words], input=stdin, text=True,

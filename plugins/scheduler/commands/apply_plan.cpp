@@ -193,7 +193,8 @@ std::vector<std::string> referenced_jobs(const scheduler::job_definition& job) {
 
 apply_plan plan_apply(const std::vector<sourced_job>& wanted,
                       const std::map<std::string, scheduler::job_definition>& stored,
-                      const std::vector<std::string>& sets, bool prune) {
+                      const std::vector<std::string>& sets, bool prune,
+                      const std::string& replaced_set) {
   std::map<std::string, const sourced_job*> sources;
   definitions_by_name unordered, orphans;
   for (const auto& source : wanted) {
@@ -223,7 +224,7 @@ apply_plan plan_apply(const std::vector<sourced_job>& wanted,
   plan.errors += foreign_job_errors(std::move(foreign));
   for (const auto& [name, job] : stored) {
     if (sources.contains(name) || !is_in_job_sets(sets, job)) continue;
-    if (prune)
+    if (prune || job.job_set == replaced_set)
       orphans[name] = &job;
     else
       plan.orphans.push_back(name);

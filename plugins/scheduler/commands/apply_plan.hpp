@@ -18,6 +18,8 @@ struct job_change {
   const sourced_job* source = nullptr;  ///< Only for `create` and `update`.
   /// For `update`: lines such as `- tasks.pack.timeout: 5m` and `+ tasks.pack.timeout: 10m`.
   std::vector<std::string> differences = {};
+  /// For `create`: the paused job that this one replaces, whose pause it takes over.
+  std::string paused_like = {};
 };
 
 struct apply_plan {
@@ -39,8 +41,10 @@ std::vector<std::string> referenced_jobs(const scheduler::job_definition& job);
 /// @param stored has the server's jobs that are wanted or belong to the sets. If a job is to be
 /// pruned, it also has the other jobs, which may refer to that one.
 /// @param sets are those of the paths on the command line.
+/// @param replaced_set is pruned even without `prune`, unless it is empty.
 apply_plan plan_apply(const std::vector<sourced_job>& wanted,
                       const std::map<std::string, scheduler::job_definition>& stored,
-                      const std::vector<std::string>& sets, bool prune);
+                      const std::vector<std::string>& sets, bool prune,
+                      const std::string& replaced_set = {});
 
 }  // namespace troupe::cli

@@ -63,6 +63,9 @@ public:
     if (!is_piped_crontab(path))
       applied.push_back({path_as_typed(path), job_set_of_crontab(path), sets.back()});
     crontab_jobs = std::span{loaded.jobs}.subspan(first);
+    loaded.errors += missing_zone_error(crontab_jobs);
+    // Several crontabs can share the set of a pipe, or one that `--job-set` names.
+    if (wish_.job_set.empty() && !is_piped_crontab(path)) replaced_set = sets.back();
     if (loaded.jobs.size() == first && loaded.errors.empty())
       loaded.errors += harmless(name) + ": error: the crontab has no scheduled command; to delete "
                                         "the last job, use `troupe tasks delete`\n";
@@ -72,6 +75,7 @@ public:
   std::vector<std::string> sets;
   std::vector<applied_path> applied;
   std::span<sourced_job> crontab_jobs;
+  std::string replaced_set;  ///< The set of the crontab, if only that file has it.
 
 private:
   std::string add_set_of(const std::filesystem::path& directory) {
@@ -139,7 +143,8 @@ affected_jobs(const job_collector& files, const std::vector<tasks::job_facts>& r
     const auto covers = [&](const std::string& set) { return job_set_covers(set, row.job_set); };
     return !names.contains(row.job) && std::ranges::any_of(files.sets, covers);
   };
-  const bool needs_all = wish.prune && std::ranges::any_of(rows, is_orphan);
+  const bool needs_all =
+      (wish.prune || !files.replaced_set.empty()) && std::ranges::any_of(rows, is_orphan);
   std::map<std::string, scheduler::job_definition> stored;
   for (const auto& row : rows) {
     if (!needs_all && !names.contains(row.job) && !is_orphan(row)) continue;
@@ -211,7 +216,9 @@ std::string plan_text(const apply_plan& plan) {
     text += action_word(change.action) + (" " + change.job);
     if (change.source != nullptr) text += " from " + harmless(change.source->place());
     if (change.action == job_change::kind::unschedule)
-      text += ": its running command finishes, and the next --prune deletes the job";
+      text += ": its running command finishes, and the next apply deletes the job";
+    if (!change.paused_like.empty())
+      text += formatted(": paused, because it replaces the paused job {}", change.paused_like);
     text += '\n';
     for (const auto& line : change.differences)
       text += formatted("  {}\n", harmless(line));
@@ -242,6 +249,7 @@ json_value plan_json(const apply_plan& plan, bool dry_run) {
       object["line"] = change.source->line;
       object["job_set"] = change.source->job.job_set;
       object["differences"] = change.differences;
+      if (!change.paused_like.empty()) object["paused"] = true;
     }
     changes.push_back(std::move(object));
   }
@@ -276,13 +284,24 @@ void spare_running_commands(apply_plan& plan, const std::string& crontab_set,
       change.action = job_change::kind::unschedule;
 }
 
+/// The job has no schedule until it is paused, so that it cannot fire in between.
+void create_paused_job(scheduler::job_definition job, const std::string& mount, task_door& door) {
+  const auto complete = job_bytes(job);
+  remove_schedule(job);
+  door.define(mount, job_bytes(job));
+  door.call(tasks::control{.action = tasks::action::pause_job, .job = job.name, .mount = mount});
+  door.define(mount, complete);
+}
+
 void execute_plan(const apply_plan& plan,
                   const std::map<std::string, scheduler::job_definition>& stored,
                   const task_wish& wish, task_door& door, workplace& at) {
   for (std::size_t done = 0; done < plan.changes.size(); ++done) {
     const auto& change = plan.changes[done];
     try {
-      if (change.source != nullptr)
+      if (!change.paused_like.empty())
+        create_paused_job(change.source->job, wish.mount, door);
+      else if (change.source != nullptr)
         door.define(wish.mount, job_bytes(change.source->job));
       else if (change.action == job_change::kind::unschedule)
         unschedule_job(stored.at(change.job), wish.mount, door);
@@ -313,6 +332,32 @@ void execute_plan(const apply_plan& plan,
 int refuse_apply(const std::string& errors, int code, workplace& at) {
   at.err << errors << "troupe: no job was changed\n";
   return code;
+}
+
+/// The job of an edited line must not keep running beside its successor.
+std::string leftover_line_errors(const apply_plan& plan, const std::string& crontab_set,
+                                 const std::map<std::string, scheduler::job_definition>& stored) {
+  for (const auto& name : plan.orphans)
+    if (stored.at(name).job_set == crontab_set)
+      return harmless(formatted("troupe: the set {} has the job {}, which this crontab lacks; pass "
+                                "`--job-set {} --prune` to replace that set's jobs, or name "
+                                "another set to keep them",
+                                crontab_set, name, crontab_set)) +
+             '\n';
+  return {};
+}
+
+/// With `--job-set`, the user has chosen the set, so likely copies only cause a warning.
+std::string check_copies(const job_collector& files, const apply_plan& plan,
+                         const std::vector<tasks::job_facts>& listed, const task_wish& wish,
+                         workplace& at) {
+  for (const auto& path : files.applied) {
+    const auto message = likely_copies_message(path, files.sets, plan, listed);
+    if (message.empty()) continue;
+    if (wish.job_set.empty()) return formatted("troupe: {}\n", message);
+    at.err << "troupe: warning: " << message << '\n';
+  }
+  return {};
 }
 
 void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& at) {
@@ -358,8 +403,10 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
 
   const auto listed = all_jobs(wish.mount, door);
   const auto stored = affected_jobs(files, listed, wish, at);
-  auto plan = plan_apply(jobs, stored, files.sets, wish.prune);
+  auto plan = plan_apply(jobs, stored, files.sets, wish.prune, files.replaced_set);
   plan.errors += hidden_follower_errors(plan, stored, wish, at);
+  if (!lines.empty()) plan.errors += leftover_line_errors(plan, files.sets.back(), stored);
+  if (plan.errors.empty()) plan.errors = check_copies(files, plan, listed, wish, at);
   if (!plan.errors.empty()) return refuse_apply(plan.errors, exit_usage, at);
   if (const auto errors = server_refusals(plan, wish, door); !errors.empty())
     return refuse_apply(errors, exit_refused, at);
@@ -370,9 +417,7 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
       }))
     plan.orphans.clear();
   warn_of_plan(plan, wish.mount, at);
-  for (const auto& path : files.applied)
-    at.err << likely_copies_warning(path, files.sets, plan, listed);
-  at.err << lost_pause_warnings(plan, listed);
+  carry_over_pauses(plan, listed);
   for (const auto& job : listed)
     if (job.by_program && std::ranges::count(plan.changes, job.job, &job_change::job) > 0)
       at.err << takeover_warning(job.job);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <string_view>
 
 #include <troupe/base/text.hpp>
@@ -61,24 +60,31 @@ bool is_likely_copy(const tasks::job_facts& old, const applied_path& path, const
   });
 }
 
-/// Returns the new jobs of the old job's set that are most like it.
-std::vector<std::string> likely_successors(const tasks::job_facts& old, const apply_plan& plan) {
-  std::vector<std::string> names;
-  int best = 0;
-  for (const auto& change : plan.changes) {
-    if (change.action != job_change::kind::create || change.source->job.job_set != old.job_set)
-      continue;
-    const auto likeness = job_likeness(*change.source, old);
-    if (likeness > best) names.clear();
-    best = std::max(best, likeness);
-    if (likeness == best) names.push_back(change.job);
+struct succession {
+  job_change* created;
+  const tasks::job_facts* old;
+  int likeness;
+};
+
+/// Pairs each new line of a crontab with each deleted job of its set.
+std::vector<succession> possible_successions(apply_plan& plan,
+                                             const std::vector<tasks::job_facts>& listed) {
+  std::vector<succession> pairs;
+  for (const auto& old : listed) {
+    const auto fate = std::ranges::find(plan.changes, old.job, &job_change::job);
+    // A job without a schedule was replaced earlier, while its command ran.
+    if (fate == plan.changes.end() || fate->source != nullptr || old.schedule.empty()) continue;
+    for (auto& change : plan.changes)
+      if (change.action == job_change::kind::create && change.source->tree.is_null() &&
+          change.source->job.job_set == old.job_set)
+        pairs.push_back({&change, &old, job_likeness(*change.source, old)});
   }
-  return names;
+  return pairs;
 }
 
 }  // namespace
 
-std::string likely_copies_warning(const applied_path& path, const std::vector<std::string>& sets,
+std::string likely_copies_message(const applied_path& path, const std::vector<std::string>& sets,
                                   const apply_plan& plan,
                                   const std::vector<tasks::job_facts>& listed) {
   std::vector<std::string> copies;
@@ -90,33 +96,23 @@ std::string likely_copies_warning(const applied_path& path, const std::vector<st
     other_set = old.job_set;
   }
   if (copies.empty()) return {};
-  return harmless(
-             formatted("troupe: warning: likely copies from an earlier deployment keep running: "
-                       "{}. --prune does not reach other sets, such as {}. Remove each copy with "
-                       "`troupe tasks delete JOB`, and pass `--job-set {}` in every deployment",
-                       shortened_job_list(copies), other_set, path.set)) +
-         '\n';
+  return harmless(formatted(
+      "likely copies from an earlier deployment would keep running: {}. --prune does not reach "
+      "other sets, such as {}. Remove each copy with `troupe tasks delete JOB`, and pass "
+      "`--job-set {}` in every deployment",
+      shortened_job_list(copies), other_set, path.set));
 }
 
-std::string lost_pause_warnings(const apply_plan& plan,
-                                const std::vector<tasks::job_facts>& listed) {
-  std::set<std::string> gone{plan.orphans.begin(), plan.orphans.end()};
-  for (const auto& change : plan.changes)
-    if (change.source == nullptr) gone.insert(change.job);
-  std::string warnings;
-  for (const auto& old : listed) {
-    if (!old.paused || !gone.contains(old.job)) continue;
-    const auto names = likely_successors(old, plan);
-    if (names.empty()) continue;
-    warnings += formatted("troupe: warning: the job {} is paused, but the new {} replaces that "
-                          "job, run `troupe tasks pause {}`\n",
-                          old.job,
-                          names.size() == 1
-                              ? formatted("job {} is not; if it", names.front())
-                              : formatted("jobs {} are not; if one", shortened_job_list(names)),
-                          names.size() == 1 ? names.front() : "JOB");
+void carry_over_pauses(apply_plan& plan, const std::vector<tasks::job_facts>& listed) {
+  const auto pairs = possible_successions(plan, listed);
+  for (const auto& pair : pairs) {
+    const auto is_better = [&](const succession& other) {
+      return other.likeness > pair.likeness &&
+             (other.old == pair.old || other.created == pair.created);
+    };
+    if (pair.old->paused && std::ranges::none_of(pairs, is_better))
+      pair.created->paused_like = pair.old->job;
   }
-  return warnings;
 }
 
 std::string takeover_warning(const std::string& job) {

@@ -18,15 +18,15 @@ struct applied_path {
   std::string set;  ///< `--job-set`, or else the default.
 };
 
-/// Returns a line that names the jobs of earlier deployments of `path`, if there seem to be any.
+/// Returns a message that names the jobs of earlier deployments of `path`, if there seem to be any.
 /// @param sets are those of all paths on the command line.
-std::string likely_copies_warning(const applied_path& path, const std::vector<std::string>& sets,
+std::string likely_copies_message(const applied_path& path, const std::vector<std::string>& sets,
                                   const apply_plan& plan,
                                   const std::vector<tasks::job_facts>& listed);
 
-/// Returns a line for each paused job that has left the files, if a new job may replace it.
-std::string lost_pause_warnings(const apply_plan& plan,
-                                const std::vector<tasks::job_facts>& listed);
+/// Sets `paused_like` for the new jobs of a crontab that replace its paused ones. An edited line
+/// has no identity, so a new and a deleted job are paired if neither is more like another one.
+void carry_over_pauses(apply_plan& plan, const std::vector<tasks::job_facts>& listed);
 
 /// Returns the line that says that a file replaces a program's definition of `job`.
 std::string takeover_warning(const std::string& job);

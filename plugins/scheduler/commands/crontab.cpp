@@ -8,7 +8,9 @@
 
 #include <troupe/base/text.hpp>
 
+#include "commands/account_label.hpp"
 #include "core/cron/cron_field.hpp"
+#include "core/cron/schedule_rules.hpp"
 #include "core/cron/schedule.hpp"
 
 namespace troupe::cli {
@@ -211,8 +213,8 @@ private:
       pattern_.spread = scheduler::duration{*minutes} * 60'000;
     } else if (name == "MAILTO") {
       if (!value.empty())
-        warn_once("MAILTO is ignored: `troupe tasks logs` shows the output, and a line "
-                  "TROUPE_RECEIVER=NAME sends failures to that receiver");
+        fail("a job sends no mail; replace MAILTO with TROUPE_RECEIVER=NAME, which sends failures "
+             "to that receiver, or delete it; `troupe tasks logs` shows the output");
     } else if (name == "TROUPE_RECEIVER") {
       pattern_.on_failure.receiver = value;
     } else if (name != "MAILFROM") {
@@ -225,8 +227,8 @@ private:
   void read_entry(std::string_view line) {
     const auto schedule = take_crontab_schedule(line);
     if (scheduler::equal_ignoring_case(schedule, "@reboot"))
-      return warn("@reboot is left out, because a job belongs to no machine; keep this line in "
-                  "cron, or write a systemd unit");
+      return fail("@reboot cannot be a job, because a job belongs to no machine; move this line to "
+                  "another crontab, or write a systemd unit");
     const auto parsed = scheduler::parse_schedule(schedule, {}, false);
     if (!parsed) return fail(parsed.error().message);
     auto rest = line;
@@ -238,8 +240,7 @@ private:
       if (!is_account_name(first_word) || rest.empty())
         return fail("the line needs a user and a command, because this is a system crontab; "
                     "write a user such as root after the schedule");
-      warn_once(
-          formatted("the user {} is ignored: a command runs as its worker's user", first_word));
+      labels_ = {account_label(first_word)};
       line = rest;
     } else if (may_be_user(first_word) && !rest.empty() && !rest.starts_with('-')) {
       warn_once(first_word + " is run as the command; if it is a user, pass --user-column");
@@ -257,7 +258,8 @@ private:
     task.name = "main";
     task.retry.most_attempts = 1;
     task.discards_result = true;
-    task.wait_for_children = task.cron_environment = true;
+    task.cron_environment = true;
+    task.needs.labels = labels_;
     split_at_percent(command, task);
     if (const auto shell = pattern_.env.find("SHELL");
         shell != pattern_.env.end() && !shell->second.empty() && shell->second != "/bin/sh")
@@ -269,13 +271,11 @@ private:
   void warn_of_differences(const scheduler::job_definition& job) {
     if (!job.tasks.front().payload.empty())
       warn("as in cron, % ends the command and starts its input; write \\% for a percent sign");
-    warn_once("a command runs on any worker, with that worker's user, umask and limits, and "
-              "without /etc/environment; it runs again if its worker dies");
+    warn_once(formatted("a command runs on any worker{}, with that worker's umask and limits, and "
+                        "without /etc/environment; it runs again if its worker dies",
+                        has_user_column_ ? " of its user" : ", as that worker's user"));
     warn_once("a command needs a free slot, and is skipped as a failed run if it gets none before "
               "it is due again; set `troupe worker --slots` to the number that can run at once");
-    if (job.zone.empty())
-      warn_once("the times are in UTC; for local time, write a line such as "
-                "CRON_TZ=Europe/Berlin above");
   }
 
   void add_job(const std::string& schedule, scheduler::duration interval,
@@ -284,7 +284,7 @@ private:
       return fail("the line has no command; write one after the schedule");
     auto job = pattern_;
     job.schedule = schedule;
-    job.repeat_dst = !job.zone.empty() && is_wildcard_schedule(schedule);
+    job.repeat_dst = !job.zone.empty() && scheduler::is_wildcard_schedule(schedule);
     job.tasks = {task_for(command)};
     // Cron never starts a burst of stale runs.
     job.tasks.front().limits.schedule_to_start = interval;
@@ -299,6 +299,7 @@ private:
   bool (*const is_program_)(const std::string&);
   std::uint32_t line_ = 0;
   scheduler::job_definition pattern_;  ///< What the variables so far give to each job.
+  std::vector<std::string> labels_;    ///< The label of the current line's user, if it has one.
   std::map<std::string, std::size_t> uses_of_name_;
   std::set<std::string> warned_;
   crontab table_;
@@ -317,13 +318,6 @@ crontab parse_crontab(std::string_view text, bool has_user_column,
   for (const auto line : lines)
     reader.read_line(line);
   return reader.take();
-}
-
-bool is_wildcard_schedule(std::string_view schedule) {
-  const auto fields = scheduler::cron_words(schedule);
-  if (fields.size() < 5) return scheduler::equal_ignoring_case(trim_blanks(schedule), "@hourly");
-  const std::size_t minute = fields.size() == 5 ? 0 : 1;  // Six fields start with the second.
-  return fields[minute].starts_with('*') || fields[minute + 1].starts_with('*');
 }
 
 bool has_crontab_line(std::string_view text) {

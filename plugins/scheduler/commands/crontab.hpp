@@ -31,10 +31,6 @@ struct crontab {
 crontab parse_crontab(std::string_view text, bool has_user_column = false,
                       bool (*is_program)(const std::string& name) = nullptr);
 
-/// Whether the minute or the hour starts with `*`. When the clocks go back, Debian's cron runs
-/// only such jobs in the repeated hour.
-bool is_wildcard_schedule(std::string_view schedule);
-
 /// Whether a line starts with a schedule, even with an invalid one.
 bool has_crontab_line(std::string_view text);
 

@@ -86,9 +86,17 @@ bool is_job_executing(const std::string& job, const std::string& mount, task_doo
                              [](const auto& run) { return run.second; });
 }
 
-void unschedule_job(scheduler::job_definition job, const std::string& mount, task_door& door) {
+void remove_schedule(scheduler::job_definition& job) {
+  const scheduler::job_definition defaults{};
   job.schedule.clear();
   job.skip_dates.clear();
+  job.misfire = defaults.misfire;
+  job.spread = defaults.spread;
+  job.repeat_dst = defaults.repeat_dst;
+}
+
+void unschedule_job(scheduler::job_definition job, const std::string& mount, task_door& door) {
+  remove_schedule(job);
   door.define(mount, std::string{scheduler::encode(job).view()});
   for (const auto& [run, has_worker] : active_runs_of_job(job.name, mount, door))
     if (!has_worker)

@@ -17,6 +17,9 @@ void name_imported_jobs(std::span<sourced_job> lines, const task_wish& wish, tas
 /// Whether a worker has a task of the job.
 bool is_job_executing(const std::string& job, const std::string& mount, task_door& door);
 
+/// Removes the schedule, and the keys that need one.
+void remove_schedule(scheduler::job_definition& job);
+
 /// Removes the job's schedule, and cancels its runs that no worker has.
 void unschedule_job(scheduler::job_definition job, const std::string& mount, task_door& door);
 

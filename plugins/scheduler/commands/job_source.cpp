@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -21,6 +22,8 @@
 #include "commands/crontab.hpp"
 #include "commands/foreign_formats.hpp"
 #include "core/cron/portable_schedule.hpp"
+#include "core/runs/new_schedule.hpp"
+#include "core/runs/unused_keys.hpp"
 #include "zones/zone_files.hpp"
 
 namespace troupe::cli {
@@ -33,6 +36,17 @@ bool is_installed_program(const std::string& name) {
   const auto path = std::string{"/usr/bin:/bin:/usr/sbin:/sbin:"} + (own != nullptr ? own : "");
   return std::ranges::any_of(split(path, ":"), [&](std::string_view directory) {
     return ::access((std::filesystem::path{directory} / name).c_str(), X_OK) == 0;
+  });
+}
+
+/// Samples each quarter of a year, because a zone such as Europe/London equals UTC in winter.
+bool is_host_in_utc() {
+  constexpr std::time_t quarter_s = 91 * 86'400;
+  ::tzset();
+  return std::ranges::all_of(std::initializer_list<int>{0, 1, 2, 3}, [](int quarter) {
+    const std::time_t moment = std::time(nullptr) + quarter * quarter_s;
+    std::tm local{};
+    return ::localtime_r(&moment, &local) != nullptr && local.tm_gmtoff == 0;
   });
 }
 
@@ -96,8 +110,25 @@ std::optional<std::string> normalize_and_check(scheduler::job_definition& job) {
   return std::nullopt;
 }
 
+/// Applies the rules for a new schedule, as the scheduler would. Returns why the job is refused.
+std::optional<std::string> settle_schedule(scheduler::job_definition& job,
+                                           const config::located_value& tree) {
+  if (auto problem = scheduler::problem_of_new_schedule(job); !problem.empty()) return problem;
+  if (job.repeat_dst || !scheduler::implies_repeat_dst(job)) return std::nullopt;
+  job.repeat_dst = true;
+  const bool is_given = std::ranges::any_of(tree.entries, [](const config::located_entry& entry) {
+    return scheduler::names_field(entry.key.text, "Job", "repeatDst");
+  });
+  if (!is_given) return std::nullopt;
+  return "repeat_dst is false, but a minute or hour that starts with * also fires in a repeated "
+         "hour; remove the key, or write ranges such as 0-23 in place of *";
+}
+
 void add_checked_job(sourced_job source, loaded_jobs& into) {
-  if (const auto problem = normalize_and_check(source.job))
+  auto problem = normalize_and_check(source.job);
+  if (!problem) problem = settle_schedule(source.job, source.tree);
+  if (!problem) problem = settle_dependent_keys(source.job, source.tree);
+  if (problem)
     into.errors += source.error(*problem);
   else
     into.jobs.push_back(std::move(source));
@@ -120,6 +151,22 @@ std::string sourced_job::place(const std::string& problem) const {
 
 std::string sourced_job::error(const std::string& problem) const {
   return harmless(formatted("{}: error: {}", place(problem), problem)) + "\n";
+}
+
+std::optional<std::string> settle_dependent_keys(scheduler::job_definition& job,
+                                                 const config::located_value& tree) {
+  const auto is_max_backoff = [](const config::located_entry& entry) {
+    return scheduler::names_field(entry.key.text, "Task", "longestBackoffMs");
+  };
+  const auto* const tasks = tree.find("tasks");
+  for (std::size_t i = 0; i < job.tasks.size(); ++i) {
+    const bool is_given = tasks != nullptr && i < tasks->value.items.size() &&
+                          std::ranges::any_of(tasks->value.items[i].entries, is_max_backoff);
+    if (!is_given) scheduler::raise_default_max_backoff(job.tasks[i].retry);
+  }
+  auto problem = scheduler::problem_of_unused_keys(job);
+  if (problem.empty()) return std::nullopt;
+  return problem;
 }
 
 result<std::string> read_job_input(const std::string& path) {
@@ -188,6 +235,14 @@ void load_crontab(const std::string& name, const std::string& text, bool has_use
   into.warnings += crontab_messages(name, "warning", table.warnings);
   for (auto& entry : table.entries)
     add_checked_job({std::move(entry.job), name, entry.line}, into);
+}
+
+std::string missing_zone_error(std::span<const sourced_job> lines) {
+  const auto first =
+      std::ranges::find_if(lines, [](const sourced_job& line) { return line.job.zone.empty(); });
+  if (first == lines.end() || is_host_in_utc()) return {};
+  return first->error("the line has no time zone, and this machine is not in UTC; write a line "
+                      "such as CRON_TZ=Europe/Berlin, or CRON_TZ=UTC, above it");
 }
 
 }  // namespace troupe::cli

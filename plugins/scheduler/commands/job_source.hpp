@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,11 @@ struct loaded_jobs {
   std::string errors, warnings;
 };
 
+/// Raises each `max_backoff` that `tree` omits to its task's `backoff`. Returns an error if a key
+/// of the job would then have no effect.
+std::optional<std::string> settle_dependent_keys(scheduler::job_definition& job,
+                                                 const config::located_value& tree);
+
 /// Reads a file, or stdin for `-`. Stops just past the size limit of job files.
 result<std::string> read_job_input(const std::string& path);
 
@@ -54,5 +60,9 @@ void load_job_file(const std::string& name, const std::string& text, loaded_jobs
 /// /etc/crontab and the files in a directory cron.d always have a user column.
 void load_crontab(const std::string& name, const std::string& text, bool has_user_column,
                   loaded_jobs& into);
+
+/// Returns an error for a crontab's first job without CRON_TZ, unless this machine is in UTC. Cron
+/// would use the machine's zone, and the scheduler UTC.
+std::string missing_zone_error(std::span<const sourced_job> lines);
 
 }  // namespace troupe::cli

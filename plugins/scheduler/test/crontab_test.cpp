@@ -33,7 +33,7 @@ troupe::cli::loaded_jobs loaded_crontab(const std::string& text, const std::stri
 
 TEST_CASE("crontab: a variable applies to the lines below it", "[crontab]") {
   const auto jobs = crontab_jobs("0 1 * * * first\n"
-                                 "CRON_TZ=Europe/Berlin\nMAILTO=ops\nRANDOM_DELAY=2\n"
+                                 "CRON_TZ=Europe/Berlin\nMAILTO=\nRANDOM_DELAY=2\n"
                                  "A = ' x '\nB=$A # kept\nC=\n"
                                  "@daily second # for the shell\n");
   REQUIRE(jobs.size() == 2);
@@ -60,6 +60,10 @@ TEST_CASE("crontab: a percent sign starts the input unless it is escaped", "[cro
 TEST_CASE("crontab: a system crontab has a user before each command", "[crontab]") {
   CHECK(crontab_task("@daily backup --all").command == "backup --all");
   CHECK(crontab_task("@daily backup run", true).command == "run");
+  CHECK(crontab_task("@daily backup run").needs.labels.empty());
+  const auto jobs = crontab_jobs("@daily www-data a\n@daily ann.lee a");
+  CHECK(jobs.at(0).tasks.at(0).needs.labels == std::vector<std::string>{"user-www-data"});
+  CHECK(jobs.at(1).tasks.at(0).needs.labels == std::vector<std::string>{"user-ann_lee"});
   CHECK(crontab_task("@daily backup run\n17 *\t* * *\troot\tother").command == "run");
   CHECK(loaded_crontab("@daily backup run", "cron.d/a").jobs.at(0).job.tasks[0].command == "run");
 }
@@ -88,10 +92,9 @@ TEST_CASE("crontab: errors and differences from cron are named with their line",
   CHECK_THAT(loaded_crontab("CRON_TZ=Mars/Base\n@daily a").errors, Catch::Contains("Mars/Base"));
   const auto loaded = loaded_crontab("MAILTO=ops\n@reboot a\n@daily date +%F\n");
   CHECK(loaded.jobs.size() == 1);
-  CHECK_THAT(loaded.warnings, Catch::Contains("tab:1: warning: MAILTO") &&
-                                  Catch::Contains("tab:2: warning: @reboot") &&
-                                  Catch::Contains("tab:3: warning: as in cron, %") &&
-                                  Catch::Contains("in UTC"));
+  CHECK_THAT(loaded.errors, Catch::Contains("tab:1: error: a job sends no mail") &&
+                                Catch::Contains("tab:2: error: @reboot"));
+  CHECK_THAT(loaded.warnings, Catch::Contains("tab:3: warning: as in cron, %"));
 }
 
 TEST_CASE("crontab: check tells it from YAML", "[crontab]") {
