@@ -737,6 +737,8 @@ enum ErrorCode {
   callAgain @28;               # of a recipe that has begun anew: with the same request id
   outcomeUnknown @29;          # asked again too late: not done now, but perhaps before
   quarantined @30;             # The handler has crashed, hung or stalled. Do not retry.
+  keyTaken @31;                # The key names other work, whose znode is `path`.
+  incompleteResult @32;        # The stored result was cut or masked, so it cannot be read.
 }
 
 struct Error {

@@ -38,7 +38,7 @@ def deliver(zk, path, name):
 def main(hosts, name, slots, ms):
     zk = KazooClient(hosts, timeout=2.0)
     zk.start()
-    record = f"slots: {slots}\njobs: parcels\nfeatures: no-commands\n"
+    record = f"slots: {slots}\njobs: parcels\n"
     zk.create(f"{MOUNT}/workers/{name}", record.encode(), ephemeral=True)
     inbox, changed = f"{MOUNT}/inbox/{name}", threading.Event()
     while not zk.exists(inbox):  # the server makes it as soon as it has seen the worker

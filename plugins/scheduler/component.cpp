@@ -51,8 +51,9 @@ troupe::sdk::component_type component_type() {
       option_spec::duration(
           "keep_runs",
           "How long a finished run keeps its key, tasks and results before it moves to the "
-          "history. A failed run keeps its tasks for seven days, and a job's newest finished run "
-          "until the next one finishes. Runs move earlier if space is short.")
+          "history. A failed run keeps its key and tasks for seven days, and a job's newest "
+          "finished run its tasks until the next one finishes. Runs move earlier if space is "
+          "short.")
           .must_agree()
           .by_default(1h)
           .between(0s, 30 * 24h));

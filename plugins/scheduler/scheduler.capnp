@@ -34,15 +34,18 @@ interface Scheduler {
            $Recipe.sessionless;
   # Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts `k-KEY` as
   # the run's name.
-  # The same key starts no second run until its run is deleted or has been over for `keep_runs`.
+  # The same key starts no second run until its run is deleted or has been over for `keep_runs`. A
+  # failed run holds its key for as long as it can be repaired. The call fails with `key_taken`, and
+  # with the run's path, if that run was cancelled or has other parameters than the given ones.
   # `started` reports that this call, or an earlier attempt of it, has created the run, and
   # `reused_key` that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
   # A task of the job sets `from_task`, which means `now` unless the job's `overlap` is `allow`.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
-  # The job's `parameters` replace empty ones, and `used_default` reports that. `allow_empty` keeps
-  # them empty. The run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most
-  # one. In the job's backlog, the runs of each `tenant` take turns.
+  # The job's `parameters` replace omitted ones, and `used_default` reports that. Empty ones count
+  # as omitted unless `allow_empty` is set, so set it whenever you pass `parameters`.
+  # The run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the
+  # job's backlog, the runs of each `tenant` take turns.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -51,6 +54,7 @@ interface Scheduler {
                force :Bool $Recipe.addedIn(5)) -> () $Recipe.sessionless;
   # Starts a run for each fire time in a range, with a limit on the runs that are active at once.
   # Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds 1.
+  # The job's own `max_active` applies too, and a higher one here is refused.
   # `force` includes the fire times whose history was evicted or lost in a restore; they may have run.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
@@ -62,11 +66,13 @@ interface Scheduler {
   # For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
   # For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
   # `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
-  # with `all_held` those that were in line or postponed too.
+  # with `all_held` all other held runs too. It returns the number of runs, as `release_held` does.
 
-  setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool) -> ()
-      $Recipe.sessionless;
-  # Limits or pauses the tasks of a pool. The pool without a name contains all tasks.
+  setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool,
+              reset :List(PoolSetting) $Recipe.jsonZeroes $Recipe.addedIn(9))
+          -> () $Recipe.sessionless;
+  # Limits or pauses the tasks of a pool, and keeps an omitted setting. `reset` sets the limit to 0
+  # or resumes the pool, and so does 0 or false in JSON. The pool without a name contains all tasks.
 
   describeRun @5 (job :Text $Recipe.jsonRequired, run :Text)
               -> (text :Text, summary :RunFacts, tasks :List(TaskFacts),
@@ -123,9 +129,10 @@ interface Scheduler {
   # pool without a name, it removes only the limit, at any time.
 
   describeTask @12 (job :Text $Recipe.jsonRequired, run :Text $Recipe.jsonRequired,
-                    task :Text $Recipe.jsonRequired)
+                    task :Text $Recipe.jsonRequired, withoutResult :Bool $Recipe.addedIn(9))
                -> (details :TaskDetails $Recipe.jsonInline) $Recipe.sessionless;
-  # Returns a task's inputs and its result. Fails once the run has moved to the history.
+  # Returns a task's inputs and its result. Fails once the run has moved to the history. It fails
+  # with `incomplete_result` if the result was cut or masked, unless `without_result` omits that.
 
   listJobs @13 (after :Text, search :Text, failing :Bool $Recipe.addedIn(4))
       -> (jobs :List(JobFacts), next :Text, allPaused :Bool) $Recipe.sessionless;
@@ -369,9 +376,9 @@ struct TaskDetails {
   error @11 :Text;              # The error message of the last attempt.
   workerGraceMs @12 :Int64;     # How long a worker keeps the task after the loss of its session.
   masking @13 :Text $Recipe.addedIn(5);
-  # How far the masking of secrets may change the result: any, words or none.
+  # `none` if a masked result must fail the attempt, because other tasks read it, and else `any`.
   workerKind @14 :Text $Recipe.addedIn(6);
-  # The kind of worker that the task needs: shell, handler or any.
+  # The kind of worker that the task needs: shell or handler.
   fannedOut @15 :Bool $Recipe.addedIn(7);
   # The task has shards or `for_each`, so only its items have results.
   key @16 :Text $Recipe.addedIn(7);     # The key that the run was started with, if any.
@@ -379,8 +386,8 @@ struct TaskDetails {
   errorClasses @18 :List(Text) $Recipe.addedIn(7);  # The classes that the task's `errors` name.
   resultUse @19 :Text $Recipe.addedIn(8);
   # `whole` if other tasks depend on this one, `none` if its result is discarded, and else `cut`.
-  stdoutMasking @20 :Text $Recipe.addedIn(8);  # As `masking`, for a command's standard output.
-  waitForChildren @21 :Bool $Recipe.addedIn(8);
+  stdoutMasking @20 :Text $Recipe.addedIn(8);  # The same as `masking`.
+  waitForChildren @21 :Bool $Recipe.addedIn(8);  # Retired: a worker always waits.
   cronEnvironment @22 :Bool $Recipe.addedIn(8);
   started @23 :Bool $Recipe.addedIn(8);  # A worker has reported the start of the last attempt.
   resultMasked @24 :Bool $Recipe.addedIn(8);  # The result has *** in place of a secret's value.
@@ -404,6 +411,11 @@ struct OnceRecord {
   at @2 :Int64;
 }
 
+enum PoolSetting {
+  limit @0;
+  paused @1;
+}
+
 enum Action {
   pauseJob @0;
   resumeJob @1;
@@ -422,6 +434,7 @@ enum Action {
   stopBackfill @14;             # Stops a job's backfill. Its active runs continue.
   dismissHeld @15;              # Drops a job's held fire times, or only the one that `run` names.
   handOver @16;                 # Lets `define_job` with `by_program` replace a job.
+  releaseHeld @17;              # Lets a job's held runs continue, or only the one that `run` names.
 }
 
 struct WorkerSettings {
@@ -430,11 +443,13 @@ struct WorkerSettings {
   labels @2 :List(Text);
   resources @3 :List(Amount);
   draining @4 :Bool;            # The worker takes no new tasks.
-  jobs @5 :List(Text);          # The only jobs to take; empty means all. A name may end in `*`.
+  jobs @5 :List(Text);
+  # The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with the
+  # feature `only-commands` may omit them.
   features @6 :List(Text) $Recipe.addedIn(4);
-  # What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that has
-  # a command and no labels, and with `only-commands` no task without a command. With `next-task`,
-  # `report` may return further tasks.
+  # What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets only the tasks
+  # that have a command, and without it only the others. With `next-task`, `report` may return
+  # further tasks.
 }
 
 struct Assignment {
@@ -541,6 +556,7 @@ struct Task {
   mostAttempts @10 :UInt32 = 3 $Recipe.jsonName("max_attempts");
   backoffMs @11 :Int64 = 1000;  # The bound of the random wait before the first retry.
   longestBackoffMs @12 :Int64 = 60000 $Recipe.jsonName("max_backoff_ms");
+  # The limit of that bound. The default rises to a larger `backoff_ms`.
   growthPercent @13 :UInt32 = 200;  # Each further retry multiplies the bound by this.
   mostLosses @14 :UInt32 = 8 $Recipe.jsonName("max_losses");  # The limit on lost workers.
   errors @15 :List(ErrorRule);
@@ -555,9 +571,9 @@ struct Task {
   result @24 :ResultMode;
   env @25 :List(Variable);      # Environment variables, which override the job's.
   secrets @26 :List(Text);      # Names of files in the worker's secrets directory.
-  waitForChildren @27 :Bool $Recipe.addedIn(5);  # The attempt includes background processes.
+  waitForChildren @27 :Bool $Recipe.addedIn(5);  # Retired: an attempt always waits for them.
   cronEnvironment @28 :Bool $Recipe.addedIn(5);  # The command starts in $HOME, as under cron.
-  strictSecrets @29 :Bool $Recipe.addedIn(5);    # A masked result fails a task with dependants.
+  strictSecrets @29 :Bool $Recipe.addedIn(5);    # Retired: that rule always applies.
 }
 
 enum ResultMode {
@@ -572,7 +588,8 @@ struct Job {
   tasks @1 :List(Task);
   schedule @2 :Text;            # A cron expression, `@every 90s` or `@at MS`. Empty: none.
   zone @3 :Text $Recipe.jsonName("timezone");       # An IANA time zone. Empty: UTC.
-  repeatDst @4 :Bool;           # Fire twice at a local time that occurs twice.
+  repeatDst @4 :Bool;           # Fire twice at a local time that occurs twice. A new definition
+                                # gets it if it has a zone, and its minute or hour starts with `*`.
   spreadMs @5 :Int64 $Recipe.jsonName("jitter_ms");  # The maximum delay of a run's start.
   misfire @6 :UInt8 $Recipe.jsonEnum(["fire_once", "fire_all", "skip"]);
   # What happens to missed fire times.
@@ -598,7 +615,7 @@ struct Job {
   onFailure @23 :FailureAction;
   jobSet @24 :Text;             # The set of files that `troupe tasks apply` took the job from.
   uniqueKeys @25 :Bool $Recipe.addedIn(5);  # A key starts no second run for `history_days`.
-  strictSecrets @26 :Bool $Recipe.addedIn(5);  # Sets `strict_secrets` for all tasks.
+  strictSecrets @26 :Bool $Recipe.addedIn(5);  # Retired: that rule always applies.
   backlog @27 :UInt32 $Recipe.addedIn(7);      # How many runs may wait beyond `max_active`.
 }
 
@@ -618,6 +635,7 @@ struct JobRecord {
   deleted @2 :Bool;
   followers @3 :List(Text);
   byProgram @4 :Bool;           # A program's `define` may replace the definition.
+  upgraded @5 :Bool;            # The job was defined, or has succeeded, under the rules of 0.9.
 }
 
 struct TriggerRecord {

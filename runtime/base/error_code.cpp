@@ -68,6 +68,10 @@ std::string_view to_string(error_code code) noexcept {
     return "KEYREUSED";
   case error_code::quarantined:
     return "QUARANTINED";
+  case error_code::key_taken:
+    return "KEYTAKEN";
+  case error_code::incomplete_result:
+    return "INCOMPLETERESULT";
   }
   return "UNKNOWN";
 }

@@ -110,6 +110,7 @@ class AfterRestore(CommandCase):
         line = wait_until(lambda: re.search(second + r" (\d+)\n", paid.read_text()), "the backfill")
         self.assertGreater(int(line[1]), 1 << 32)
         self.dismiss_on_terminal("--all", expected="job pay: dismissed all held fire times")
+        self.troupe("tasks", "release", "--all")  # The backup may have unfinished runs.
         wait_until(lambda: not self.held_finding(), "the end of the finding", poll_s=0.2)
         self.dismiss_on_terminal("--all", expected="no job has held fire times")
         self.assertEqual(self.runs("pay") & {first, second, third}, {second})
@@ -134,7 +135,7 @@ class AfterRestore(CommandCase):
         if was_booked:  # A slow backup may already have the run in line.
             self.assertIn("cancelled 1 held run\n", dismissal)
         explanation = self.troupe("tasks", "explain", "bill").stdout
-        self.assertNotIn("it is held", explanation)
+        self.assertNotRegex(explanation, "no run .*it is held")
         self.assertRegex(explanation, "backlog: . runs held")
         self.assertRegex(self.troupe("tasks", "dismiss", "bill").stderr, "cancelled . held runs")
 
@@ -156,6 +157,24 @@ class AfterRestore(CommandCase):
         self.assertNotIn("busy (", message)
         wait_until(lambda: "also if you backfill" in self.troupe(
             "doctor", "--ignore", "open_port").stdout, "doctor's advice", poll_s=0.2)
+
+    def test_a_counter_repeats_no_id(self):
+        self.troupe("counter", "release")
+        self.troupe("counter", "reserve", "orders", "10")
+        self.back_up()
+        for _ in range(2):  # The second restore takes data in which the first was released.
+            self.restore()
+            for method, name in (("add", "orders"), ("reserve", "orders"), ("add", "missing")):
+                self.assertEqual(self.api.call("sync", method, name=name).outcome[1], "fenced")
+            wait_until(lambda: self.finding("sync_counters_held"), "the finding", poll_s=0.2)
+            self.troupe("counter", "set", "orders", "50")
+            self.assertEqual(self.troupe("counter", "reserve", "orders", "5").stdout, "51 55\n")
+            self.assertIn("counter release", self.troupe("counter", "add", "other", code=3).stderr)
+            self.troupe("counter", "release")
+            self.troupe("counter", "add", "other")
+            self.back_up()
+        self.restore("saved --replace --run-missed")
+        self.assertEqual(self.troupe("counter", "add", "orders").stdout, "56\n")
 
     def test_a_run_does_not_overlap_one_of_the_lost_interval(self):
         self.define("sync", {"name": "t", "command": "true"}, overlap="forbid", cancel_grace="1h")
@@ -192,6 +211,7 @@ class AfterRestore(CommandCase):
 
         self.api = self.api.session(40_000)
         self.define("etl", {"name": "t", "backoff": "1ms"}, worker_grace="100ms")
+        self.addCleanup(self.troupe, "tasks", "delete", "etl", "--force")
         self.troupe("tasks", "run", "etl", "--key", "1")
         self.call("tasks", "register", worker="w", jobs=["etl"])
         self.call("groups", "configure", group="g", partitions=1, settle_ms=0)
@@ -206,11 +226,14 @@ class AfterRestore(CommandCase):
             self.restore("--from-data-dir copy")
             self.assertEqual(self.call("tasks", "report", worker="w", reports=[report])["replies"],
                              ["stale"])
+            status = self.call("tasks", "describe_run", job="etl", run="k-1")
+            self.assertIn("it is held", status["waiting"])
+            self.troupe("tasks", "release", "etl", "k-1")
             self.assertGreater(fence(), lost_fence)
             self.assertGreater(token(), lost_token)
 
     def test_a_new_task_does_not_go_to_a_worker_that_no_longer_exists(self):
-        self.define("once", {"name": "t", "command": "true", "max_losses": 0})
+        self.define("once", {"name": "t", "max_losses": 0})
         ended = self.api.session(40_000)
         ended.call("tasks", "register", worker="ended", jobs=["once"]).ok()
         self.back_up()
@@ -223,7 +246,8 @@ class AfterRestore(CommandCase):
             polled = live.call("tasks", "poll", worker="live", wait_ms=5000).ok().json
             self.assertEqual([task["attempt"] for task in polled["assignments"]], [1])
         ended.call("tasks", "poll", worker="ended", wait_ms=0).ok()  # It was only cut off.
-        self.assertEqual(live.call("tasks", "register", worker="ended").outcome[1], "node_exists")
+        self.assertEqual(live.call("tasks", "register", worker="ended", jobs=["*"]).outcome[1],
+                         "node_exists")
 
     def test_a_worker_returns_before_its_restored_session_has_expired(self):
         client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}", session_timeout=40))

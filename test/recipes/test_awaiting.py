@@ -56,7 +56,7 @@ class Awaiting(unittest.TestCase):
         waiting = ann.start("POST", "/recipes/tasks/await_runs",
                             {"waiter": "w", "remove": runs[2:], "wait_ms": 30_000})
         self.wait_for_awaited_runs(2)
-        self.call("register", worker="w", slots=3)
+        self.call("register", worker="w", jobs=["*"], slots=3)
         self.report_all("succeeded", output="north")
         ended = {run["job"]: run for run in Api.finish(waiting).ok().json["ended"]}
         self.assertEqual({job: (run["run"], run["summary"]["state"],
@@ -85,7 +85,7 @@ class Awaiting(unittest.TestCase):
             *words, "order:17", "--max-wait", "50ms", code=None).stderr)
         with self.access.background(*words, "order:17") as command:
             self.wait_for_awaited_runs(2)
-            self.call("register", worker="w", slots=1)
+            self.call("register", worker="w", jobs=["*"], slots=1)
             for _ in range(2):
                 self.report_all("succeeded")
             output, _ = command.communicate(timeout=30)

@@ -24,7 +24,7 @@ class HttpWorker:
         return self.api.call("tasks", method, worker=self.name, **parameters).ok().json
 
     def register(self, settings: str = "slots: 1") -> None:
-        self.call("register", record=f"features: next-task\n{settings}\n")
+        self.call("register", record=f"jobs: *\nfeatures: next-task\n{settings}\n")
 
     def tasks(self) -> list[Any]:
         return list(self.call("poll")["assignments"])

@@ -91,7 +91,7 @@ class Inbox(unittest.TestCase):
         member, done = self.leader, []
         worker = wire.Wire.open(self.ensemble.address(member), timeout_ms=40000)
         self.addCleanup(worker.drop)
-        worker.ok(wire.create(WORKER, b"slots: 1\n", flags=1))
+        worker.ok(wire.create(WORKER, b"jobs: *\nslots: 1\n", flags=1))
         wait_until(lambda: worker.call(wire.exists(INBOX)).err == 0, "the inbox")
         for _ in range(TASKS):
             done.append(self.given(worker, done))
@@ -112,7 +112,7 @@ class Inbox(unittest.TestCase):
         client.start(30)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
-        client.create(WORKER, b"slots: 1\n", ephemeral=True)
+        client.create(WORKER, b"jobs: *\nslots: 1\n", ephemeral=True)
         wait_until(lambda: client.exists(INBOX), "the inbox")
         entry = f"{INBOX}/{wait_until(lambda: client.get_children(INBOX), 'the task')[0]}"
         client.create(f"{entry}/report", REPORT.replace(b"succeeded", b"cancelled"))
@@ -146,7 +146,7 @@ class Inbox(unittest.TestCase):
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
         session, done = client.client_id[0], []
-        client.create(WORKER, b"slots: 1\n", ephemeral=True)
+        client.create(WORKER, b"jobs: *\nslots: 1\n", ephemeral=True)
         wait_until(lambda: client.exists(INBOX), "the inbox")
         for victim in self.ensemble.ports:
             done.append(self.given_to(client, done))

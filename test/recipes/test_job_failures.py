@@ -144,7 +144,7 @@ class FullTree(MessagingCase):
             for number in range(100):
                 client.create(f"/filler{number}", bytes(20_000))
         client.delete("/filler0")
-        client.create("/troupe/tasks/workers/w", b"slots: 4", ephemeral=True)
+        client.create("/troupe/tasks/workers/w", b"jobs: *\nslots: 4", ephemeral=True)
         wait_until(lambda: client.exists("/troupe/tasks/inbox/w/small.k-1.t"), "the other job")
         wait_until(lambda: "oversized" in json.dumps(self.http.json("/health")), "the finding")
 

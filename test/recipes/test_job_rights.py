@@ -142,7 +142,7 @@ class CommandsWithoutAccessControl(RecipeAccessCase):
         self.start_job(other, "nightly").ok()
 
     def test_only_a_super_user_writes_a_definition_or_an_assignment(self) -> None:
-        self.define_job(self.anonymous, "direct").ok()
+        self.define_job(self.anonymous, "direct", command="").ok()
         self.start_job(self.anonymous, "direct").ok()
         client = self.kazoo()
         client.create(f"{MOUNT}/workers/w", b"jobs: direct\n", ephemeral=True)
@@ -189,7 +189,7 @@ class ClosedJob(RecipeAccessCase):
         owner.create("/SECRET")
         expect_closed("/events/pay/~")
         control(ann, "resume_job", job="pay").ok()
-        owner.create(f"{MOUNT}/workers/w", b"slots: 1\n", ephemeral=True)
+        owner.create(f"{MOUNT}/workers/w", b"jobs: *\nslots: 1\n", ephemeral=True)
         expect_closed("/inbox/w/pay.k-1.a")
         assignment = f"{MOUNT}/inbox/w/pay.k-1.a"
         lines = [line for line in owner.get(assignment)[0].splitlines()

@@ -14,7 +14,7 @@ class HttpWorker:
 
     def __init__(self, api: Api, name: str, **settings: Any) -> None:
         self.api, self.name = api.session(), name
-        self.call("register", **{"features": ["next-task"], **settings})
+        self.call("register", **{"jobs": ["*"], "features": ["next-task"], **settings})
 
     def call(self, method: str, **parameters: Any) -> Any:
         return self.api.call("tasks", method, worker=self.name, **parameters).ok().json
@@ -71,7 +71,7 @@ class NextTask(unittest.TestCase):
             self.assertEqual(len(inbox), 3)
             known += delivered(inbox)
         self.assertEqual(sorted(known), [f"etl.k-1.{name}" for name in "abc"])
-        worker.call("register", slots=3, features=["next-task"])
+        worker.call("register", jobs=["*"], slots=3, features=["next-task"])
         self.assertEqual(len(delivered(worker.poll(known[0]))), 3)
 
     def test_a_report_starts_as_many_first_attempts_as_its_worker_promises(self) -> None:

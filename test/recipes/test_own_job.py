@@ -111,7 +111,7 @@ class Permissions(unittest.TestCase):
              job={"name": "j", "max_active": 1, "backlog": 9, "tasks": [{"name": "t"}]})
         for key in ("parent", "a", "b"):
             call("start_run", job="j", key=key)
-        call("register", worker="w", slots=1)
+        call("register", worker="w", jobs=["*"], slots=1)
         [task] = call("poll", worker="w", wait_ms=30_000)["assignments"]
         for api, key in ((reader, "a"), (admin, "b")):
             call("await_runs", api, waiter="w", reset=True,

@@ -168,5 +168,94 @@ class Status(ProgramCase):
         self.assertEqual(self.status()["progress"], "")
 
 
+class StatedWork(ProgramCase):
+    """The server refuses what it would otherwise ignore, cut or mix up."""
+
+    def refusal(self, method: str, **parameters: Any) -> Any:
+        response = self.root.call("tasks", method, **parameters)
+        self.assertGreaterEqual(response.status, 400, response.body)
+        return response.json
+
+    def test_a_worker_names_its_jobs(self) -> None:
+        refused = self.root.session().call("tasks", "register", worker="mailer")
+        self.assertIn("names no jobs", refused.json["detail"])
+        path = "/tree/troupe/tasks/workers/plain?ephemeral"
+        self.assertEqual(self.root.session().put(path, b"slots: 1").status, 403)
+        self.root.session().put(path, b"jobs: none").ok()
+
+    def test_a_key_names_one_piece_of_work(self) -> None:
+        self.call("define_job", job=definition("trips"))
+        self.call("start_run", job="trips", key="a", parameters="Lima")
+        error = self.refusal("start_run", job="trips", key="a", parameters="Oslo")
+        self.assertEqual((error["status"], error["code"], error["path"]),
+                         (409, "key_taken", "/troupe/tasks/runs/trips/k-a"))
+        runs = [{"key": "b"}, {"key": "a", "parameters": "Oslo"}]
+        self.assertEqual(self.call("start_runs", job="trips", runs=runs)["accepted"], 1)
+        self.assertEqual(self.refusal("start_runs", job="trips", runs=runs[1:])["code"],
+                         "key_taken")
+        done = self.access.troupe("tasks", "run", "trips", "--key=a", "--parameters=Oslo", code=3)
+        self.assertIn("has other parameters", done.stderr)
+
+    def test_a_masked_result_cannot_be_read(self) -> None:
+        self.call("define_job", job=definition("masked"))
+        self.call("start_run", job="masked", key="a")
+        worker = self.root.session()
+        worker.call("tasks", "register", worker="masker", jobs=["masked"]).ok()
+        [given] = worker.call("tasks", "poll", worker="masker",
+                              wait_ms=20_000).ok().json["assignments"]
+        report = {name: given[name] for name in ("name", "attempt", "fence")} | {
+            "state": "succeeded", "output": "***.tmp", "note": "masked a secret in the result"}
+        worker.call("tasks", "report", worker="masker", reports=[report]).ok()
+        task = {"job": "masked", "run": "k-a", "task": "main"}
+        self.assertEqual(self.refusal("describe_task", **task)["code"], "incomplete_result")
+        details = self.call("describe_task", without_result=True, **task)
+        self.assertEqual((details["state"], details["result"]), ("succeeded", ""))
+        [ended] = self.call("await_runs", waiter="w", reset=True,
+                            add=[{"job": "masked", "run": "k-a"}])["ended"]
+        self.assertEqual(ended["summary"]["state"], "succeeded")
+        self.assertNotIn("***", json.dumps(ended))
+
+    def test_a_worker_must_not_mask_a_result_that_other_tasks_read(self) -> None:
+        self.call("define_job", job={"name": "secret", "secrets": ["KEY"], "tasks": [
+            {"name": "read", "command": "true"}, {"name": "discarded", "result": "none"},
+            {"name": "last", "depends_on": ["read", "discarded"]}]})
+        self.call("start_run", job="secret", key="a")
+        for task, masking in (("read", "none"), ("discarded", "any"), ("last", "any")):
+            details = self.call("describe_task", job="secret", run="k-a", task=task)
+            self.assertEqual((details["masking"], details["stdout_masking"]), (masking, masking))
+
+    def test_each_key_of_a_definition_takes_effect(self) -> None:
+        job = definition("patient", backoff_ms=3_600_000)
+        for _ in range(2):
+            self.assertEqual(self.call("define_job", job=job, by_program=True)["revision"], 1)
+        [task] = self.call("describe_job", job="patient")["definition"]["tasks"]
+        self.assertEqual(task["max_backoff_ms"], 3_600_000)
+        for change, error in (({"jitter_ms": 1}, "without a schedule"),
+                              ({"name": ""}, "needs a name"), ({"tasks": [{}]}, "needs a name")):
+            self.assertIn(error, self.refusal("define_job", job=job | change)["detail"])
+
+    def test_a_pool_keeps_an_omitted_setting(self) -> None:
+        def pool() -> tuple[str, str]:
+            [row] = json.loads(self.access.troupe("--json", "tasks", "pools").stdout)["pools"]
+            return row["limit"], row["state"]
+
+        for change, words, expected in (
+                ({"paused": True}, "--pause", ("none", "paused")),
+                ({"limit": 2}, "--limit=2", ("2", "paused")),
+                ({"paused": False}, "--resume", ("2", "")), ({"limit": 0}, "--limit=0", ("0", ""))):
+            self.call("set_pool", pool="db", **change)
+            self.assertEqual(pool(), expected)
+            self.access.troupe("tasks", "pool", "db", words)
+            self.assertEqual(pool(), expected)
+        self.assertEqual(self.refusal("set_pool", pool="typo", paused=False)["code"], "no_node")
+
+    def test_a_name_that_cannot_take_effect_is_refused(self) -> None:
+        self.call("define_job", job=definition("kept"))
+        self.assertIn("tenant is invalid",
+                      self.refusal("delete_backlog", job="kept", tenant="t" * 65)["detail"])
+        self.assertIn("would ignore",
+                      self.refusal("control", action="delete_job", job="kept", run="k-a")["detail"])
+
+
 if __name__ == "__main__":
     main()

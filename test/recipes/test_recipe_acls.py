@@ -107,7 +107,8 @@ class BusyScheduler(AclCase):
 
         def register_workers():
             for number in range(500):
-                client.create(f"/troupe/tasks/workers/w{number}", acl=ADMIN_ONLY, ephemeral=True)
+                client.create(f"/troupe/tasks/workers/w{number}", b"jobs: *", acl=ADMIN_ONLY,
+                              ephemeral=True)
                 if closed.is_set():
                     return
 

@@ -100,7 +100,8 @@ class Grants(RecipeAccessCase):
 
     def test_a_kazoo_worker_follows_the_current_grants_of_its_user(self):
         client = self.kazoo(f"plain:{self.user('plain', 'tasks/workers/zk', 'tasks/jobs/first')}")
-        client.create("/troupe/tasks/workers/zk", b"slots: 9\n", ephemeral=True)
+        client.create("/troupe/tasks/workers/zk", b"slots: 9\nfeatures: only-commands\n",
+                      ephemeral=True)
         inbox = "/troupe/tasks/inbox/zk"
         wait_until(lambda: client.exists(inbox), "the inbox")
 

@@ -87,7 +87,8 @@ class RecipeLists(ApiCase):
     def test_workers_follow_the_acls(self):
         self.define("work")
         self.api.call("tasks", "start_run", job="work", key="1").ok()
-        self.session(self.ann).call("tasks", "register", worker="w", slots=50, labels=["ssd"]).ok()
+        self.session(self.ann).call("tasks", "register", worker="w", jobs=["*"], slots=50,
+                                    labels=["ssd"]).ok()
 
         def workers(api):
             return api.call("tasks", "list_workers").ok().json["workers"]

@@ -13,7 +13,8 @@ LOG = "D:\\logs\\a b"
 
 class RunOutcomes(CommandCase):
     api = Api(free_port())
-    options = {"http.listen": f"127.0.0.1:{api.port}", "tasks.keep_runs": "1ms"}
+    options = {"http.listen": f"127.0.0.1:{api.port}", "tasks.keep_runs": "1ms",
+               "broadcast.max_level": "8"}  # At this level, a start archives a failed run.
 
     def call(self, method, caller=None, **parameters):
         return (caller or self.api).call("tasks", method, **parameters).ok().json
@@ -22,7 +23,7 @@ class RunOutcomes(CommandCase):
         self.define("copy", {"name": "a", "max_attempts": 1}, {"name": "b", "depends_on": ["a"]})
         self.call("start_run", job="copy", key="1")
         worker = self.api.session()
-        self.call("register", worker, worker="w", slots=1)
+        self.call("register", worker, worker="w", jobs=["*"], slots=1)
         [task] = self.call("poll", worker, worker="w", wait_ms=20_000)["assignments"]
         self.call("report", worker, worker="w", reports=[{
             "name": task["name"], "attempt": task["attempt"], "fence": task["fence"],

@@ -26,10 +26,10 @@ class TypedJobs(CommandCase):
         client.start(DEADLINE_S)
         self.addCleanup(client.close)
         self.addCleanup(client.stop)
-        path = client.create("/troupe/tasks/workers/typed", ephemeral=True)
+        path = client.create("/troupe/tasks/workers/typed", b"jobs: *", ephemeral=True)
         for record, slots, draining, problem in (
-                (b"Slots: 4\ndraining: True", "4", "yes", "^$"),
-                (b"slot: 4", "1", "", "ignored keys: slot"),
+                (b"Slots: 4\ndraining: True\nJobs: *", "4", "yes", "^$"),
+                (b"slot: 4\njobs: *", "1", "", "ignored keys: slot"),
                 (b"draining: soon", "0", "no", 'gets no tasks: the field draining is "soon"'),
                 (b"slots: 4\nslots: 8", "0", "", "slots has two values"),
                 (b'{"slots": 4}', "0", "no", "key: value"),
@@ -56,17 +56,35 @@ class TypedJobs(CommandCase):
         conflict = self.troupe("tasks", "define", "-", stdin=job(typed, zone="UTC"), code=3)
         self.assertIn("remove one of them", conflict.stderr)
 
-    def test_an_ambiguous_schedule_is_stored_as_typed_with_a_warning(self):
-        for schedule, warning in (("0 12 * * ? *", "AWS"), ("0 0 9 ? * 2-6", "Quartz"),
-                                  ("0 9 * * 6#3", "Quartz"), ("*/90 * * * *", "@every 90m"),
-                                  ("*/45 * * * *", "@every 45m"), ("0 3 31 2 *", "never fires"),
-                                  ("0 9 1-7 * MON", "either matches"),
-                                  ("@at 1800000000", "@at 1800000000000")):
-            done = self.troupe("tasks", "define", "-", stdin=job(schedule))
-            self.assertRegex(done.stdout, r"\A\d+\n\Z")
-            self.assertRegex(done.stderr, f"warning: .*{warning}")
-            self.assertIn(warning, self.check(job(schedule)).stdout)
-            self.assertEqual(self.json("tasks", "show", "timed")["job"]["schedule"], schedule)
+    def test_a_misleading_schedule_is_refused(self):
+        for schedule, advice in (("0 12 * * ? *", "AWS"), ("0 0 9 ? * 2-6", "Quartz"),
+                                 ("0 9 * * 6#3", "Quartz"), ("*/90 * * * *", "@every 90m"),
+                                 ("*/45 * * * *", "0-59/45"), ("0 3 31 2 *", "never fires"),
+                                 ("0 9 1-7 * MON", "either matches"),
+                                 ("@at 1800000000", "@at 1800000000000")):
+            self.assertIn(advice, self.check(job(schedule), code=2).stderr)
+            self.assertIn(advice, self.define_in_json("wrong", schedule, code=3).stderr)
+        past = "@at 2020-01-01T00:00:00Z"
+        self.assertIn("no further fire time", self.check(job(past)).stdout)
+        self.assertIn("in the past", self.define_in_json("wrong", past, code=3).stderr)
+        (self.home / "table").write_text("CRON_TZ=UTC\n*/45 * * * * true\n")
+        self.troupe("tasks", "apply", "--crontab", "table", "--dry-run")
+
+    def define_in_json(self, name, schedule, code=0):
+        """Bypasses the checks of the job file's reader."""
+        definition = {"name": name, "schedule": schedule, "tasks": [{"name": "t"}]}
+        return self.troupe("--json", "call", "tasks", "define_job",
+                           json.dumps({"job": definition}), code=code)
+
+    def test_a_wildcard_keeps_firing_in_the_repeated_hour(self):
+        for name, times, repeats in (("often", "*/15 *", True), ("fixed", "30 2", False)):
+            for _ in range(2):
+                done = self.define_in_json(name, f"CRON_TZ=Europe/Berlin {times} * 10 *")
+                self.assertEqual(json.loads(done.stdout)["revision"], 1)
+            stored = self.json("tasks", "show", name)["job"]
+            self.assertEqual(stored.get("repeatDst", False), repeats)
+        once = job("@hourly", timezone="Europe/Berlin", repeat_dst=False)
+        self.assertIn("repeat_dst is false", self.check(once, code=2).stderr)
 
     def test_a_clear_schedule_has_fire_times_and_no_warning(self):
         for schedule in ("*/15 9-17/3 * * 1-5", "0 0 9 ? * FRI#3", "@daily", "@every 90m"):
@@ -75,6 +93,7 @@ class TypedJobs(CommandCase):
 
     def test_anchors_merge_keys_and_json_escapes_are_read(self):
         self.troupe("tasks", "define", "-", stdin="""\ufeffname: merged
+schedule: "0 3 1 1 *"
 repeat_dst: True
 x-defaults: &defaults { max_attempts: 5, priority: 2 }
 tasks:

@@ -153,9 +153,10 @@ void cycle_lock(http_session& session, const std::string& owner) {
 class polling_worker {
 public:
   explicit polling_worker(distant_ensemble& ensemble) : session_(ensemble) {
-    session_.call("tasks/register",
-                  {{"worker", "w"},
-                   {"record", "slots: 1\ndraining: no\nfeatures: env,no-commands,next-task\n"}});
+    session_.call(
+        "tasks/register",
+        {{"worker", "w"},
+         {"record", "jobs: *\nslots: 1\ndraining: no\nfeatures: env,no-commands,next-task\n"}});
   }
 
   void start_poll() {

@@ -10,6 +10,9 @@ from .answers import answer, comparable
 from .release import Server, expected_of
 from .servers import troupe_program, wait_until
 
+# Before 0.9.0, a worker could mask a result that other tasks read.
+MASKING = frozenset({"masking", "stdout_masking"})
+
 
 class FrozenCase(unittest.TestCase):
     maxDiff = None
@@ -23,7 +26,8 @@ class FrozenCase(unittest.TestCase):
         self.assertTrue(exchanges)
         for request, frozen in exchanges:
             with self.subTest(request):
-                self.assertEqual(comparable(answer(self.server, request), frozen, varying), frozen)
+                actual = answer(self.server, request)
+                self.assertEqual(comparable(actual, frozen, varying | MASKING), frozen)
 
     def finish_runs(self, job: str, count: int) -> list[str]:
         """Returns the keys in the order in which a worker with one slot has got them."""

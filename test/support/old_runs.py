@@ -45,7 +45,7 @@ class Player:
 
     def __init__(self, call, worker):
         self.call, self.worker = call, worker
-        call("register", worker=worker, slots=100)
+        call("register", worker=worker, jobs=["*"], slots=100)
 
     def begin(self, key):
         for job, story in STORIES.items():

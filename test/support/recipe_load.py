@@ -93,7 +93,7 @@ def use_lock(caller):
 
 def use_scheduler(caller):
     caller.call_twice("tasks/define_job", job={"name": "load", "tasks": [{"name": "work"}]})
-    caller.call("tasks/register", worker="w1")
+    caller.call("tasks/register", worker="w1", jobs=["*"])
     for number in itertools.count():
         run = caller.call_twice("tasks/start_run", job="load", key=str(number))
         expect(run["started"], True, f"the start of run {number}")

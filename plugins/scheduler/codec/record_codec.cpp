@@ -51,6 +51,7 @@ troupe::blob encode(const job_record& record) {
     root.setPaused(record.paused);
     root.setDeleted(record.deleted);
     root.setByProgram(record.by_program);
+    root.setUpgraded(record.is_upgraded);
     put_texts(root.initFollowers(static_cast<unsigned>(record.followers.size())), record.followers);
   });
 }
@@ -58,6 +59,7 @@ troupe::blob encode(const job_record& record) {
 bool decode(std::string_view bytes, job_record& to) {
   return read_into<wire::JobRecord>(bytes, [&](wire::JobRecord::Reader root) {
     to = {root.getRevision(), root.getPaused(), root.getDeleted(), {}, root.getByProgram()};
+    to.is_upgraded = root.getUpgraded();
     for (const auto one : root.getFollowers())
       to.followers.push_back(string_of(one));
     return true;

@@ -115,9 +115,10 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   const auto& upstream = task.definition.upstream;
   put_texts(to.initDependsOn(list_size(upstream)), upstream);
   to.setWorkerGraceMs(task.worker_grace);
-  to.setMasking(masking_name(task.allowed));
-  to.setWorkerKind(
-      worker_kind_name(needed_kind(task.definition.command, task.definition.needs.labels)));
+  const bool is_read = task.has_dependents && !task.definition.discards_result;
+  const auto* const allowed_masking = task.has_secrets && is_read ? "none" : "any";
+  to.setMasking(allowed_masking);
+  to.setWorkerKind(worker_kind_name(needed_kind(task.definition.command)));
   to.setItems(record.items);
   to.setFannedOut(task.fanned_out);
   to.setTenant(text_of(task.tenant));
@@ -131,7 +132,7 @@ void put_fields(const task_details& task, wire::TaskDetails::Builder to) {
   if (!record.attempts.empty()) to.setError(text_of(record.attempts.back().error));
   const auto* const kept_result = task.has_dependents ? "whole" : "cut";
   to.setResultUse(task.definition.discards_result ? "none" : kept_result);
-  to.setStdoutMasking(masking_name(task.allowed_in_stdout));
+  to.setStdoutMasking(allowed_masking);
   to.setWaitForChildren(task.definition.wait_for_children);
   to.setCronEnvironment(task.definition.cron_environment);
   to.setStarted(!record.attempts.empty() && record.attempts.back().started != 0);

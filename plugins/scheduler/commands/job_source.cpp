@@ -113,8 +113,10 @@ std::optional<std::string> normalize_and_check(scheduler::job_definition& job) {
 /// Applies the rules for a new schedule, as the scheduler would. Returns why the job is refused.
 std::optional<std::string> settle_schedule(scheduler::job_definition& job,
                                            const config::located_value& tree) {
-  if (auto problem = scheduler::problem_of_new_schedule(job); !problem.empty()) return problem;
-  if (job.repeat_dst || !scheduler::implies_repeat_dst(job)) return std::nullopt;
+  auto stored = job;
+  if (scheduler::move_zone_prefix(stored.schedule, stored.zone)) return std::nullopt;
+  if (auto problem = scheduler::problem_of_new_schedule(stored); !problem.empty()) return problem;
+  if (job.repeat_dst || !scheduler::implies_repeat_dst(stored)) return std::nullopt;
   job.repeat_dst = true;
   const bool is_given = std::ranges::any_of(tree.entries, [](const config::located_entry& entry) {
     return scheduler::names_field(entry.key.text, "Job", "repeatDst");
@@ -126,7 +128,6 @@ std::optional<std::string> settle_schedule(scheduler::job_definition& job,
 
 void add_checked_job(sourced_job source, loaded_jobs& into) {
   auto problem = normalize_and_check(source.job);
-  if (!problem) problem = settle_schedule(source.job, source.tree);
   if (!problem) problem = settle_dependent_keys(source.job, source.tree);
   if (problem)
     into.errors += source.error(*problem);
@@ -155,6 +156,7 @@ std::string sourced_job::error(const std::string& problem) const {
 
 std::optional<std::string> settle_dependent_keys(scheduler::job_definition& job,
                                                  const config::located_value& tree) {
+  if (auto problem = settle_schedule(job, tree)) return problem;
   const auto is_max_backoff = [](const config::located_entry& entry) {
     return scheduler::names_field(entry.key.text, "Task", "longestBackoffMs");
   };

@@ -41,8 +41,8 @@ struct loaded_jobs {
   std::string errors, warnings;
 };
 
-/// Raises each `max_backoff` that `tree` omits to its task's `backoff`. Returns an error if a key
-/// of the job would then have no effect.
+/// Raises each `max_backoff` that `tree` omits to its task's `backoff`. Sets the `repeat_dst` that
+/// the schedule implies. Returns an error if the schedule misleads, or a key would have no effect.
 std::optional<std::string> settle_dependent_keys(scheduler::job_definition& job,
                                                  const config::located_value& tree);
 

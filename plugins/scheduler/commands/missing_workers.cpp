@@ -80,8 +80,8 @@ void warn_of_missing_workers(const std::vector<scheduler::job_definition>& jobs,
   std::map<scheduler::worker_kind, std::vector<std::string>> unserved;
   for (const auto& job : jobs) {
     for (const auto& task : job.tasks) {
-      const auto needed = scheduler::needed_kind(task.command, task.needs.labels);
-      if (needed != scheduler::worker_kind::any && !has_worker_of_kind(*workers, job.name, needed))
+      const auto needed = scheduler::needed_kind(task.command);
+      if (!has_worker_of_kind(*workers, job.name, needed))
         unserved[needed].push_back(formatted("the task {} of job {}", task.name, job.name));
     }
   }

@@ -19,7 +19,6 @@
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "commands/codec/job_file.hpp"
-#include "commands/ineffective_keys.hpp"
 #include "commands/json_output.hpp"
 #include "commands/missing_workers.hpp"
 #include "commands/task_verbs.hpp"
@@ -354,9 +353,6 @@ int show_definition(const task_wish& wish, task_door&, workplace& at) {
     return exit_refused;
   }
   at.show.document("job", shown.dump(), masked_yaml_of(show_job(definition, key_style::standard)));
-  if (const auto job = scheduler::decode_job(definition))
-    for (const auto& warning : ineffective_key_warnings(*job))
-      at.err << "warning: " << harmless(warning) << '\n';
   return exit_ok;
 }
 

@@ -21,8 +21,9 @@ std::string pool_reason(const std::string& name, const blob& data) {
   if (pool->paused && name.empty())
     return "all jobs are paused; `troupe tasks resume --all` resumes them";
   const auto subject = name.empty() ? "the pool of all tasks" : "the pool " + name;
+  if (pool->paused)
+    return formatted("{} is paused; `troupe tasks pool {} --resume` resumes it", subject, name);
   const auto command = formatted("`troupe tasks pool {}--limit N`", name.empty() ? "" : name + " ");
-  if (pool->paused) return formatted("{} is paused; {} resumes it", subject, command);
   return formatted("{} is full (limit {}); {} changes the limit", subject, pool->limit, command);
 }
 

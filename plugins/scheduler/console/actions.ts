@@ -12,7 +12,7 @@ async function start(context: Context, job: string): Promise<void> {
   let [run, reused] = ["", false];
   const started = await ui.form({ title: `Run ${job}`, action: "Start" }, [
     { name: "key", label: "Key", value: `manual-${Date.now().toString(36)}`, required: true,
-      help: "Any text. The key can start another run once this one is in the history." },
+      help: "Any text that names this piece of work. A repeated key starts no second run." },
     { name: "parameters", label: "Parameters", kind: "multiline" },
   ], async ({ key, parameters }) => {
     const reply = await context.call<{ run: string; started: boolean; reused_key: boolean }>(

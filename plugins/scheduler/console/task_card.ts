@@ -6,7 +6,8 @@ import { Task, elapsed, stateBadge, words } from "./model";
 type Bytes = "payload" | "item" | "parameters" | "progress" | "result";
 
 export type TaskDetails =
-  { command: string; error: string } & { [Name in Bytes | `${Bytes}_base64`]?: string };
+  { command: string; error: string; incomplete?: string } &
+  { [Name in Bytes | `${Bytes}_base64`]?: string };
 
 /** Returns the reason instead if the run is in the history or the caller may not read the task. */
 export async function loadTask(context: Context, job: string, run: string,
@@ -16,7 +17,10 @@ export async function loadTask(context: Context, job: string, run: string,
   } catch (error) {
     if (context.ui.isError(error, "no_auth")) return "You may not read the data of this task.";
     if (context.ui.isError(error, "no_node")) return "A run in the history keeps no results.";
-    throw error;
+    if (!context.ui.isError(error, "incomplete_result")) throw error;
+    const details = await context.call<TaskDetails>(
+      "describe_task", { job, run, task, without_result: true });
+    return { ...details, incomplete: "The result was cut or masked. See the log." };
   }
 }
 
@@ -26,8 +30,8 @@ function contents({ ui }: Context, details: TaskDetails): Child {
     return encoded ? [`${label} (base64)`, encoded] : [label, details[name]];
   };
   const entries = [["Error", details.error], bytes("Result", "result"),
-    bytes("Progress", "progress"), ["Command", details.command], bytes("Item", "item"),
-    bytes("Payload", "payload"), bytes("Parameters", "parameters")];
+    ["Result", details.incomplete], bytes("Progress", "progress"), ["Command", details.command],
+    bytes("Item", "item"), bytes("Payload", "payload"), bytes("Parameters", "parameters")];
   return ui.properties(entries.flatMap(([label = "", text]) =>
     text ? [[label, ui.code(text)] as const] : []));
 }

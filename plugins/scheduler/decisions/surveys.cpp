@@ -4,6 +4,7 @@
 
 #include <troupe/base/text.hpp>
 
+#include "core/runs/upgrade_changes.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
@@ -36,10 +37,8 @@ bool has_open_acl(book& with, const std::string& path) {
   return with.tree().allows_object({}, path, troupe::permission_read, {});
 }
 
-std::string hang_problem_of(book& with, const std::string& worker) try {
-  const auto registration = with.tree().node(with.paths().worker(worker));
-  if (!registration || !is_name(worker)) return {};
-  const auto record = read_worker(registration->data.view());
+std::string hang_problem_of(book& with, const std::string& worker, std::string_view text) try {
+  const auto record = read_worker(text);
   if (!record) return {};
   const auto* const holding = with.holding(worker);
   return hang_problem(*record, holding != nullptr && holding->stalled_at != 0);
@@ -49,11 +48,6 @@ std::string hang_problem_of(book& with, const std::string& worker) try {
 
 void survey_backlog(book& with, const std::string& job, job_health& health) {
   const auto& backlog = health.backlog = status_of_backlog(with, job);
-  if (const auto held = count_held_runs(with, job); held > 0) {
-    health.held += troupe::formatted("{}{}{} of the backlog, which {} releases",
-                                     health.held.empty() ? "" : ", and ", held,
-                                     held == 1 ? " run" : " runs", release_command(with, job));
-  }
   const auto& rules = newest_definition(with, job).overlap;
   const auto& trigger = trigger_of(with, job);
   const auto is_near = [](std::size_t runs, std::size_t limit) { return runs * 10 >= limit * 9; };
@@ -80,7 +74,16 @@ job_health health_of_job(book& with, const std::string& job) {
   health.is_retention_cut_short = is_retention_cut_short(with, job);
   if (health.is_retention_cut_short) health.evicted_failures = evicted_failures(with, job);
   health.held = held_range(*trigger);
+  if (const auto held = count_held_runs(with, job); held > 0) {
+    health.held += troupe::formatted("{}{} {}, which `troupe tasks release {}` releases",
+                                     health.held.empty() ? "" : ", and ", held,
+                                     held == 1 ? "run" : "runs", job);
+  }
   if (trigger->backlog.sequence != 0) survey_backlog(with, job, health);
+  if (!record->is_upgraded) {
+    if (const auto* const known = readable_definition(with, job, record->revision))
+      health.upgrade_changes = upgrade_changes(known->job);
+  }
   const auto& incidents = trigger->incidents;
   health.is_overdue =
       is_recent_incident(with, incidents.overdue_at) ||
@@ -116,13 +119,19 @@ worker_survey survey_workers(book& with, const std::string& after_worker) {
   constexpr std::size_t page_workers = 500;
   const auto parent = with.paths().folder("workers");
   const auto names = with.tree().children_after(parent, after_worker, page_workers);
-  worker_survey found{{}, names.size() == page_workers ? names.back() : ""};
+  worker_survey found{.next = names.size() == page_workers ? names.back() : ""};
   for (const auto& name : names) {
-    auto problem = hang_problem_of(with, name);
-    if (problem.empty()) continue;
     const auto path = with.paths().worker(name);
-    found.hung.push_back(
-        {name, path, std::move(problem), has_open_acl(with, parent) && has_open_acl(with, path)});
+    const auto registration = with.tree().node(path);
+    if (!registration || !is_name(name)) continue;
+    const auto troubled = [&](std::string problem) {
+      return troubled_worker{name, path, std::move(problem),
+                             has_open_acl(with, parent) && has_open_acl(with, path)};
+    };
+    const auto text = registration->data.view();
+    if (auto problem = hang_problem_of(with, name, text); !problem.empty())
+      found.hung.push_back(troubled(std::move(problem)));
+    if (lacks_jobs(text)) found.without_jobs.push_back(troubled("takes the tasks of all jobs"));
   }
   return found;
 }

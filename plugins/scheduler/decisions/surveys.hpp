@@ -29,6 +29,7 @@ struct job_health {
   backlog_status backlog = {};
   bool is_backlog_full = false;        ///< It has nine tenths of the runs that it may have.
   std::uint32_t evicted_failures = 0;  ///< Only with `is_retention_cut_short`.
+  std::string upgrade_changes = {};    ///< Empty once the job's record `is_upgraded`.
 };
 
 struct job_survey {
@@ -39,8 +40,7 @@ struct job_survey {
 inline constexpr std::size_t max_surveyed_jobs = 500;
 job_survey survey_jobs(book& with, std::span<const std::string> jobs);
 
-/// A worker that has hung handlers, or is stalled.
-struct hung_worker {
+struct troubled_worker {
   std::string worker;
   std::string path;      ///< The znode whose grants govern the worker.
   std::string problem;   ///< Completes "The worker w1".
@@ -48,8 +48,9 @@ struct hung_worker {
 };
 
 struct worker_survey {
-  std::vector<hung_worker> hung;
-  std::string next;  ///< The worker after which the next page begins; empty on the last page.
+  std::vector<troubled_worker> hung = {};  ///< They have hung handlers, or are stalled.
+  std::vector<troubled_worker> without_jobs = {};
+  std::string next = {};  ///< The worker after which the next page begins; empty on the last page.
 };
 
 worker_survey survey_workers(book& with, const std::string& after_worker);

@@ -119,11 +119,12 @@ void worker_surveyor::survey_after(const std::string& worker) {
       "hung", [worker](book& with) { return survey_workers(with, worker); },
       [this](const troupe::sdk::decided<worker_survey>& page) {
         if (page.value != nullptr) {
-          hung_.insert(hung_.end(), page.value->hung.begin(), page.value->hung.end());
+          found_.hung.append_range(page.value->hung);
+          found_.without_jobs.append_range(page.value->without_jobs);
           if (!page.value->next.empty()) return survey_after(page.value->next);
-          monitor_.set_hung_workers(std::move(hung_));
+          monitor_.set_workers(std::move(found_));
         }
-        hung_.clear();
+        found_ = {};
         timer_ = term_.actor.after(worker_survey_period, [this] { survey_after({}); });
       });
 }

@@ -48,7 +48,7 @@ private:
   troupe::sdk::timer age_timer_;
 };
 
-/// Finds the workers whose handlers hang, in a pass over all workers every few seconds.
+/// Finds the workers that hang or name no jobs, in a pass over all workers every few seconds.
 class worker_surveyor {
 public:
   worker_surveyor(const term_context& term, job_monitor& monitor);
@@ -58,7 +58,7 @@ private:
 
   const term_context& term_;
   job_monitor& monitor_;
-  std::vector<hung_worker> hung_;  ///< Of the current pass.
+  worker_survey found_;  ///< Of the current pass.
   troupe::sdk::timer timer_;
 };
 

@@ -101,6 +101,7 @@ private:
     const auto index = std::ranges::find_if(known.downstream, is_final) - known.downstream.begin();
     ended.task = known.job.tasks.at(static_cast<std::size_t>(index)).name;
     auto details = details_of(reader, {ended.name.job, ended.name.run, ended.task}, caller);
+    require_whole_result(reader, {ended.name.job, ended.name.run, ended.task}, details.record);
     details.definition.payload.clear();
     details.definition.command.clear();
     details.record.item.clear();

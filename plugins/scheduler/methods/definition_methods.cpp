@@ -13,6 +13,9 @@
 #include "codec/job_reader.hpp"
 #include "codec/name_params.hpp"
 #include "core/cron/portable_schedule.hpp"
+#include "core/runs/new_schedule.hpp"
+#include "core/runs/unused_keys.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/sources/jobs.hpp"
 #include "decisions/sources/program_jobs.hpp"
@@ -40,6 +43,39 @@ void require_references(call_context& in, const job_definition& job) {
       tree.require(in.with.paths().pool(task.needs.pool), {}, troupe::permission_read, in.call.who);
 }
 
+/// A stored definition keeps its meaning, so only a changed one gets the higher default.
+void raise_max_backoffs(book& with, job_definition& job) {
+  if (has_stored_keys(with, job)) return;
+  for (auto& task : job.tasks)
+    raise_default_max_backoff(task.retry);
+}
+
+/// Leaves the other errors of a definition to `check_definition`.
+void refuse_unused_keys(book& with, const job_definition& job) {
+  if (!with.tree().has_level(troupe::feature_level::v0_9) || has_stored_keys(with, job)) return;
+  const auto problem = problem_of_unused_keys(job);
+  if (!problem.empty() && check_new_job(job)) throw bad_call(problem);
+}
+
+void imply_repeat_dst(book& with, job_definition& job) {
+  if (implies_repeat_dst(job) && !has_stored_keys(with, job)) job.repeat_dst = true;
+}
+
+void refuse_misleading_schedule(book& with, const job_definition& job) {
+  if (job.schedule.empty() || !with.tree().has_level(troupe::feature_level::v0_9) ||
+      has_stored_keys(with, job))
+    return;
+  if (const auto problem = problem_of_new_schedule(job); !problem.empty()) throw bad_call(problem);
+  const auto when = parse_schedule(job.schedule, {}, false);
+  if (!when || !std::holds_alternative<single_schedule>(*when) || next_after(*when, with.now()))
+    return;
+  // A job whose time has passed can still change its other keys.
+  const auto* const record = is_name(job.name) ? with.job(job.name) : nullptr;
+  if (record == nullptr || newest_definition(with, job.name).schedule != job.schedule)
+    throw bad_call("schedule: the time of @at is in the past, so the job would never fire; write "
+                   "a future time");
+}
+
 job_definition definition_param(call_context& in, wire::Job::Reader from) {
   auto job = job_of(from);
   if (!job) {
@@ -48,6 +84,10 @@ job_definition definition_param(call_context& in, wire::Job::Reader from) {
   }
   normalize_schedule(job->schedule, job->zone);
   require_references(in, *job);
+  raise_max_backoffs(in.with, *job);
+  imply_repeat_dst(in.with, *job);
+  refuse_unused_keys(in.with, *job);
+  refuse_misleading_schedule(in.with, *job);
   return std::move(*job);
 }
 
@@ -135,6 +175,8 @@ std::optional<troupe::blob> answer_identical_definition(call_context& in) {
       in.call.params, [](auto params) { return job_of(params.getJob()); });
   if (!job) return std::nullopt;
   normalize_schedule(job->schedule, job->zone);  // The call's plan has checked the schedule.
+  raise_max_backoffs(in.with, *job);
+  imply_repeat_dst(in.with, *job);
   const auto revision = identical_revision(in.with, *job, in.call.who);
   if (!revision) return std::nullopt;
   if (!in.plan.by_program && (is_new_definition(in.with, *job) || may_redefine(in, job->name)))

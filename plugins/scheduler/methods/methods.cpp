@@ -126,6 +126,7 @@ void serve_delete_backlog(call_context& in, calls::DeleteBacklogParams::Reader p
     tenant = string_of(params.getTenant());
   else if (params.getTenant().size() > 0)
     throw bad_call("give either `tenant` or `all_tenants`");
+  if (tenant) check_tenant(*tenant);
   results.setRuns(delete_backlog_runs(in.with, job_param(params), tenant));
 }
 
@@ -147,7 +148,8 @@ void control_repair(call_context& in, calls::ControlParams::Reader params,
 bool control_needs_admin(calls::ControlParams::Reader params) {
   using wire::Action;
   const auto action = params.getAction();
-  if (action == Action::DISMISS_HELD) return params.getRun().size() == 0;
+  if (action == Action::DISMISS_HELD || action == Action::RELEASE_HELD)
+    return params.getRun().size() == 0;
   const bool is_about_run = action >= Action::CANCEL_RUN && action <= Action::SET_PRIORITY;
   return !is_about_run && action != Action::DELETE_RUN && action != Action::STOP_BACKFILL;
 }
@@ -162,6 +164,23 @@ void plan_call(calls::ControlParams::Reader params, call_plan& plan) {
   if (action == Action::PAUSE_ALL || action == Action::RESUME_ALL) plan.object = {};
 }
 
+/// A surplus name shows that the caller has meant a smaller object than the action changes.
+void refuse_surplus_names(calls::ControlParams::Reader params) {
+  using wire::Action;
+  const auto action = params.getAction();
+  const bool is_about_all = action == Action::PAUSE_ALL || action == Action::RESUME_ALL;
+  const bool is_about_job = action == Action::PAUSE_JOB || action == Action::RESUME_JOB ||
+                            action == Action::DELETE_JOB || action == Action::STOP_BACKFILL ||
+                            action == Action::HAND_OVER;
+  const bool is_about_task = action >= Action::PAUSE_TASK && action <= Action::SET_PRIORITY;
+  if ((is_about_all && params.getJob().size() > 0) ||
+      ((is_about_all || is_about_job) && params.getRun().size() > 0) ||
+      (!is_about_task && params.getTask().size() > 0)) {
+    throw bad_call("the call has a `job`, `run` or `task` that its action would ignore; leave that "
+                   "out, or choose an action on that object");
+  }
+}
+
 void serve_control(call_context& in, calls::ControlParams::Reader params,
                    calls::ControlResults::Builder results) {
   using wire::Action;
@@ -169,6 +188,7 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
     results.setTasks(1);
     return task_param(params);
   };
+  if (in.with.tree().has_level(troupe::feature_level::v0_9)) refuse_surplus_names(params);
   // These actions change a run or one of its tasks.
   if (params.getAction() >= Action::CANCEL_RUN && params.getAction() <= Action::SET_PRIORITY)
     remove_if_cut_off(in.with, job_param(params), run_param(params));
@@ -191,6 +211,9 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
     return results.setTasks(dismiss_held_runs(
         in.with, job_param(params), params.getRun().size() > 0 ? run_param(params) : "",
         params.getAllHeld() ? held_scope::all : held_scope::booked));
+  case Action::RELEASE_HELD:
+    return results.setTasks(release_held_runs(in.with, job_param(params),
+                                              params.getRun().size() > 0 ? run_param(params) : ""));
   case Action::CANCEL_RUN:
     return cancel_all(in.with, job_param(params), run_param(params));
   case Action::DELETE_RUN:
@@ -225,7 +248,14 @@ void serve_set_pool(call_context& in, calls::SetPoolParams::Reader params,
   // Only a new named pool is new work. An operator must be able to limit all jobs in a full tree.
   if (is_name(pool) && !in.with.tree().node(in.with.paths().pool(pool)))
     in.with.tree().spare_reserve();
-  set_pool(in.with, pool, params.getLimit(), params.getPaused());
+  pool_change change;
+  if (params.getLimit() > 0) change.limit = params.getLimit();
+  if (params.getPaused()) change.paused = true;
+  for (const auto setting : params.getReset()) {
+    if (setting == wire::PoolSetting::LIMIT) change.limit = params.getLimit();
+    if (setting == wire::PoolSetting::PAUSED) change.paused = params.getPaused();
+  }
+  change_pool(in.with, pool, change);
 }
 
 void serve_delete_pool(call_context& in, calls::DeletePoolParams::Reader params,
@@ -285,7 +315,11 @@ void serve_describe_run(call_context& in, calls::DescribeRunParams::Reader param
 
 void serve_describe_task(call_context& in, calls::DescribeTaskParams::Reader params,
                          calls::DescribeTaskResults::Builder results) {
-  put_fields(details_of(in.with, task_param(params), in.call.who), results.initDetails());
+  const auto name = task_param(params);
+  auto details = details_of(in.with, name, in.call.who);
+  if (params.getWithoutResult()) details.record.result.clear();
+  require_whole_result(in.with, name, details.record);
+  put_fields(details, results.initDetails());
 }
 
 void serve_describe_job(call_context& in, calls::DescribeJobParams::Reader params,
@@ -315,6 +349,7 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
     query.tenant = string_of(params.getTenant());
   if (query.tenant && (!query.backlog || query.tenant->empty() != params.getWithoutTenant()))
     throw bad_call("`tenant` and `without_tenant` need `backlog`; give only one of the two");
+  if (query.tenant) check_tenant(*query.tenant);
   const auto page = list_runs(in.with, query);
   put_each(page.runs, results.initRuns(list_size(page.runs)));
   results.setNext(text_of(page.next));

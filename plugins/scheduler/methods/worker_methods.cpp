@@ -9,6 +9,7 @@
 #include "codec/name_params.hpp"
 #include "codec/result_fields.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/calls/guard.hpp"
 #include "decisions/calls/logs.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/nodes/restored_workers.hpp"
@@ -95,6 +96,9 @@ void serve_register(call_context& in, wire::Scheduler::RegisterParams::Reader pa
       worker.features.push_back(checked_name("feature", feature));
     record = write_worker(worker);
   }
+  const auto path = in.with.paths().worker(checked_name("worker", params.getWorker()));
+  if (const auto missing = about_missing_jobs(in.with.tree(), path, record))
+    throw bad_call(*missing);
   if (const auto key = string_of(params.getTakeoverKey()); !key.empty()) {
     const auto hash = troupe::sdk::hashed_name(key);
     record = with_takeover_hash(record, hash);

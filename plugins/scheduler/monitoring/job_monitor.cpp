@@ -29,6 +29,19 @@ troupe::sdk::metric_labels labels_of_job(const job_health& health) {
           {troupe::sdk::readers_label, health.is_open ? health.path : troupe::sdk::admin_readers}};
 }
 
+void add_worker_finding(std::vector<std::pair<std::string, std::string>>& facts,
+                        const troupe::health::recipe_finding& kind,
+                        const std::vector<troubled_worker>& workers) {
+  troupe::health::add_finding(facts, kind, workers.size());
+  std::vector<troupe::health::named_object> named;
+  for (const auto& each : workers) {
+    if (!each.is_open) continue;
+    named.push_back({each.path, troupe::formatted("{} ({})", each.worker, each.problem),
+                     troupe::formatted("The worker {} {}.", each.worker, each.problem)});
+  }
+  troupe::health::add_objects(facts, kind.name, named, workers.size() - named.size());
+}
+
 }  // namespace
 
 job_monitor::job_monitor(std::shared_ptr<troupe::sdk::metrics> metrics, std::size_t max_jobs)
@@ -84,7 +97,7 @@ void job_monitor::set_waiting(unmatched_jobs unmatched, const std::vector<blocke
 
 void job_monitor::clear() {
   objects_at_limit_ = 0;
-  hung_workers_.clear();
+  workers_ = {};
   starvation_ = {};
   unmatched_.clear();
   stalled_.clear();
@@ -244,8 +257,8 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
   add_job_finding(
       facts,
       {"scheduler_runs_held", "jobs with work that may have run before a restore",
-       "check whether they ran. Then run `troupe tasks backfill` or `troupe tasks dismiss`. "
-       "`troupe tasks run JOB --key KEY --now` starts one held run"},
+       "check whether they ran. `troupe tasks dismiss` drops them, `troupe tasks release` lets "
+       "held runs continue, and `troupe tasks backfill` starts held fire times"},
       "has work that may have run before a restore", holding);
 }
 
@@ -304,20 +317,21 @@ void job_monitor::add_stall_findings(
                   "has waiting tasks that make no progress", stalled);
 }
 
-void job_monitor::add_worker_finding(
+void job_monitor::add_upgrade_findings(
     std::vector<std::pair<std::string, std::string>>& facts) const {
-  const troupe::health::recipe_finding kind{
-      "scheduler_worker_hung", "workers whose handlers hang",
-      "run `troupe tasks workers`. Restart the worker to free its slots, and give the handler's "
-      "blocking calls a timeout"};
-  troupe::health::add_finding(facts, kind, hung_workers_.size());
-  std::vector<troupe::health::named_object> named;
-  for (const auto& hung : hung_workers_) {
-    if (!hung.is_open) continue;
-    named.push_back({hung.path, troupe::formatted("{} ({})", hung.worker, hung.problem),
-                     troupe::formatted("The worker {} {}.", hung.worker, hung.problem)});
-  }
-  troupe::health::add_objects(facts, kind.name, named, hung_workers_.size() - named.size());
+  job_notes changed;
+  for (const auto& [job, entry] : jobs_)
+    if (!entry.health.upgrade_changes.empty()) changed[job] = entry.health.upgrade_changes;
+  add_job_finding(facts,
+                  {"scheduler_jobs_changed_by_upgrade", "jobs that the upgrade to 0.9 may change",
+                   "check them against \"Right by default\" in the changelog. A job leaves this "
+                   "list when you change it, or when a run succeeds at feature level 9"},
+                  "may behave differently since the upgrade", changed);
+  add_worker_finding(facts,
+                     {"scheduler_worker_without_jobs", "workers that name no jobs",
+                      "restart each with the jobs that it is written for, or with `*`. From "
+                      "feature level 9, such a worker cannot register again"},
+                     workers_.without_jobs);
 }
 
 void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>& facts,
@@ -348,7 +362,12 @@ void job_monitor::add_findings(std::vector<std::pair<std::string, std::string>>&
                    "run `troupe tasks waiting`, and start a worker that fits"},
                   "has tasks that no worker can take", unmatched_);
   add_stall_findings(facts);
-  add_worker_finding(facts);
+  add_worker_finding(facts,
+                     {"scheduler_worker_hung", "workers whose handlers hang",
+                      "run `troupe tasks workers`. Restart the worker to free its slots, and give "
+                      "the handler's blocking calls a timeout"},
+                     workers_.hung);
+  add_upgrade_findings(facts);
 }
 
 }  // namespace scheduler

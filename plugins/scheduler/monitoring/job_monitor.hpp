@@ -34,7 +34,7 @@ public:
   /// minutes. The heads of a leader's first pass count at once, so an election ends no finding.
   void set_waiting(unmatched_jobs unmatched, const std::vector<blocked_head>& heads,
                    troupe::monotonic_time now);
-  void set_hung_workers(std::vector<hung_worker> workers) { hung_workers_ = std::move(workers); }
+  void set_workers(worker_survey workers) { workers_ = std::move(workers); }
   void set_starvation(starvation found) { starvation_ = std::move(found); }
   void set_objects_at_limit(std::size_t count) noexcept { objects_at_limit_ = count; }
   /// Forgets all jobs, and removes their series.
@@ -70,7 +70,7 @@ private:
                        const job_notes& jobs, std::size_t others = 0) const;
   void add_run_findings(std::vector<std::pair<std::string, std::string>>& facts,
                         troupe::monotonic_time now) const;
-  void add_worker_finding(std::vector<std::pair<std::string, std::string>>& facts) const;
+  void add_upgrade_findings(std::vector<std::pair<std::string, std::string>>& facts) const;
   void add_backlog_findings(std::vector<std::pair<std::string, std::string>>& facts) const;
   void add_stall_findings(std::vector<std::pair<std::string, std::string>>& facts) const;
   void show(job_entry& entry);
@@ -85,7 +85,7 @@ private:
   job_notes unmatched_, stalled_;
   /// When each head counts as stalled. It has no value before the first pass.
   std::optional<std::map<std::string, troupe::monotonic_time>> stall_times_;
-  std::vector<hung_worker> hung_workers_;
+  worker_survey workers_;
   starvation starvation_;
   std::size_t objects_at_limit_ = 0;
   std::size_t shown_ = 0;  ///< The entries with `has_series`.

@@ -167,8 +167,10 @@ TEST_CASE("backfill: a date is a whole day in the job's zone", "[apply]") {
 }
 
 TEST_CASE("apply: a file has any number of jobs, each with its own line", "[apply]") {
-  const std::string job = "{ name: a, overlap: FORBID, misfire: FireAll, tasks: [ { name: t } ] }";
-  const auto expected = applied_job("a", "overlap: forbid\nmisfire: fire_all", "").job;
+  const std::string job = "{ name: a, overlap: FORBID, tasks: [ { name: t } ], schedule: '@daily', "
+                          "misfire: FireAll }";
+  const auto expected =
+      applied_job("a", "overlap: forbid\nschedule: '@daily'\nmisfire: fire_all", "").job;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     troupe::prng random{seed};
     const auto pick = [&](const std::vector<std::string>& choices) {

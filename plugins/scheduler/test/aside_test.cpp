@@ -178,8 +178,10 @@ TEST_CASE("plain clients write their workers and reports, and nothing else", "[g
   const nodes_guard guard{layout{"/tasks/eu"}};
   const auto may = [&](kind what, const std::string& path, std::uint64_t session,
                        troupe::node_kind node = troupe::node_kind::persistent) {
+    const std::string_view data = path.contains("/workers/") ? "jobs: *" : "";
     return f.transact([&](troupe::decision_tree& tree) {
-      return !guard.objection(tree, {what, path, false, node, {session}}).has_value();
+      return !guard.objection(tree, {what, path, false, node, {session}, nullptr, {}, data})
+                  .has_value();
     });
   };
   constexpr auto ephemeral = troupe::node_kind::ephemeral;

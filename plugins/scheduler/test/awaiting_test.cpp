@@ -225,7 +225,8 @@ TEST_CASE_METHOD(waiting_client, "a wait ends when its run is deleted or quarant
     auto& client = ensemble.client(leader());
     REQUIRE(client.open(30s));
     REQUIRE(client.set("/tasks/runs/j/k-1/t", "garbage") == error_code::ok);
-    REQUIRE(client.create("/tasks/workers/w", "", troupe::node_kind::ephemeral) == error_code::ok);
+    REQUIRE(client.create("/tasks/workers/w", "jobs: *", troupe::node_kind::ephemeral) ==
+            error_code::ok);
   }
   CHECK(reply(waiting) == "k-1\n");
 }

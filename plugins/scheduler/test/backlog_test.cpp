@@ -197,6 +197,8 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
     f.decide([](book& with) { compact(with, "j", with.elapsed() + 1, 4'000); });
     CHECK_FALSE(f.has_node("/tasks/eu/runs/j/" + run));
     check_identity();
+    CHECK_THROWS_WITH(f.start(key), Contains("was cancelled"));
+    f.tree.ensemble_level = {troupe::min_level};
     CHECK(f.start({"j", {key}, false, one_hour}).reused_key);
     CHECK(f.summary(key).in_backlog);
   }
@@ -206,7 +208,8 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
     CHECK(f.start(key).begun);
   }
   SECTION("now") {
-    CHECK_FALSE(f.start({"j", {key, "other"}, true}).begun);
+    CHECK_THROWS_WITH(f.start({"j", {key, "other"}, true}), Contains("other parameters"));
+    CHECK_FALSE(f.start({"j", {key}, true}).begun);
     CHECK_FALSE(check_identity().in_backlog);
     CHECK(f.node_data("/tasks/eu/runs/j/" + run + "/~params") == "input");
     CHECK(f.record({"j", run, "a"}).priority == 7);
@@ -254,11 +257,12 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   f.decide([&](book& with) { handle_restore(with, {.epoch = 7, .time = f.tree.now()}, {}); });
   f.ring();
   CHECK((f.status().held == 151 && f.status().scheduled == 1));
+  CHECK(f.decide([](book& with) { return release_held_runs(with, "j", "k-active"); }) == 1);
   CHECK(f.execute(9).size() == 1);
   CHECK_THAT(f.summary("late").waiting,
-             Contains("lost interval") && Contains("`troupe tasks run j --key late --now`"));
+             Contains("lost interval") && Contains("`troupe tasks release j k-late`"));
   const auto second = (saved + one_hour) / 1000 * 1000;
-  const auto command = "`troupe tasks backfill j " + run_of(second) + " ";
+  const std::string command = "`troupe tasks release j";
   CHECK_THAT(f.explain(), Contains(command));
   CHECK_THROWS_WITH(f.decide([&](book& with) { backfill(with, "j", 1, saved, 1); }),
                     Contains("no held run") && Contains(command));

@@ -32,7 +32,7 @@ struct small_tree_world : world {
     define(job);
   }
   void add_worker() {
-    REQUIRE(client.create("/tasks/workers/w", "slots: 50", troupe::node_kind::ephemeral) ==
+    REQUIRE(client.create("/tasks/workers/w", "jobs: *\nslots: 50", troupe::node_kind::ephemeral) ==
             error_code::ok);
   }
   std::ptrdiff_t assigned(const std::string& job) {

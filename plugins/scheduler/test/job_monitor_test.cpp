@@ -93,9 +93,11 @@ TEST_CASE("a job has a finding if no worker fits, but not if all are busy",
   CHECK(finding_after(25s) == 1);
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
-  client.create("/tasks/workers/small", "slots: 2\nresource-gpu: 1", troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/small", "jobs: *\nslots: 2\nresource-gpu: 1",
+                troupe::node_kind::ephemeral);
   CHECK(finding_after(12s) == 1);
-  client.create("/tasks/workers/big", "slots: 2\nresource-gpu: 2", troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/big", "jobs: *\nslots: 2\nresource-gpu: 2",
+                troupe::node_kind::ephemeral);
   CHECK(finding_after(12s) == 0);
 }
 
@@ -111,8 +113,8 @@ TEST_CASE("a worker with a hung handler is a finding, also under a new leader",
   REQUIRE(client.open(600s));
   CHECK(finding_after(6s) == 0);
   for (int i = 0; i < 500; ++i)
-    client.create("/tasks/workers/a" + std::to_string(i), "", troupe::node_kind::ephemeral);
-  client.create("/tasks/workers/w", "slots: 0\nhung-slots: 1\nhung: j.k-1.t",
+    client.create("/tasks/workers/a" + std::to_string(i), "jobs: *", troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/w", "jobs: *\nslots: 0\nhung-slots: 1\nhung: j.k-1.t",
                 troupe::node_kind::ephemeral);
   CHECK(finding_after(6s) == 1);
   w.ensemble.crash(old_leader);
@@ -126,7 +128,8 @@ TEST_CASE("the gauges count more workers than one batch sees", "[simulation][fai
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
   for (int i = 0; i < 300; ++i)
-    client.create("/tasks/workers/w" + std::to_string(i), "slots: 2", troupe::node_kind::ephemeral);
+    client.create("/tasks/workers/w" + std::to_string(i), "jobs: *\nslots: 2",
+                  troupe::node_kind::ephemeral);
   job_definition job;
   job.name = "j";
   job.tasks = {sim_task("a"), sim_task("needs-gpu")};

@@ -55,10 +55,10 @@ struct volume_desk : results_desk {
   std::size_t active_count() {
     return decide([](book& with) { return with.trigger("j")->active_count(); });
   }
-  /// A single repair ignores `max_active`.
+  /// A repair with `now` ignores `max_active`.
   void repair(const names& runs) {
     for (const auto& run : runs)
-      decide([&](book& with) { rerun(with, "j", run, {}); });
+      decide([&](book& with) { rerun(with, "j", run, {.now = true}); });
   }
   void decide_in(troupe::decision_tree& limited, const std::function<void(book&)>& action) {
     transact([&](auto&) {
@@ -142,7 +142,7 @@ TEST_CASE("volume: a rollback does not hide runs from compaction", "[results]") 
   desk.compact_after(2 * hour);
   desk.tree.restore(before);
   desk.compact_after(minute);
-  CHECK(desk.start(failed[4'000].substr(2)).reused_key);
+  CHECK(desk.run("j", failed[4'000]).retained_end != 0);
 }
 
 TEST_CASE("volume: no count limits a job's active runs", "[results]") {

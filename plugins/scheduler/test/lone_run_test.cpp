@@ -20,7 +20,9 @@ struct one_slot_worker : world {
   one_slot_worker() : world{1, 1, ", rebalance: 0s"} {
     REQUIRE(ensemble.client(1).open(30s));
     session = ensemble.client(1).session();
-    ask([&](auto at) { return calls.enlist(at, session, "w", "slots: 1\nfeatures: next-task"); });
+    ask([&](auto at) {
+      return calls.enlist(at, session, "w", "jobs: *\nslots: 1\nfeatures: next-task");
+    });
     job_definition job;
     job.name = "j";
     job.tasks = {sim_task("t")};

@@ -35,7 +35,7 @@ struct worker_crowd : world {
   static troupe::create_op node_of(const std::string& worker) {
     troupe::create_op node;
     node.path = crowd_paths.worker(worker);
-    node.data = troupe::blob{"slots: 1\nlabels: " + worker};
+    node.data = troupe::blob{"jobs: *\nslots: 1\nlabels: " + worker};
     node.acl = {{troupe::permission_all, {"world", "anyone"}}};
     node.kind = troupe::node_kind::ephemeral;
     return node;

@@ -66,8 +66,9 @@ TEST_CASE("metrics show what waits, and how much of the workers is used", "[simu
   world w{31};
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
-  client.create("/tasks/workers/small", "slots: 1\nlabels: gpu", troupe::node_kind::ephemeral);
-  client.create("/tasks/workers/large", "slots: 4", troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/small", "jobs: *\nslots: 1\nlabels: gpu",
+                troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/large", "jobs: *\nslots: 4", troupe::node_kind::ephemeral);
   job_definition job;
   job.name = "j";
   job.tasks = {sim_task("a"), sim_task("b")};

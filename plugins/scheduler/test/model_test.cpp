@@ -117,6 +117,7 @@ void check_random_histories(std::uint64_t count) {
     CAPTURE(seed);
     troupe::prng random{seed};
     lockstep both{random_jobs(random)};
+    if (seed % 4 == 0) both.server.tree.ensemble_level = {troupe::min_level};
     check_history(both, [&] { random_history{both, random}.run(); });
   }
 }
@@ -128,6 +129,7 @@ void check_histories_with_backlogs(std::uint64_t count) {
     CAPTURE(seed);
     troupe::prng random{seed};
     lockstep both{random_jobs_with_backlogs(random)};
+    if (seed % 4 == 0) both.server.tree.ensemble_level = {troupe::min_level};
     both.has_backlogs = true;
     check_history(both, [&] { random_history{both, random}.run(); });
     left += both.runs_from_backlog;

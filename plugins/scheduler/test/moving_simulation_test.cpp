@@ -35,10 +35,10 @@ TEST_CASE("a worker that joins gets what waits at a busy one", "[simulation]") {
   w.define(job);
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
-  client.create(paths.worker("busy"), "slots: 10", troupe::node_kind::ephemeral);
+  client.create(paths.worker("busy"), "jobs: *\nslots: 10", troupe::node_kind::ephemeral);
   w.start("j", "1");
   begin_one(w, "busy");
-  client.create(paths.worker("new"), "slots: 10", troupe::node_kind::ephemeral);
+  client.create(paths.worker("new"), "jobs: *\nslots: 10", troupe::node_kind::ephemeral);
   CHECK(w.ensemble.run_until([&] { return client.children(paths.inbox("new")).size() == 9; }));
   w.ensemble.run_for(60s);
   CHECK(client.children(paths.inbox("busy")).size() == 1);
@@ -56,7 +56,7 @@ TEST_CASE("a task gives way to a more important one, if that is wanted", "[simul
     }
     auto& client = w.ensemble.client(1);
     REQUIRE(client.open(600s));
-    client.create(paths.worker("w"), "slots: 1", troupe::node_kind::ephemeral);
+    client.create(paths.worker("w"), "jobs: *\nslots: 1", troupe::node_kind::ephemeral);
     w.start("low", "1");
     begin_one(w, "w");
     w.start("high", "1");
@@ -81,7 +81,7 @@ std::string first_served(const std::string& period, std::chrono::seconds waited)
   w.start("new", "1");
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
-  client.create(paths.worker("w"), "slots: 1", troupe::node_kind::ephemeral);
+  client.create(paths.worker("w"), "jobs: *\nslots: 1", troupe::node_kind::ephemeral);
   REQUIRE(w.ensemble.run_until([&] { return !client.children(paths.inbox("w")).empty(); }));
   return client.children(paths.inbox("w")).front();
 }
@@ -102,7 +102,7 @@ TEST_CASE("a pause of the server gives workers time to report", "[simulation]") 
   test.define(job);
   auto& client = test.ensemble.client(1);
   REQUIRE(client.open(40s));
-  client.create("/tasks/workers/w1", "slots: 1", troupe::node_kind::ephemeral);
+  client.create("/tasks/workers/w1", "jobs: *\nslots: 1", troupe::node_kind::ephemeral);
   test.ensemble.run_for(20s);  // The start of the term restarts the time too.
   test.start("j", "1");
   REQUIRE(test.ensemble.run_until([&] { return !client.children("/tasks/inbox/w1").empty(); }));

@@ -64,7 +64,7 @@ private:
 
   bool call(std::uint32_t at, troupe::session_id session) {
     if (!registered_) {
-      call_ = w_.calls.enlist(at, session, id_, "slots: 3");
+      call_ = w_.calls.enlist(at, session, id_, "jobs: *\nslots: 3");
     } else if (idle()) {
       call_ = w_.calls.poll(at, session, id_, 1'000);
     } else {

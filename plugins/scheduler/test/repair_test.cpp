@@ -296,7 +296,16 @@ TEST_CASE("a failed run stays for seven days, and the newest run until the next"
     CHECK_FALSE(runs.front().archived);
     CHECK(runs.back().archived);
   }
-  SECTION("a new run with its key replaces it") {
+  SECTION("it holds its key") {
+    CHECK_FALSE(f.start("1"));
+    f.put_node("/tasks/eu/events/j/1", "");
+    f.decide([](book& with) { fire(with, "j"); });
+    CHECK(f.end() == run_state::failed);
+    f.compact_after(repair_window);
+    CHECK(f.start("1"));
+  }
+  SECTION("at level 8, a new run with its key replaces it") {
+    f.tree.ensemble_level = {troupe::min_level};
     CHECK(f.start("1"));
     CHECK(f.record(f.name("a")).fence == 2);
     CHECK(f.node_names("/tasks/eu/history/j/" + day_of(1'700'000'000'000)).contains("k-1"));

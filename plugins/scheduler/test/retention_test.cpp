@@ -284,6 +284,7 @@ TEST_CASE("retention: an evicted run keeps its key, and counts for follows", "[r
 
 TEST_CASE("retention: a reused key is reported, and names its newest run", "[retention]") {
   retention_desk desk;
+  desk.tree.ensemble_level = {troupe::min_level};  // At this level, a failed run frees its key.
   CHECK_FALSE(desk.start("1").reused_key);
   desk.execute(true, "old");
   desk.compact_after(one_day);

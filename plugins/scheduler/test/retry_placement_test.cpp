@@ -172,8 +172,8 @@ TEST_CASE("no run uses up its attempts on the old workers of a rolling deploymen
   const std::vector<std::string> workers{"old-1", "old-2", "new"};
   for (const auto& worker : workers) {
     const std::string load = worker == "new" ? "50" : "0";
-    answered(
-        servers.calls.enlist(1, session, worker, "slots: 12\nfeatures: next-task\nload: " + load));
+    answered(servers.calls.enlist(1, session, worker,
+                                  "jobs: *\nslots: 12\nfeatures: next-task\nload: " + load));
   }
   auto definition = job("j", {sim_task("t")});
   definition.tasks.front().retry.backoff = 100;

@@ -26,7 +26,7 @@ TEST_CASE("calls need what the lists of jobs and workers allow", "[simulation]")
   w.define(job);
   const auto start = [&](const auto& at) { return w.calls.start(at, "j", "1"); };
   const auto enlist = [&](const auto& at) {
-    return w.calls.enlist(at, client.session(), "n", "slots: 2");
+    return w.calls.enlist(at, client.session(), "n", "jobs: *\nslots: 2");
   };
   allow("/tasks/jobs", troupe::permission_read);
   allow("/tasks/workers", troupe::permission_read);

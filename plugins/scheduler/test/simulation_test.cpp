@@ -62,8 +62,9 @@ TEST_CASE("a native worker registers, polls and reports", "[simulation]") {
   const auto session = w.ensemble.client(1).session();
   CHECK(w.ask([&](const auto& at) { return w.calls.poll(at, session, "n", 0); }).error ==
         error_code::no_auth);
-  CHECK(w.ask([&](const auto& at) { return w.calls.enlist(at, session, "n", "slots: 2"); }).error ==
-        error_code::ok);
+  CHECK(w.ask([&](const auto& at) {
+           return w.calls.enlist(at, session, "n", "jobs: *\nslots: 2");
+         }).error == error_code::ok);
   const auto call = w.calls.poll(w.leader(), session, "n", 30'000);
   w.ensemble.run_for(1s);
   CHECK_FALSE(w.host.ended(call));
@@ -92,7 +93,7 @@ TEST_CASE("a native worker that gets many tasks at once looks into its inbox onc
   REQUIRE(w.ensemble.client(1).open());
   const auto session = w.ensemble.client(1).session();
   CHECK(w.ask([&](const auto& at) {
-           return w.calls.enlist(at, session, "n", "slots: 100");
+           return w.calls.enlist(at, session, "n", "jobs: *\nslots: 100");
          }).error == error_code::ok);
   const auto call = w.calls.poll(w.leader(), session, "n", 30'000);
   job_definition job;
@@ -191,9 +192,9 @@ TEST_CASE("plain clients cannot break what the scheduler relies on", "[simulatio
   REQUIRE(client.open(60s));
   CHECK(client.create("/tasks/jobs/mine", "", troupe::node_kind::persistent) ==
         error_code::no_auth);
-  CHECK(client.create("/tasks/workers/w", "slots: 1", troupe::node_kind::persistent) ==
+  CHECK(client.create("/tasks/workers/w", "jobs: *\nslots: 1", troupe::node_kind::persistent) ==
         error_code::no_auth);
-  CHECK(client.create("/tasks/workers/w", "slots: 1", troupe::node_kind::ephemeral) ==
+  CHECK(client.create("/tasks/workers/w", "jobs: *\nslots: 1", troupe::node_kind::ephemeral) ==
         error_code::ok);
 }
 
@@ -208,7 +209,8 @@ TEST_CASE("what a worker writes elsewhere is there with its result, or not at al
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(60s));
   REQUIRE(client.create("/out", "nothing") == error_code::ok);
-  REQUIRE(client.create("/tasks/workers/w", "", troupe::node_kind::ephemeral) == error_code::ok);
+  REQUIRE(client.create("/tasks/workers/w", "jobs: *", troupe::node_kind::ephemeral) ==
+          error_code::ok);
   const std::string has = "/tasks/inbox/w/j.k-1.a";
   REQUIRE(w.ensemble.run_until([&] { return client.get(has).has_value(); }));
   const auto finish = [&](std::uint64_t fence, const std::string& output) {
@@ -235,7 +237,8 @@ TEST_CASE("a report that cannot be done is done when it can be", "[simulation]")
   w.start("j", "1");
   auto& client = w.ensemble.client(1);
   REQUIRE(client.open(600s));
-  REQUIRE(client.create("/tasks/workers/w", "", troupe::node_kind::ephemeral) == error_code::ok);
+  REQUIRE(client.create("/tasks/workers/w", "jobs: *", troupe::node_kind::ephemeral) ==
+          error_code::ok);
   const std::string has = "/tasks/inbox/w/j.k-1.a";
   REQUIRE(w.ensemble.run_until([&] { return client.get(has).has_value(); }));
   // With a node below it, it cannot be removed.
@@ -292,7 +295,7 @@ TEST_CASE("what fails several times a second is told of once", "[simulation]") {
   REQUIRE(client.create(line) == error_code::ok);
   REQUIRE(client.create(line + "/below") == error_code::ok);
   const auto text = logged([&] {
-    client.create("/tasks/workers/w", "", troupe::node_kind::ephemeral);
+    client.create("/tasks/workers/w", "jobs: *", troupe::node_kind::ephemeral);
     w.ensemble.run_for(10s);
   });
   INFO(text);
@@ -323,7 +326,8 @@ TEST_CASE("a timer that fails again and again keeps no task from its worker", "[
   REQUIRE((answer && answer->back().error == error_code::ok));
   w.ensemble.run_for(1s);
   w.start("j", "1");
-  REQUIRE(client.create("/tasks/workers/w", "", troupe::node_kind::ephemeral) == error_code::ok);
+  REQUIRE(client.create("/tasks/workers/w", "jobs: *", troupe::node_kind::ephemeral) ==
+          error_code::ok);
   w.ensemble.run_for(3s);
   CHECK(client.get("/tasks/inbox/w/j.k-1.a"));
 }

@@ -18,7 +18,9 @@ struct reporting_worker : world {
   reporting_worker() : world{5} {
     REQUIRE(ensemble.client(1).open());
     session = ensemble.client(1).session();
-    ask([&](auto at) { return calls.enlist(at, session, "n", "slots: 2\nfeatures: next-task"); });
+    ask([&](auto at) {
+      return calls.enlist(at, session, "n", "jobs: *\nslots: 2\nfeatures: next-task");
+    });
     job_definition job;
     job.name = "j";
     job.tasks = {sim_task("a"), sim_task("b", {"a"}), sim_task("c", {"a"})};

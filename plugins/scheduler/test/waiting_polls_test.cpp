@@ -25,7 +25,8 @@ struct idle_worker : simulated::world {
     auto& client = ensemble.client(leader() % 3 + 1);
     REQUIRE(client.open(30s));
     session = client.session();
-    REQUIRE(await(calls.enlist(leader(), session, "w", "slots: 2")).error == error_code::ok);
+    REQUIRE(await(calls.enlist(leader(), session, "w", "jobs: *\nslots: 2")).error ==
+            error_code::ok);
     begin_poll();
   }
 

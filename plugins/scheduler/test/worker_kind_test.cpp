@@ -58,9 +58,9 @@ TEST_CASE("each kind of worker gets the tasks that it can execute", "[worker_kin
   const std::string features = GENERATE("env", "no-commands", "only-commands");
   f.worker("w", 1, "slots: 9\nlabels: gpu\nfeatures: " + features);
   f.assign_all();
-  CHECK(f.state("command") == (features == "no-commands" ? s::ready : s::assigned));
+  CHECK(f.state("command") == (features == "only-commands" ? s::assigned : s::ready));
   CHECK(f.state("payload") == (features == "only-commands" ? s::ready : s::assigned));
-  CHECK(f.state("sent") == s::assigned);
+  CHECK(f.state("sent") == f.state("command"));
 }
 
 TEST_CASE("a lower load does not attract a task to the wrong kind of worker", "[worker_kind]") {
@@ -91,7 +91,7 @@ TEST_CASE("a job's own worker goes before handlers without jobs", "[worker_kind]
         }) == 2);
 }
 
-TEST_CASE("a labelled command goes to a handler only if no shell is free", "[worker_kind]") {
+TEST_CASE("a labelled command waits for a shell, although handlers are free", "[worker_kind]") {
   mixed_run f{std::vector{command_task("sent", {"gpu"})}};
   const std::string jobs = GENERATE("", "\njobs: j");
   for (unsigned i = 1; i <= 20; ++i)
@@ -100,8 +100,8 @@ TEST_CASE("a labelled command goes to a handler only if no shell is free", "[wor
   const int slots = GENERATE(0, 1);
   f.worker("shell", 21,
            "load: 50\nlabels: gpu\nfeatures: only-commands\nslots: " + std::to_string(slots));
-  REQUIRE(f.assign_all() == 1);
-  CHECK((f.record(begun::name("sent")).attempts.back().worker == "shell") == (slots == 1));
+  CHECK(f.assign_all() == (slots == 1 ? 1U : 0U));
+  CHECK(f.node_names("/tasks/eu/inbox/shell").size() == (slots == 1 ? 1U : 0U));
 }
 
 TEST_CASE("costs and spread go before a job's own worker", "[worker_kind]") {
@@ -174,7 +174,7 @@ TEST_CASE("matching does not visit the workers of the other kind", "[worker_kind
 TEST_CASE("the names of the ready index's classes stay as they are stored", "[worker_kind]") {
   CHECK(kind_of_class("j.0123456789abcdef-shell") == worker_kind::shell);
   CHECK(kind_of_class("j.0123456789abcdef-handler") == worker_kind::handler);
-  CHECK(kind_of_class("j.0123456789abcdef-any") == worker_kind::any);
+  CHECK(kind_of_class("j.0123456789abcdef-any") == worker_kind::shell);
   CHECK_FALSE(kind_of_class("j-shell.0123456789abcdef").has_value());
 }
 

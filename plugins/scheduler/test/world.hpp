@@ -138,7 +138,7 @@ struct world {
     const auto id = "w" + std::to_string(member);
     if (!client.session() && !client.open(4s)) return;
     const layout paths{"/tasks"};
-    client.create(paths.worker(id), "slots: 3", troupe::node_kind::ephemeral);
+    client.create(paths.worker(id), "jobs: *\nslots: 3", troupe::node_kind::ephemeral);
     for (const auto& entry : client.children(paths.inbox(id))) {
       const auto path = paths.inbox(id) + "/" + entry;
       const auto told = client.get(path);

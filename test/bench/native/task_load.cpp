@@ -105,7 +105,7 @@ public:
       : link_(io, server), name_(std::move(name)), all_(all) {
     auto ask = link_.scheduler().registerRequest();
     ask.setWorker(name_);
-    ask.setRecord("slots: " + std::to_string(slots) + "\nfeatures: next-task\n");
+    ask.setRecord("jobs: *\nslots: " + std::to_string(slots) + "\nfeatures: next-task\n");
     ask.send().wait(io.waitScope);
   }
 

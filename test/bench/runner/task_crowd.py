@@ -37,7 +37,8 @@ def processor_seconds(pid: int) -> float:
 
 def registered(api: Api, worker: str) -> Api:
     session: Api = api.session(TIMEOUT_MS)
-    session.call("tasks", "register", worker=worker, slots=1, load=int(worker != WORKER)).ok()
+    session.call("tasks", "register", worker=worker, jobs=["*"], slots=1,
+                 load=int(worker != WORKER)).ok()
     return session
 
 

@@ -56,7 +56,7 @@ class Worker:
 
     def __init__(self, api: Api, slots: int) -> None:
         self._session, self._name = api.session(TIMEOUT_MS), uuid.uuid4().hex
-        self._call("register", slots=slots, features=["next-task"])
+        self._call("register", jobs=["*"], slots=slots, features=["next-task"])
         self._tasks: list[dict[str, Any]] = []
 
     def _call(self, method: str, **parameters: Any) -> Any:
@@ -74,7 +74,7 @@ class Worker:
             count -= len(reports)
 
     def leave(self) -> None:
-        self._call("register", draining=True)
+        self._call("register", jobs=["*"], draining=True)
 
 
 class MeteredTroupe(Troupe):

@@ -27,7 +27,7 @@ class JobRepairs(BrowserCase):
             "http.listen": f"127.0.0.1:{self.api.port}", **LONG_SESSIONS, **options}))
         wait_until(self.api.serves, "the API")
         self.worker = self.api.session(SESSION_MS)
-        self.worker.call("tasks", "register", worker="w1").ok()
+        self.worker.call("tasks", "register", worker="w1", jobs=["*"]).ok()
         return self.browser
 
     def call(self, method, **parameters):
@@ -132,7 +132,7 @@ class JobRepairs(BrowserCase):
     def test_a_hung_handler_is_shown_with_its_task(self):
         browser = self.serve()
         self.worker.call("tasks", "register", worker="w1",
-                         record="slots: 0\nhung-slots: 1\nhung: pay.k-a.charge\n").ok()
+                         record="jobs: *\nslots: 0\nhung-slots: 1\nhung: pay.k-a.charge\n").ok()
         self.open("workers")
         browser.see("1 hung", "pay › charge")
 
@@ -156,7 +156,7 @@ class JobRepairs(BrowserCase):
         browser.see("extract", within="dialog .notice")
         browser.confirm("Cancel")
 
-        job["tasks"][1]["command"] = "load --retry"
+        job["tasks"][1]["payload"] = "load --retry"
         self.call("define_job", job=job)
         browser.click("load")
         browser.see("Task load")
@@ -190,7 +190,7 @@ class JobRepairs(BrowserCase):
     def test_a_waiting_repair_with_its_users_followers_and_definition(self):
         browser = self.serve()
         job = chain("etl", "extract", "load", overlap="forbid")
-        job["tasks"][1].update(command="load --all", timeout_ms=600_000)
+        job["tasks"][1].update(payload="load --all", timeout_ms=600_000)
         self.call("define_job", job=job)
         self.call("define_job", job=chain("mail", "send", follows=["etl"]))
         self.api.post("/users/ann", {}).ok()
@@ -278,6 +278,7 @@ class JobRepairs(BrowserCase):
         self.server.start()
         self.open("job/etl")
         browser.see("may have run before a restore")
+        browser.see("Release the runs")
         browser.screenshot("job-held")
         browser.click("Dismiss")
         browser.confirm("Dismiss")

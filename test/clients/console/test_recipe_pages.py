@@ -107,7 +107,7 @@ class RecipePages(BrowserCase):
         browser.click("Workers")
         browser.see("No workers", "troupe worker --shell")
         self.call("tasks", "define_job", job={"name": "etl", "schedule": "0 3 1 1 *", "tasks": [
-            {"name": "fetch", "command": HOSTILE},
+            {"name": "fetch", "payload": HOSTILE},
             {"name": "pack", "depends_on": ["fetch"], "max_attempts": 1}]})
         self.open("tasks")
         browser.see("0 3 1 1 *")
@@ -123,7 +123,7 @@ class RecipePages(BrowserCase):
         # The run keeps the graph of its own revision.
         self.call("tasks", "define_job", job={"name": "etl", "tasks": [{"name": "other"}]})
         worker = self.session()
-        self.call("tasks", "register", worker, worker="w1", labels=["ssd"])
+        self.call("tasks", "register", worker, worker="w1", jobs=["*"], labels=["ssd"])
         self.finish(worker, "fetch", "succeeded", "result " + HOSTILE)
         self.finish(worker, "pack", "failed", "error " + HOSTILE)
         self.open("tasks", "job", "etl", "k-one", "fetch")
@@ -145,7 +145,7 @@ class RecipePages(BrowserCase):
         browser.click("Run")
         browser.fill(key="one")
         browser.click("Start")
-        browser.see("exists already", within="dialog")
+        browser.see("was cancelled", within="dialog")
         self.open("tasks", "job", "absent")
         browser.see("There is no job absent")
 
@@ -170,7 +170,7 @@ class RecipePages(BrowserCase):
 
     def start_worker(self):
         worker = self.session()
-        self.call("tasks", "register", worker, worker="w1")
+        self.call("tasks", "register", worker, worker="w1", jobs=["*"])
         return worker
 
     def define(self, name, *tasks):

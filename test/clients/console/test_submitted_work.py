@@ -19,7 +19,7 @@ class SubmittedWork(BrowserCase):
             "http.listen": f"127.0.0.1:{self.api.port}", **LONG_SESSIONS}))
         wait_until(self.api.serves, "the API")
         self.worker = self.api.session(SESSION_MS)
-        self.worker.call("tasks", "register", worker="w1", load=7).ok()
+        self.worker.call("tasks", "register", worker="w1", jobs=["*"], load=7).ok()
 
     def call(self, method: str, **parameters: Any) -> Any:
         return self.api.call("tasks", method, **parameters).ok().json
@@ -149,7 +149,7 @@ class SubmittedWork(BrowserCase):
         self.browser.see("wait for a worker: there is no worker. ", within=".notice")
         self.browser.screenshot("job-without-worker")
         self.worker = self.api.session(SESSION_MS)
-        self.worker.call("tasks", "register", worker="w2", slots=4).ok()
+        self.worker.call("tasks", "register", worker="w2", jobs=["*"], slots=4).ok()
         self.browser.see_no("wait for a worker")
         self.open("job/deliver-2")
         self.browser.see("a label is missing (labels: van)", within=".notice")

@@ -62,7 +62,7 @@ class Overview(BrowserCase):
                   job={"name": "etl", "tasks": [{"name": "load", "max_attempts": 1}]})
         self.call("tasks", "start_run", job="etl", key="a")
         worker = self.api.session(SESSION_MS)
-        worker.call("tasks", "register", worker="w1").ok()
+        worker.call("tasks", "register", worker="w1", jobs=["*"]).ok()
 
         def finish(state):
             given, = servers.wait_until(lambda: worker.call(

@@ -166,7 +166,7 @@ class Recipes(ApiCase):
         job = {"name": "greet", "tasks": [{"name": "say", "payload": "hello"}]}
         self.api.call("tasks", "define_job", job=job).ok()
         worker = self.api.session()
-        worker.call("tasks", "register", worker="w1", slots=1).ok()
+        worker.call("tasks", "register", worker="w1", jobs=["*"], slots=1).ok()
         polling = worker.start("POST", "/recipes/tasks/poll", {"worker": "w1", "wait_ms": 25_000})
         run = self.api.call("tasks", "start_run", job="greet", key="k").ok().json["run"]
         [task] = Api.finish(polling).ok().json["assignments"]

@@ -116,7 +116,7 @@ class Scheduler(CommandCase):
     def test_a_worker_runs_a_job_through_json_alone(self):
         job = {"name": "etl", "overlap": "forbid", "tasks": [
             {"name": "fetch", "payload_base64": "/wA=", "labels": ["ssd"], "timeout_ms": 60000},
-            {"name": "pack", "command": "tar", "depends_on": ["fetch"], "for_each": "fetch",
+            {"name": "pack", "payload": "tar", "depends_on": ["fetch"], "for_each": "fetch",
              "max_attempts": 5}]}
         self.troupe("call", "tasks", "define_job", json.dumps({"job": job}))
         self.assertIn("max_attempts: 5", self.troupe("tasks", "show", "etl").stdout)
@@ -126,7 +126,8 @@ class Scheduler(CommandCase):
         worker = Shell(self, self.native)
         self.assertIn("not a valid name",
                       worker.call("tasks", "register", worker="w", jobs=["*"], labels=["a\nb: c"]))
-        self.assertEqual(worker.call("tasks", "register", worker="w", jobs=["*"], slots=2, labels=["ssd"]), {})
+        self.assertEqual(
+            worker.call("tasks", "register", worker="w", jobs=["*"], slots=2, labels=["ssd"]), {})
 
         def next_task():
             return worker.call("tasks", "poll", worker="w", wait_ms=60000)["assignments"][0]
@@ -143,7 +144,7 @@ class Scheduler(CommandCase):
         pack = next_task()
         self.assertEqual((pack["task"], pack["item"]), ("pack~0", "x"))
         inputs = worker.call("tasks", "describe_task", job="etl", run="k-1", task="pack~0")
-        self.assertEqual((inputs["command"], inputs["parameters"], inputs["depends_on"]),
+        self.assertEqual((inputs["payload"], inputs["parameters"], inputs["depends_on"]),
                          ("tar", "2", ["fetch"]))
         self.assertEqual(report(pack, state="failed", output="no space", retry=False), ["accepted"])
 

@@ -78,8 +78,8 @@ TEST_CASE("recipe.scheduler") {
            "tasks": [{"name": "load", "max_attempts": 1}]}})"},
       {"set_pool", adds, R"({"pool": "db", "limit": 1})"},
       {"set_pool", updates, R"({"pool": "db", "limit": 2})"},
-      {"register", frees, R"({"worker": "w1", "slots": 1})"},
-      {"register", frees, R"({"worker": "w1", "slots": 2})"},
+      {"register", frees, R"({"worker": "w1", "jobs": ["*"], "slots": 1})"},
+      {"register", frees, R"({"worker": "w1", "jobs": ["*"], "slots": 2})"},
       {"poll", waits, R"({"worker": "w1"})"},
       {"start_run", adds, R"({"job": "etl", "key": "first"})"},
       {"poll", reads, R"({"worker": "w1"})"},
@@ -346,6 +346,7 @@ TEST_CASE("recipe.sync") {
       {"wait_latch", reads, R"({"name": "a"})"},
       {"list_latches", reads, "{}"},
       {"delete_latch", frees, R"({"name": "a"})"},
+      {"release_counters", reads, "{}"},  // It writes only after a restore.
       {"add", adds, R"({"name": "a"})"},
       {"set_counter", updates, R"({"name": "a", "value": 5})"},
       {"compare_and_set", updates, R"({"name": "a", "expected": 5, "value": 6})"},

@@ -109,7 +109,7 @@ class Team:
     def work(self, fails_orders):
         """A new worker does the waiting tasks. Returns the number of scheduled ones."""
         worker, scheduled = next(self.names), 0
-        self.api.call("tasks", "register", worker=worker, slots=20).ok()
+        self.api.call("tasks", "register", worker=worker, jobs=["*"], slots=20).ok()
         polled = self.api.call("tasks", "poll", worker=worker, wait_ms=1000).ok().json
         for task in polled["assignments"]:
             attempt = {key: task[key] for key in ("name", "attempt", "fence")}

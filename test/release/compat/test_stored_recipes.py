@@ -189,6 +189,16 @@ class Release040(Release020):
     def worker(self):
         return self.server.api.with_headers(self.expected("context")["session"])
 
+    def test_a_job_and_a_worker_that_the_upgrade_changes_are_named(self):
+        def findings():
+            health = self.server.api.page("/health").json
+            return {each["name"]: str(each) for each in health["ensemble_findings"]}
+
+        self.open()
+        for name, text in (("scheduler_jobs_changed_by_upgrade", "report (task "),
+                           ("scheduler_worker_without_jobs", "w1 (takes")):
+            wait_until(lambda: text in findings().get(name, ""), name, poll_s=0.1)
+
     def test_sessions_keep_their_users(self):
         self.open()
         sessions = self.server.api.get("/sessions").ok().json["sessions"]

@@ -210,7 +210,7 @@ class Recipes(QuotaCase):
         run = self.call("tasks", "start_run", job="full-j", key="one", parameters=DATA)["run"]
         self.exceed("tasks/jobs")
         self.assert_refused("tasks", "start_run", job="full-j", key="two")
-        self.call("tasks", "register", worker="w", slots=1)
+        self.call("tasks", "register", worker="w", jobs=["*"], slots=1)
         task = self.call("tasks", "poll", worker="w", wait_ms=20_000)["assignments"][0]
         report = {name: task[name] for name in ("name", "attempt", "fence")}
         for offset in (0, 5):
@@ -284,7 +284,7 @@ class Recipes(QuotaCase):
             {"name": "each", "depends_on": ["list"], "for_each": "list"}]})
         self.access.troupe("quota-set", path, "--hard-bytes", str(limit))
         run = self.call("tasks", "start_run", job="wide", key="one")["run"]
-        self.call("tasks", "register", worker="many", slots=len(names))
+        self.call("tasks", "register", worker="many", jobs=["*"], slots=len(names))
         claims = {}
         while len(claims) < len(names):
             for task in self.call("tasks", "poll", worker="many", wait_ms=20_000)["assignments"]:
@@ -340,7 +340,7 @@ class SchedulerLimits(QuotaCase):
         self.check_reserve(4096, "run_once", lambda name: {"name": name, "slot": 1})
 
     def test_workers_and_the_end_of_the_finding(self):
-        self.check_reserve(5000, "register", lambda name: {"worker": name, "slots": 1})
+        self.check_reserve(5000, "register", lambda name: {"worker": name, "jobs": ["*"]})
         self.large.delete("/sessions").ok()
         wait_until(lambda: "object_limit_reached" not in self.findings(), "the finding's end")
 

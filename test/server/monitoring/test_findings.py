@@ -176,7 +176,7 @@ class Waits(FindingsCase):
         # This worker has one slot, and never reports.
         self.run_job("hung")
         session = self.access.api().session(40_000)
-        session.put("/tree/troupe/tasks/workers/w?ephemeral", b"slots: 1").ok()
+        session.put("/tree/troupe/tasks/workers/w?ephemeral", b"features: only-commands").ok()
         wait_until(lambda: "hung" in self.access.troupe(
             "ls", "/troupe/tasks/inbox/w", code=None).stdout, "the assignment", poll_s=0.1)
         self.run_job("etl")

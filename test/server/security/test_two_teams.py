@@ -40,7 +40,7 @@ OWN_CALLS = [
     services("register", service="beta", address="127.0.0.1", port=1),
     topics("publish", topic="beta", data="1"),
     triggers("define", name="beta", path="/beta", queue="beta"),
-    tasks("register", worker="beta", slots=5),
+    tasks("register", worker="beta", jobs=["*"], slots=5),
     tasks("define_job", job={"name": "beta", "tasks": [{"name": "t", "labels": ["gpu"]}]}),
     tasks("start_run", job="beta", key="first"),
 ]

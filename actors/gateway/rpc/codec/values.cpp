@@ -52,6 +52,10 @@ api::ErrorCode of_tree(error_code error) {
     return code::DECISION_FAILED;
   case error_code::quarantined:
     return code::QUARANTINED;
+  case error_code::key_taken:
+    return code::KEY_TAKEN;
+  case error_code::incomplete_result:
+    return code::INCOMPLETE_RESULT;
   case error_code::operation_timeout:
     return code::OUTCOME_UNKNOWN;
   default:

@@ -19,10 +19,9 @@ struct drawback {
   auto operator<=>(const drawback&) const = default;
 };
 
-drawback drawback_of(const open_task& task, const std::vector<std::string_view>& failed,
-                     const open_worker& worker) {
+drawback drawback_of(const std::vector<std::string_view>& failed, const open_worker& worker) {
   const auto last = std::find(failed.rbegin(), failed.rend(), worker.id);
-  return {is_fallback(task, worker), static_cast<std::size_t>(failed.rend() - last)};
+  return {is_general_handler(worker), static_cast<std::size_t>(failed.rend() - last)};
 }
 
 /// Changes an assignment, and keeps the workers as they are with its tasks.
@@ -81,7 +80,7 @@ public:
 
 private:
   [[nodiscard]] drawback drawback_at(std::size_t task, std::size_t worker) const {
-    return drawback_of(tasks_[task], failed_[task], workers_[worker]);
+    return drawback_of(failed_[task], workers_[worker]);
   }
 
   /// It is empty for a task without `spread`.
@@ -141,7 +140,7 @@ void leave_worse_workers(const std::vector<open_task>& tasks,
     for (std::size_t task = 0; task < tasks.size(); ++task) {
       const auto from = given[task];
       if (!from) continue;
-      const auto own = drawback_of(tasks[task], failed[task], workers[*from]);
+      const auto own = drawback_of(failed[task], workers[*from]);
       if (own.failure == 0 && (!own.is_fallback || has_only_fallbacks)) continue;
       if (!occupied) occupied.emplace(tasks, workers, cost, failed, given);
       if (occupied->move(task) || (own.failure > 0 && occupied->trade(task))) has_moved = true;

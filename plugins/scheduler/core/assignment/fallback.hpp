@@ -10,15 +10,10 @@
 
 namespace scheduler {
 
-/// Whether the worker is a handler that takes the tasks of every job.
+/// Whether the worker is a handler that names no jobs, and so is a fallback for every task. Such a
+/// worker can register only below level 9.
 inline bool is_general_handler(const open_worker& worker) noexcept {
   return worker.kind == worker_kind::handler && (!worker.jobs || worker.jobs->named.empty());
-}
-
-/// Whether the worker is a handler that would ignore the task's command, or that names no job.
-inline bool is_fallback(const open_task& task, const open_worker& worker) noexcept {
-  if (task.needs->kind == worker_kind::any) return worker.kind == worker_kind::handler;
-  return is_general_handler(worker);
 }
 
 /// For each task, the workers of its failed attempts, oldest first.

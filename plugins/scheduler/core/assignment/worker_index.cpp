@@ -148,18 +148,17 @@ void worker_index::add_fitting(const open_task& task, const ranking& workers, st
       if (&walked != &required && !required.contains(worker)) continue;
       if (compare(task, *worker) != obstacle::none) continue;
       ids.insert(worker->id);
-      if (is_fallback(task, *worker)) has_fallback = true;
+      if (is_general_handler(*worker)) has_fallback = true;
       --missing;
     }
   };
   add(workers, workers);
   if (!has_fallback) return;
   // The workers that go before a fallback may have a higher load.
-  const auto& preferred = task.needs->kind == worker_kind::any ? shells_ : specific_handlers_;
-  if (preferred.size() < workers.size())
-    add(preferred, workers);
+  if (specific_handlers_.size() < workers.size())
+    add(specific_handlers_, workers);
   else
-    add(workers, preferred);
+    add(workers, specific_handlers_);
 }
 
 worker_index::zone_counts worker_index::tasks_by_zone(const open_task& task) const {
@@ -184,7 +183,7 @@ void worker_index::add_emptiest_zones(const open_task& task, std::size_t count, 
   std::multimap<std::int64_t, const open_worker*> best;
   for (const bool takes_fallbacks : {false, true}) {
     for (const auto* worker : candidates_for(task)) {
-      if (is_fallback(task, *worker) != takes_fallbacks) continue;
+      if (is_general_handler(*worker) != takes_fallbacks) continue;
       if (compare(task, *worker) != obstacle::none) continue;
       best.emplace(counts[zone_of(*worker, task.needs->spread)]++, worker);
       if (best.size() > count) best.erase(std::prev(best.end()));

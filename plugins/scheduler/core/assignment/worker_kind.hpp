@@ -12,7 +12,7 @@ namespace scheduler {
 
 /// What a worker is, or what a task needs.
 enum class worker_kind : std::uint8_t {
-  any,      ///< A worker that announces no limit, or a task that suits both other kinds.
+  any,      ///< A worker that announces no kind, or a stored class with tasks of both kinds.
   shell,    ///< Executes a task's `command`, and nothing else.
   handler,  ///< A library's function or a pool's actor, which is not given the `command`.
 };
@@ -20,14 +20,14 @@ enum class worker_kind : std::uint8_t {
 /// A worker announces its kind among its features.
 inline constexpr std::string_view shell_feature = "only-commands", handler_feature = "no-commands";
 
+/// Only a shell gets a command, and it gets nothing else.
 constexpr bool can_execute(worker_kind worker, worker_kind needed) noexcept {
-  return worker == worker_kind::any || needed == worker_kind::any || worker == needed;
+  return needed == worker_kind::any ||
+         (worker == worker_kind::shell) == (needed == worker_kind::shell);
 }
 
-/// A task that requires labels is sent to their workers on purpose, even if they are handlers.
-inline worker_kind needed_kind(std::string_view command, const std::vector<std::string>& labels) {
-  if (command.empty()) return worker_kind::handler;
-  return labels.empty() ? worker_kind::shell : worker_kind::any;
+constexpr worker_kind needed_kind(std::string_view command) noexcept {
+  return command.empty() ? worker_kind::handler : worker_kind::shell;
 }
 
 inline worker_kind announced_kind(const std::vector<std::string>& features) {
@@ -48,7 +48,9 @@ inline std::string class_suffix(worker_kind kind) {
 
 /// Returns nothing for the class of a leader before 0.6.0, whose tasks may need different kinds.
 inline std::optional<worker_kind> kind_of_class(std::string_view path) {
-  for (const auto kind : {worker_kind::any, worker_kind::shell, worker_kind::handler})
+  // Releases before 0.9.0 gave this suffix to commands with labels.
+  if (path.ends_with(class_suffix(worker_kind::any))) return worker_kind::shell;
+  for (const auto kind : {worker_kind::shell, worker_kind::handler})
     if (path.ends_with(class_suffix(kind))) return kind;
   return std::nullopt;
 }

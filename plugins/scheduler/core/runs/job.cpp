@@ -154,10 +154,15 @@ std::size_t tasks_at_first(const job_definition& job) noexcept {
 }
 
 troupe::result<bool> check_job(const job_definition& job) {
+  if (job.name.empty()) return failure{"the job needs a name; add the key `name`"};
   const auto name = troupe::formatted("job {}: ", quote(job.name));
   if (auto problem = problem_of(job); !problem.empty()) return failure{name + problem};
   std::set<std::string> names;
   for (const auto& task : job.tasks) {
+    if (task.name.empty()) {
+      return failure{
+          troupe::formatted("{}task {} needs a name; add the key `name`", name, names.size() + 1)};
+    }
     if (!is_name(task.name))
       return failure{troupe::formatted("{}a task {}", name, bad_name("name", task.name))};
     if (!names.insert(task.name).second) {

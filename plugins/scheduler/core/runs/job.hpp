@@ -96,9 +96,9 @@ struct task_definition {
   bool discards_result = false;  ///< The job file says `result: none`.
   variables env = {};            ///< These override the job's.
   std::vector<std::string> secrets = {};  ///< Only names; the worker has the values.
-  bool wait_for_children = false;  ///< The attempt lasts until the command's descendants end.
+  bool wait_for_children = false;         ///< Retired. It is stored for a leader of 0.8.0.
   bool cron_environment = false;   ///< The command gets cron's directory and variables.
-  bool strict_secrets = false;     ///< Any masking of a result with dependants fails the attempt.
+  bool strict_secrets = false;     ///< Retired, like `wait_for_children`.
   bool operator==(const task_definition&) const = default;
 };
 
@@ -125,7 +125,7 @@ struct job_definition {
   failure_action on_failure = {};
   std::string job_set = {};  ///< The set of files that `troupe tasks apply` took the job from.
   bool unique_keys = false;  ///< A run occupies its key as long as the history has it. Level 5.
-  bool strict_secrets = false;  ///< For all tasks.
+  bool strict_secrets = false;  ///< Retired, like that of a task.
   bool operator==(const job_definition&) const = default;
 };
 

@@ -130,28 +130,15 @@ std::vector<std::string> secrets_of(const job_definition& job, const task_defini
   return {names.begin(), names.end()};
 }
 
-masking allowed_masking(const job_definition& job, const task_definition& task, bool is_stdout) {
-  if (task.discards_result || (job.secrets.empty() && task.secrets.empty())) return masking::any;
-  for (const auto& other : job.tasks) {
-    if (std::ranges::count(other.upstream, task.name) == 0) continue;
-    if (job.strict_secrets || task.strict_secrets) return masking::none;
-    if (!is_stdout || other.command.find("TROUPE_UPSTREAM_DIR") != std::string::npos)
-      return masking::words;
-  }
-  return masking::any;
-}
-
 demand demand_with_features(const job_definition& job, const task_definition& task) {
   auto needs = task.needs;
-  needs.kind = needed_kind(task.command, needs.labels);
+  needs.kind = needed_kind(task.command);
   const auto require = [&](std::string_view feature) {
     needs.labels.push_back(std::string{feature_label_prefix}.append(feature));
   };
-  const bool has_secrets = !job.secrets.empty() || !task.secrets.empty();
   if (!job.env.empty() || !task.env.empty()) require(env_feature);
-  if (has_secrets) require(secrets_feature);
-  if (has_secrets && (job.strict_secrets || task.strict_secrets)) require(masking_feature);
-  if (task.wait_for_children || task.cron_environment) require(processes_feature);
+  if (has_secrets(job, task)) require(secrets_feature);
+  if (task.cron_environment) require(processes_feature);
   return needs;
 }
 

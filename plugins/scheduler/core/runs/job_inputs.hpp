@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "core/runs/job.hpp"
-#include "core/runs/masking_rule.hpp"
 
 namespace scheduler {
 
@@ -17,10 +16,9 @@ std::string problem_of_inputs(const job_definition& job);
 variables env_of(const job_definition& job, const task_definition& task);
 /// The job's and the task's secrets, sorted and without duplicates.
 std::vector<std::string> secrets_of(const job_definition& job, const task_definition& task);
-
-/// Returns how far masking may change the task's result. A command's stdout is often only its log,
-/// so it counts as read only if a dependant's command names TROUPE_UPSTREAM_DIR.
-masking allowed_masking(const job_definition& job, const task_definition& task, bool is_stdout);
+inline bool has_secrets(const job_definition& job, const task_definition& task) {
+  return !job.secrets.empty() || !task.secrets.empty();
+}
 
 /// A worker has one internal label for each feature that it announces. No real label has a colon.
 inline constexpr std::string_view feature_label_prefix = "feature:";

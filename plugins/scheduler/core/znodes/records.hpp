@@ -24,6 +24,7 @@ struct job_record {
   bool deleted = false;                ///< what is left of it goes in pieces
   std::vector<std::string> followers;  ///< jobs whose runs follow those of this one
   bool by_program = false;  ///< A program's `define` may replace the definition.
+  bool is_upgraded = false;  ///< It was defined, or has succeeded, under the rules of 0.9.
   bool operator==(const job_record&) const = default;
 };
 

@@ -8,6 +8,7 @@
 #include <troupe/base/text.hpp>
 
 #include "core/assignment/job_filter.hpp"
+#include "core/assignment/worker_kind.hpp"
 #include "core/znodes/text_fields.hpp"
 
 namespace scheduler {
@@ -317,6 +318,11 @@ troupe::result<worker_record> read_worker(std::string_view text) {
   what.capacity = std::move(*capacity);
   read_hung_handlers(*fields, what);
   return what;
+}
+
+bool lacks_jobs(std::string_view text) {
+  const auto worker = read_worker(text);
+  return worker && worker->jobs.empty() && announced_kind(worker->features) != worker_kind::shell;
 }
 
 std::string hang_problem(const worker_record& worker, bool is_stalled) {

@@ -65,6 +65,8 @@ bool is_job_pattern(std::string_view text) noexcept;
 /// What a worker is: workers/<worker>. Resources are keys that begin with "resource-".
 std::string write_worker(const worker_record& what);
 troupe::result<worker_record> read_worker(std::string_view text);
+/// Whether `text` is a valid record of a worker that names no jobs, and is no shell.
+bool lacks_jobs(std::string_view text);
 /// Completes "The worker w1" if the worker has hung handlers or is stalled. Otherwise it is empty.
 std::string hang_problem(const worker_record& worker, bool is_stalled);
 /// Adds the hash of a `register` call's `takeover_key` to a worker's record.

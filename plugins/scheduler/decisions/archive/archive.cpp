@@ -228,6 +228,9 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
 const run_record* current_run(book& with, const std::string& job, const std::string& run) {
   const auto* record = with.run(job, run);
   if (record == nullptr || record->retained_end == 0 || due_of(run)) return record;
+  // A second run would repeat the tasks that have succeeded in the failed one.
+  if (record->state == run_state::failed && with.tree().has_level(troupe::feature_level::v0_9))
+    return record;
   return with.bulk(job, run) != nullptr || has_unique_keys(with, job) ? record : nullptr;
 }
 

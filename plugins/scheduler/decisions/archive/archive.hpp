@@ -45,7 +45,7 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
 void remove_finished_task(book& with, const task_name& name);
 
 /// Returns the run that occupies this name, or null. A retained run counts as history, so it
-/// occupies its key only under `unique_keys`.
+/// occupies its key only under `unique_keys`, or from level 9 if it has failed.
 const run_record* current_run(book& with, const std::string& job, const std::string& run);
 /// Whether a run in the history still occupies its key.
 bool holds_key(book& with, const std::string& job, const archived_run& archived);

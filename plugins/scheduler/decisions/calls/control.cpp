@@ -110,6 +110,21 @@ void set_pool(book& with, const std::string& pool, std::uint32_t limit, bool pau
   }
 }
 
+void change_pool(book& with, const std::string& pool, const pool_change& change) {
+  const auto* const present = with.pool(name_of_pool(pool));
+  if (!change.limit && !change.paused) {
+    refuse(error_code::bad_arguments,
+           "the call changes nothing in the pool; give `limit`, `paused` or `reset`");
+  }
+  if (pool.empty() && !change.limit) return pause_all(with, change.paused.value_or(false));
+  if (present == nullptr && !change.limit && change.paused == false) {
+    refuse(error_code::no_node,
+           troupe::formatted("there is no pool \"{}\" to resume; see `troupe tasks pools`", pool));
+  }
+  const auto stored = present != nullptr ? *present : pool_record{.limit = no_limit};
+  set_pool(with, pool, change.limit.value_or(stored.limit), change.paused.value_or(stored.paused));
+}
+
 void delete_pool(book& with, const std::string& pool) {
   const auto name = name_of_pool(pool);
   const auto* present = with.pool(name);

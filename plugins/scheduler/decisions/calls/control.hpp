@@ -1,6 +1,7 @@
 /// What people want of jobs, runs and tasks.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "decisions/nodes/book.hpp"
@@ -19,6 +20,12 @@ void pause_all(book& with, bool paused);
 /// How many tasks of a pool workers may have at a time, and whether any may be given out. Made if
 /// it is missing. The pool without a name is that of all tasks; while it is paused, all jobs are.
 void set_pool(book& with, const std::string& pool, std::uint32_t limit, bool paused);
+struct pool_change {
+  std::optional<std::uint32_t> limit = {};
+  std::optional<bool> paused = {};
+};
+/// Keeps the settings that `change` omits. A new pool has no limit, and is not paused.
+void change_pool(book& with, const std::string& pool, const pool_change& change);
 /// Neither limits nor pauses a pool any more. Refuses while workers have tasks of it, which would
 /// not be counted afterwards, or while some wait for it. The limit of all tasks goes at any time,
 /// and leaves the pause that they may have.

@@ -83,6 +83,17 @@ std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout
                            most_workers);
 }
 
+std::optional<std::string> about_missing_jobs(troupe::tree_view& tree, const std::string& path,
+                                              std::string_view record) {
+  if (!lacks_jobs(record) || !tree.has_level(troupe::feature_level::v0_9)) return std::nullopt;
+  // A worker from before that level can still drain, or change its slots.
+  if (const auto stored = tree.node(path); stored && lacks_jobs(stored->data.view()))
+    return std::nullopt;
+  return troupe::formatted("the worker \"{}\" names no jobs; give it the `jobs` that it is written "
+                           "for, or `*` to take the tasks of all jobs",
+                           troupe::utf8_prefix(troupe::base_name(path), 80));
+}
+
 nodes_guard::nodes_guard(layout paths, bool strict, std::shared_ptr<worker_logins> logins,
                          duration keep_runs)
     : paths_(std::move(paths)), strict_(strict), name_("recipe.scheduler at " + paths_.root()),
@@ -180,6 +191,12 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
   if (auto stale = about_stale_report(tree, paths_, what)) return stale;
   if (what.what == kind::set_acl) return std::nullopt;
   auto reason = about_layout(tree, what);
+  if (!reason && what.what != kind::remove &&
+      troupe::parent_path(what.path) == paths_.folder("workers")) {
+    // A thrown refusal also gives the client the reason.
+    if (const auto missing = about_missing_jobs(tree, std::string{what.path}, what.data))
+      refuse(troupe::error_code::no_auth, *missing);
+  }
   if (!reason || (strict_ && !is_repair(tree, what))) return reason;
   require_operator(tree, paths_, what);
   return std::nullopt;

@@ -19,6 +19,10 @@ inline constexpr std::size_t most_workers = 5'000;
 /// Why nobody else may be a worker now; nothing if somebody may.
 std::optional<std::string> no_more_workers(troupe::tree_view& tree, const layout& paths);
 
+/// From level 9, returns an error if the worker at `path` registers without naming its jobs.
+std::optional<std::string> about_missing_jobs(troupe::tree_view& tree, const std::string& path,
+                                              std::string_view record);
+
 /// A plain client may make the ephemeral node of its worker, change and remove it, and write,
 /// change and remove reports below what this worker has. It may make, change and remove nodes below
 /// events/<job>, each of which begins a run, and remove names below once/ that nobody asks for any

@@ -3,6 +3,7 @@
 #include <troupe/base/text.hpp>
 
 #include "core/runs/job_inputs.hpp"
+#include "core/runs/masked_result.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
@@ -48,14 +49,21 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   task_details details{*task, with.definition(name, *task),
                        parameters ? std::string{parameters->data.view()} : std::string{},
                        job.grace};
-  details.allowed = allowed_masking(job, details.definition, false);
-  details.allowed_in_stdout = allowed_masking(job, details.definition, true);
+  details.has_secrets = has_secrets(job, details.definition);
   details.has_dependents = !known.downstream[task->definition].empty();
   details.fanned_out = name.task == details.definition.name &&
                        (details.definition.shards > 0 || !details.definition.each_of.empty());
   details.key = key_of_run(name.run, run->key);
   details.tenant = run->tenant;
   return details;
+}
+
+void require_whole_result(book& with, const task_name& name, const task_record& task) {
+  const auto reason = incomplete_reason(task);
+  if (reason.empty() || !with.tree().has_level(troupe::feature_level::v0_9)) return;
+  refuse(troupe::error_code::incomplete_result,
+         troupe::formatted("the result of task {} in the run {} of job {} is incomplete: {}",
+                           name.task, name.run, name.job, reason));
 }
 
 }  // namespace scheduler

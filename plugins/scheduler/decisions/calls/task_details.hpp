@@ -3,7 +3,6 @@
 
 #include <string>
 
-#include "core/runs/masking_rule.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -13,14 +12,16 @@ struct task_details {
   task_definition definition;
   std::string parameters;     ///< Of the run.
   duration worker_grace = 0;  ///< Of the run's revision of the job.
-  masking allowed = masking::any;
+  bool has_secrets = false;
   bool fanned_out = false;            ///< Also before the task has items.
   std::string key = {}, tenant = {};  ///< Of the run.
-  masking allowed_in_stdout = masking::any;
   bool has_dependents = false;
 };
 
 /// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.
 task_details details_of(book& with, const task_name& name, const troupe::identities& caller);
+
+/// From level 9, refuses with `incomplete_result` if a worker has cut or masked the result.
+void require_whole_result(book& with, const task_name& name, const task_record& task);
 
 }  // namespace scheduler

@@ -148,6 +148,14 @@ void book::create_later(std::string path, std::string data) {
   later_.emplace_back(std::move(path), std::move(data));
 }
 
+std::string book::run_parameters(std::string_view job, std::string_view run) {
+  const auto path = paths().run(job, run) + "/~params";
+  for (const auto& [pending, data] : later_)
+    if (pending == path) return data;
+  const auto node = tree_.node(path);
+  return node ? std::string{node->data.view()} : std::string{};
+}
+
 const troupe::acl& book::closed_acl(const std::string& path) {
   const auto [known, is_new] = closed_acls_.try_emplace(path);
   if (!is_new) return known->second;

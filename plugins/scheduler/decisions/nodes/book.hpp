@@ -184,6 +184,8 @@ public:
   void forget_holding(std::string_view worker);
   /// A node that is created after all records.
   void create_later(std::string path, std::string data);
+  /// Returns the parameters of a run, also of one that this decision has created.
+  std::string run_parameters(std::string_view job, std::string_view run);
 
   /// Returns the ACL for a new znode below `parent` that holds a job's parameters or results: the
   /// job's, if every client may read `parent` but not the job. Otherwise it is empty, to inherit.

@@ -3,6 +3,7 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -56,10 +57,14 @@ void end_run_if_over(book& with, const std::string& job, const std::string& name
   if (run.state != run_state::cancelled)
     with.common().ends->add(job, run.state == run_state::failed, with.elapsed());
   note_job_outcome(trigger_of(with, job), name, run);
+  if (auto* const record = with.job(job); record != nullptr && run.state == run_state::succeeded &&
+                                          with.tree().has_level(troupe::feature_level::v0_9))
+    record->is_upgraded = true;
   check_promise(with, job, name, run);
   if (is_new_failure) announce_failure(with, job, name);
   end_postponement(with, job, name, run);
   remove_active_run(with, job, name);
+  remove_hold_mark(with, job, name);
   if (run.state == run_state::failed)
     with.order_of(job).insert(run_list::failed, with.order_entry_of(job, name));
   note_finished_run(with, job, name);

@@ -42,12 +42,18 @@ void check_key(const std::string& key) {
                            troupe::utf8_prefix(key, 80), max_key_bytes));
 }
 
+/// A tenant that only looks like another one would get turns of its own, and escape its deletion.
+bool has_invisible_bytes(std::string_view tenant) {
+  return tenant.starts_with(' ') || tenant.ends_with(' ') ||
+         std::ranges::any_of(tenant, [](unsigned char byte) { return byte < 0x20; });
+}
+
 void check_backlog_options(book& with, const run_request& request) {
-  if (request.inputs.tenant.size() > max_tenant_bytes || !troupe::is_utf8(request.inputs.tenant) ||
-      request.inputs.tenant.find('\0') != std::string::npos) {
+  check_tenant(request.inputs.tenant);
+  if (has_invisible_bytes(request.inputs.tenant) &&
+      with.tree().has_level(troupe::feature_level::v0_9)) {
     refuse(error_code::bad_arguments,
-           troupe::formatted("the tenant is invalid; use UTF-8 text of at most {} bytes",
-                             max_tenant_bytes));
+           "the tenant has a control character, or a space at one of its ends; remove that");
   }
   if (request.delay == 0 && request.start_at == 0) return;
   if (request.now || (request.delay != 0 && request.start_at != 0))
@@ -99,18 +105,54 @@ struct key_status {
   key_place place = key_place::free;     ///< Where the run that holds the key is.
   std::uint64_t start_id = no_start_id;  ///< Of that run.
   bool was_used = false;                 ///< The key is free, and an earlier run had it.
+  bool is_cancelled = false;             ///< The key's newest run was cancelled.
 };
 
 key_status look_up_key(book& with, const std::string& job, const std::string& run) {
-  if (const auto* record = current_run(with, job, run)) return {key_place::runs, record->start_id};
+  const auto* const record = with.run(job, run);
+  bool is_cancelled =
+      record != nullptr && (record->state == run_state::cancelled ||
+                            (record->state == run_state::active && record->withdrawn));
+  if (record != nullptr && current_run(with, job, run) != nullptr)
+    return {.place = key_place::runs, .start_id = record->start_id, .is_cancelled = is_cancelled};
   if (trigger_of(with, job).backlog.size() > 0 && !with.job(job)->deleted) {
     if (const auto waiting = find_in_backlog(with, job, run))
       return {key_place::backlog, waiting->inputs.start_id};
   }
   const auto archived = find_archived(with, job, run);
+  if (archived && record == nullptr) is_cancelled = archived->summary.state == run_state::cancelled;
   if (archived && holds_key(with, job, *archived))
-    return {key_place::history, archived->summary.start_id};
-  return {.was_used = archived || with.run(job, run) != nullptr};
+    return {key_place::history, archived->summary.start_id, false, is_cancelled};
+  return {.was_used = archived || record != nullptr, .is_cancelled = is_cancelled};
+}
+
+/// Omitted parameters match any, and so does a run in the history, which has lost its own.
+bool has_other_parameters(book& with, const run_request& request, const std::string& run,
+                          key_place place) {
+  const auto& given = request.inputs;
+  if (given.takes_job_parameters()) return false;
+  if (place == key_place::runs) return with.run_parameters(request.job, run) != given.parameters;
+  const auto waiting =
+      place == key_place::backlog ? find_in_backlog(with, request.job, run) : std::nullopt;
+  if (!waiting) return false;
+  return given.parameters != (waiting->inputs.takes_job_parameters()
+                                  ? newest_definition(with, request.job).parameters
+                                  : waiting->inputs.parameters);
+}
+
+/// Returns why the key's run cannot stand for this start, and what to do. Returns "" if it can, or
+/// if the key is free.
+std::string key_conflict(book& with, const run_request& request, const std::string& run,
+                         const key_status& key) {
+  const bool is_own_run = key.start_id != no_start_id && key.start_id == request.inputs.start_id;
+  if (is_own_run || !with.tree().has_level(troupe::feature_level::v0_9)) return {};
+  if (key.is_cancelled) {
+    return troupe::formatted(
+        "was cancelled; use another key, or free this one with `troupe tasks delete {} {}`",
+        request.job, run);
+  }
+  if (!has_other_parameters(with, request, run, key.place)) return {};
+  return "has other parameters; use another key for other work";
 }
 
 bool uses_default_parameters(book& with, const run_request& request) {
@@ -198,6 +240,7 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
   follow(with, job);
   ++record.revision;
   record.by_program = false;
+  record.is_upgraded = true;
   create_node(with.tree(), with.paths().definition(job.name, record.revision), encode(job));
   arm_trigger(with, job.name);
   return record.revision;
@@ -224,6 +267,13 @@ run_reply request_run(book& with, const run_request& request, manual_offers& off
   const bool now = is_immediate(definition.overlap, request);
   remove_if_cut_off(with, request.job, run);
   const auto key = look_up_key(with, request.job, run);
+  if (const auto conflict = key_conflict(with, request, run, key); !conflict.empty()) {
+    throw troupe::decision_refused{
+        error_code::key_taken,
+        troupe::formatted("the key belongs to the run {} of job {}, which {}", run, request.job,
+                          conflict),
+        {.path = with.paths().run(request.job, run)}};
+  }
   if (key.place != key_place::free) {
     auto reply = reply_for_held_key(with, request, run, key);
     if (reply.begun || !now) return reply;
@@ -255,7 +305,8 @@ std::optional<run_reply> recall_start(book& with, const run_request& request) {
   if (with.job(request.job) == nullptr) return std::nullopt;
   const auto run = run_of_key(request.inputs.key);
   const auto key = look_up_key(with, request.job, run);
-  if (key.place == key_place::free) return std::nullopt;
+  if (key.place == key_place::free || !key_conflict(with, request, run, key).empty())
+    return std::nullopt;
   return reply_for_held_key(with, request, run, key);
 }
 
@@ -288,6 +339,14 @@ std::uint32_t delete_job(book& with, const std::string& job) {
          troupe::formatted("runs deleted from the backlog: {}, together with the job", runs)});
   }
   return runs;
+}
+
+void check_tenant(std::string_view tenant) {
+  if (tenant.size() <= max_tenant_bytes && troupe::is_utf8(tenant) && !tenant.contains('\0'))
+    return;
+  refuse(error_code::bad_arguments,
+         troupe::formatted("the tenant is invalid; use UTF-8 text of at most {} bytes",
+                           max_tenant_bytes));
 }
 
 void check_priority(std::int32_t priority) {

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "decisions/nodes/book.hpp"
@@ -47,6 +48,7 @@ struct run_reply {
   bool used_default = false;  ///< The new run has the job's parameters, which are not empty.
   bool is_certain = true;     ///< False if the key's run has no start id to compare with.
 };
+/// From level 9, refuses with `key_taken` if the key's run was cancelled or has other parameters.
 run_reply request_run(book& with, const run_request& request);
 /// For one of several consecutive requests of a job, which share `offers`.
 run_reply request_run(book& with, const run_request& request, manual_offers& offers);
@@ -58,6 +60,8 @@ std::optional<run_reply> recall_start(book& with, const run_request& request);
 /// Returns the number of runs in its backlog.
 std::uint32_t delete_job(book& with, const std::string& job);
 
+/// Refuses a tenant that no run can have.
+void check_tenant(std::string_view tenant);
 /// Refuses a priority outside 0 to 9.
 void check_priority(std::int32_t priority);
 

@@ -40,6 +40,11 @@ bool is_new_definition(book& with, const job_definition& job) {
   return stored == nullptr || *stored != job;
 }
 
+bool has_stored_keys(book& with, const job_definition& job) {
+  const auto* const stored = current_definition(with, job.name);
+  return stored != nullptr && !differs_beyond_job_set(*stored, job);
+}
+
 std::optional<std::uint32_t> identical_revision(book& with, job_definition job,
                                                 const troupe::identities& caller) {
   auto& tree = with.tree();

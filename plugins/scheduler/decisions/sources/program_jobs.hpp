@@ -12,6 +12,9 @@ namespace scheduler {
 /// Whether `define_job` would store a revision.
 bool is_new_definition(book& with, const job_definition& job);
 
+/// Whether `job` equals the current definition, apart from `job_set`.
+bool has_stored_keys(book& with, const job_definition& job);
+
 /// Returns the current revision if `caller` may read it and it equals `job`, apart from `job_set`.
 /// Changes nothing.
 std::optional<std::uint32_t> identical_revision(book& with, job_definition job,

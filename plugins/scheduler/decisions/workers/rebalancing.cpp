@@ -134,7 +134,7 @@ private:
   /// Returns the least loaded worker that has room for the task, or null. Fallbacks come last.
   open_worker* free_worker(const open_task& task, const std::string& from) {
     const auto rank = [&](const open_worker& to) {
-      return std::pair{is_fallback(task, to), to.load};
+      return std::pair{is_general_handler(to), to.load};
     };
     open_worker* best = nullptr;
     for (auto& to : workers_) {

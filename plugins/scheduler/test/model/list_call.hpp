@@ -45,7 +45,8 @@ public:
 private:
   bool request_in(job_model& model, const run_request& request) {
     const auto run = waiting_run_of(request, both_.definition_of(job_), model.clock);
-    return model.request(run, request.now, ready_tasks(both_.state.stored[job_], model));
+    return !both_.is_key_refused(job_, run.name) &&
+           model.request(run, request.now, ready_tasks(both_.state.stored[job_], model));
   }
 
   void follow(std::size_t position, const run_reply& reply) {

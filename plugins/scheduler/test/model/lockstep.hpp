@@ -123,6 +123,7 @@ public:
     server.decide([](book& with) { confirm_workers_after(with, {}); });
     for (const auto& name : assigned)
       follow_attempt(name);
+    if (!run_missed) check_and_release_started_runs();
   }
 
   void dismiss(const std::string& job) {
@@ -143,7 +144,8 @@ public:
     auto& model = state.models.at(wanted.job);
     auto& runs = state.stored[wanted.job];
     const auto run = waiting_run_of(wanted, definition_of(wanted.job), model.clock);
-    const bool accepted = call(model.request(run, wanted.now, ready_tasks(runs, model)),
+    const bool accepted = call(!is_key_refused(wanted.job, run.name) &&
+                                   model.request(run, wanted.now, ready_tasks(runs, model)),
                                [&](book& with) { request_run(with, wanted); });
     if (accepted) state.open_requests[wanted.job][run.name] = origin::manual;
     if (wanted.now && runs.contains(run.name)) runs[run.name].may_overlap = true;

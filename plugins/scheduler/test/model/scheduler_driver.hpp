@@ -6,6 +6,8 @@
 
 #include "../desk.hpp"
 #include "backlog_comparison.hpp"
+#include "decisions/nodes/held_runs.hpp"
+#include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -87,9 +89,37 @@ protected:
     return std::ranges::find(jobs, name, [](auto& job) { return job.definition.name; })->definition;
   }
 
+  /// From level 9, the key of a cancelled run refuses a start. The models know neither whether a
+  /// cancellation is in progress nor the state of an archived run, so this reads the records.
+  bool is_key_refused(const std::string& job, const std::string& name) {
+    if (server.tree.ensemble_level.level == troupe::min_level) return false;
+    const auto& model = state.models.at(job);
+    if (model.runs.contains(name)) {
+      const auto run = server.run(job, name);
+      return run.state == run_state::active ? run.withdrawn : run.state == run_state::cancelled;
+    }
+    return model.archived.contains(name) && server.decide([&](book& with) {
+      return find_archived(with, job, name).value().summary.state == run_state::cancelled;
+    });
+  }
+
   [[nodiscard]] bool is_source(const task_name& name) const {
     const auto& tasks = definition_of(name.job).tasks;
     return std::ranges::count(tasks, name.task, &task_definition::each_of) > 0;
+  }
+
+  /// After a restore, no task may get a worker. The models go on as if all runs were released.
+  void check_and_release_started_runs() {
+    MODEL_EXPECT(tasks_where([](const auto& task) { return !task.place.empty(); }).empty(),
+                 "a task is in the ready index after a restore");
+    for (const auto& defined : jobs) {
+      const auto& job = defined.definition.name;
+      const auto marked =
+          server.decide([&](book& in) { return first_marked_runs(in, job, 9'999); });
+      for (const auto& run : marked)
+        decide([&](book& with) { release_started_run(with, job, run); });
+      decide([&](book& with) { end_hold(with, job); });
+    }
   }
 
   bool is_last_start_lost(const task_name& name, const claim& by) {

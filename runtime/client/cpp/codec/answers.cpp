@@ -253,6 +253,10 @@ error_code to_error_code(fault what) noexcept {
     return error_code::decision_failed;
   case fault::quarantined:
     return error_code::quarantined;
+  case fault::key_taken:
+    return error_code::key_taken;
+  case fault::incomplete_result:
+    return error_code::incomplete_result;
   case fault::unknown:
   case fault::system_error:
   case fault::behind:

@@ -37,12 +37,14 @@ enum class error_code : std::int32_t {
   quota_exceeded = -125,
   throttled = -127,
 
-  not_leader = -1001,       ///< decisions are made at the leader, and this server is not it
-  fenced = -1002,           ///< a guard's token is not that of the holder any more
-  limit_exceeded = -1003,   ///< more than the request, or this server, allows at once
-  decision_failed = -1004,  ///< a decision threw; the server's log says what
-  key_reused = -1005,       ///< The idempotency key or request id belongs to another request.
-  quarantined = -1006,      ///< The recipe's handler has crashed, hung or stalled. Do not retry.
+  not_leader = -1001,         ///< decisions are made at the leader, and this server is not it
+  fenced = -1002,             ///< a guard's token is not that of the holder any more
+  limit_exceeded = -1003,     ///< more than the request, or this server, allows at once
+  decision_failed = -1004,    ///< a decision threw; the server's log says what
+  key_reused = -1005,         ///< The idempotency key or request id belongs to another request.
+  quarantined = -1006,        ///< The recipe's handler has crashed, hung or stalled. Do not retry.
+  key_taken = -1007,          ///< The key names other work, whose znode is the error's path.
+  incomplete_result = -1008,  ///< The stored result was cut or masked, so it cannot be read.
 };
 
 /// The code's name in ZooKeeper's spelling, for example "NONODE"; ours likewise; "UNKNOWN" for

@@ -22,10 +22,11 @@ struct freshness {
     linearizable,  ///< everything that anybody was answered before this was asked
     max_lag,       ///< everything that anybody was answered `lag` before
   };
-  kind what = kind::local;
+  kind what = kind::linearizable;
   zxid wanted{};
   milliseconds lag{0};
 
+  static freshness local() { return {kind::local, {}, {}}; }
   static freshness at_least(zxid wanted) { return {kind::at_least, wanted, {}}; }
   static freshness linearizable() { return {kind::linearizable, {}, {}}; }
   static freshness max_lag(milliseconds lag) { return {kind::max_lag, {}, lag}; }
@@ -79,6 +80,8 @@ enum class fault : std::uint16_t {
   overrun = 27,
   call_again = 28,
   quarantined = 30,
+  key_taken = 31,
+  incomplete_result = 32,
   /// The connection was lost while the write was under way: it may or may not have been done.
   connection_lost = 1000,
   /// The session is lost; nothing of it goes on.

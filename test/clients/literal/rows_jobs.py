@@ -1,0 +1,34 @@
+"""The keys of a job file, and the options of `troupe tasks pool`."""
+
+from frame import Effect, JobKey, Refused
+
+SCHEDULED = {"schedule": "0 3 * * *"}
+SLOW_JOB = {"job.yaml": "{name: $N, tasks: [{name: work, backoff: 1h}]}"}
+POOLS = "--json tasks pools"
+RULE = {"error_class": "exit-2", "retry": False}
+
+ROWS = (
+    *(JobKey({key: value}, f"{key}, which has no effect without a schedule", SCHEDULED)
+      for key, value in (("jitter", "1m"), ("repeat_dst", True), ("misfire", "skip"),
+                         ("misfire_tolerance", "5m"), ("start_deadline", "5m"))),
+    JobKey(SCHEDULED | {"max_missed": 5}, "fire_all", {"misfire": "fire_all"}),
+    JobKey({"max_queued": 5}, "overlap: queue", {"overlap": "queue"}),
+    JobKey({"follow_rule": "all_done"}, "without `follows`"),
+    JobKey({"name": ""}, "the job needs a name", {"name": "$N"}),
+    JobKey({"task.name": ""}, "task 2 needs a name", {"task.name": "work"}),
+    JobKey({"task.max_items": 5}, "without for_each",
+           {"task.depends_on": "list", "task.for_each": "list"}),
+    JobKey({"task.rule": "all_done"}, "without depends_on", {"task.depends_on": "list"}),
+    JobKey({"task.cron_environment": True}, "without a command", {"task.command": "true"}),
+    JobKey({"task.backoff": "1h", "task.max_backoff": "1m"}, "max_backoff below its backoff",
+           {"task.max_backoff": "2h"}),
+    JobKey({"task.errors": [RULE, RULE]}, "two rules", {"task.errors": [RULE]}),
+    JobKey({"task.errors": [RULE | {"backoff": "1m"}]}, "a backoff and `retry: false`"),
+    Effect("tasks show [--json] $N", '"longestBackoffMs": ?3600000', files=SLOW_JOB,
+           before=["tasks define job.yaml"]),
+    Refused("tasks pool $N", "--limit, --pause or --resume"),
+    Refused("tasks pool $N --pause [--resume]", "excludes"),
+    Effect("tasks pool $N --limit 2 [--resume]", r'"$N",[^}]*"state": ?""', then=POOLS,
+           before=["tasks pool $N --pause"]),
+    Effect("tasks pool $N --limit 2 [--pause]", r'"$N",[^}]*"state": ?"paused"', then=POOLS),
+)
