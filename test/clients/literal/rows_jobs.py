@@ -19,6 +19,8 @@ ROWS = (
     JobKey({"task.max_items": 5}, "without for_each",
            {"task.depends_on": "list", "task.for_each": "list"}),
     JobKey({"task.rule": "all_done"}, "without depends_on", {"task.depends_on": "list"}),
+    JobKey({"task.spread": "by zone"}, "invalid anti_affinity, pool or spread",
+           {"task.spread": "zone"}),
     JobKey({"task.cron_environment": True}, "without a command", {"task.command": "true"}),
     JobKey({"task.backoff": "1h", "task.max_backoff": "1m"}, "max_backoff below its backoff",
            {"task.max_backoff": "2h"}),
