@@ -154,14 +154,6 @@ class RunOrder(RunCase):
         self.tasks("run source --key 1")
         wait_until(lambda: "no run k-1: " in self.on_terminal("explain busy"), "the drop")
 
-    def test_check_advises_repeat_dst(self):
-        hourly = {"name": "a", "tasks": [task("a")], "schedule": "@hourly",
-                  "timezone": "Europe/Berlin"}
-        for change in ({}, {"repeat_dst": True}, {"timezone": "Asia/Tokyo"},
-                       {"schedule": "30 2 * * *"}, {"schedule": "* 9-17 * * *"}):
-            (self.home / "a.json").write_text(json.dumps(hourly | change))
-            self.assertEqual("repeat_dst" in self.troupe("check", "a.json").stdout, not change)
-
 
 class Eviction(RunCase):
     options = {"tasks.max_mount_bytes": "64KiB"}

@@ -10,8 +10,8 @@
 
 #include "commands/account_label.hpp"
 #include "core/cron/cron_field.hpp"
-#include "core/cron/schedule_rules.hpp"
 #include "core/cron/schedule.hpp"
+#include "core/cron/schedule_rules.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -26,7 +26,7 @@ struct fire_time {
 struct schedule_preview {
   std::vector<fire_time> times;
   std::vector<std::string> warnings;
-  std::string zone;  ///< Empty for UTC.
+  std::string zone;      ///< Empty for UTC.
   bool is_over = false;  ///< The job has a schedule, but no further fire time.
 };
 

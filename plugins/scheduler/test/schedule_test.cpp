@@ -5,6 +5,7 @@
 
 #include "core/cron/portable_schedule.hpp"
 #include "core/cron/schedule.hpp"
+#include "core/cron/schedule_rules.hpp"
 #include "zone_files.hpp"
 
 using namespace scheduler;
@@ -112,6 +113,19 @@ TEST_CASE("a repeated local time is due once, or twice if that is wanted", "[dst
         list{at(2026, 10, 25, 0, 30), at(2026, 10, 26, 1, 30)});
   CHECK(seconds_of(cron_of("30 2 * * *", "Europe/Berlin", true), before, 3) ==
         list{at(2026, 10, 25, 0, 30), at(2026, 10, 25, 1, 30), at(2026, 10, 26, 1, 30)});
+}
+
+TEST_CASE("a new schedule must mean what it seems to say", "[schedule]") {
+  for (const char* text : {"*/90 * * * *", "0-59/90 * * * *", "*/45 * * * *", "0 */5 * * *",
+                           "0 0 */2 * *", "0 0 1 */5 *", "0 3 30 2 *", "0 3 31 4,6 *",
+                           "0 9 8-14 * MON", "0 9 * * 6#3", "0 12 * * ? *", "@at 1800000000"}) {
+    CAPTURE(text);
+    CHECK_FALSE(why_schedule_misleads(text).empty());
+  }
+  for (const char* text :
+       {"*/15 * * * *", "0-59/45 * * * *", "0 0 1-31/2 * *", "0 3 29 2 *", "0 9 1,15 * MON",
+        "0 9 1-7 * *", "0 9 ? * FRI#3", "@daily", "@every 90m", "@at 1800000000000", "nonsense"})
+    CHECK(why_schedule_misleads(text).empty());
 }
 
 TEST_CASE("intervals are whole multiples since the epoch, single ones are due once", "[schedule]") {
