@@ -112,7 +112,7 @@ sources_below(sources server/compose base/config server/plugin)
 # A start can restore its data directory. The offline tools and the simulator share that code.
 set(directory_sources backup_file.cpp directory_owner.cpp history_swap.cpp machine_ports.cpp
                       new_directory.cpp pending_file.cpp restore.cpp restore_at_start.cpp
-                      restore_source.cpp stored_history.cpp stored_tree.cpp)
+                      restore_source.cpp revocations.cpp stored_history.cpp stored_tree.cpp)
 list(TRANSFORM directory_sources PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/server/offline/")
 # troupe_add_plugin sets the property that the template reads.
 set(names_source "${CMAKE_CURRENT_BINARY_DIR}/generated/default_names.c++")

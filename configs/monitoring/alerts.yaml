@@ -585,7 +585,8 @@ groups:
       - alert: TroupeRestoreUnfinished
         expr: >-
           max by (job, component, finding) (troupe_health_finding{
-          finding=~"scheduler_runs_held|scheduler_backlog_restored|restore_hook_failed"}) == 1
+          finding=~"scheduler_runs_held|scheduler_backlog_restored|restore_hook_failed|sync_counters_held"
+          }) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

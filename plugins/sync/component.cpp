@@ -3,8 +3,10 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <optional>
 
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/findings.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 #include <troupe/sdk/plugin.hpp>
 
@@ -69,6 +71,21 @@ void define_gauges(sdk::recipe& recipe) {
                      if (kinds[i] == child)
                        values[i] += static_cast<double>(txn.child_count(txn.mount() / child));
                  });
+}
+
+void report_held_counters(sdk::recipe& recipe) {
+  sdk::report_objects(
+      recipe,
+      {"sync_counters_held", "counters that a restore holds",
+       "raise those that give out ids with `troupe counter set`, and then run `troupe counter "
+       "release`"},
+      [](sdk::txn& txn, const std::string& kind) -> std::optional<sdk::object_trouble> {
+        if (kind != counters_znode || restore_holding_counters(txn) == 0) return std::nullopt;
+        const auto counters = txn.child_count(txn.mount() / kind);
+        if (counters == 0) return std::nullopt;
+        return sdk::object_trouble{
+            .count = counters, .sentence = "A restore holds each counter that was not set since."};
+      });
 }
 
 /// By the kind of object.
@@ -159,6 +176,7 @@ void define(sdk::recipe& recipe) {
       },
       [](sdk::txn& /*txn*/) {});
   define_gauges(recipe);
+  report_held_counters(recipe);
   bound_objects(recipe, options);
 }
 

@@ -1,3 +1,6 @@
+#include <ranges>
+
+#include <troupe/base/restore_info.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/foreign_znodes.hpp>
@@ -42,6 +45,9 @@ sdk::znode encoding_record(sdk::txn& txn, std::string_view name) {
   return listed_child(txn.private_data() / counters_znode, name);
 }
 
+/// Holds the epoch of the newest restore whose hold `release_counters` has ended.
+sdk::znode release_record(sdk::txn& txn) { return txn.private_data() / "counters-released"; }
+
 /// One counter within one transaction. Each change is an ordinary write of its znode, so that the
 /// version check of a ZooKeeper client detects it.
 class counter_store {
@@ -65,7 +71,22 @@ public:
   [[nodiscard]] std::int64_t value() const noexcept { return value_; }
   [[nodiscard]] api::Encoding format() const noexcept { return format_; }
 
+  /// `restore` is the result of `restore_holding_counters`.
+  [[nodiscard]] bool is_held(std::uint32_t restore) const noexcept {
+    return restore > set_after_restore_;
+  }
+
+  /// Sets the value, and so ends a restore's hold.
+  void replace(std::int64_t value) {
+    if (const auto restore = restore_holding_counters(txn_); is_held(restore)) {
+      set_after_restore_ = restore;
+      is_record_current_ = false;
+    }
+    set(value);
+  }
+
   void add(std::int64_t delta, bounds allowed, overflow policy) {
+    if (is_held(restore_holding_counters(txn_))) refuse_as_held();
     const auto range = range_of(encoding_of(format_));
     allowed = {std::max(allowed.min, range.min), std::min(allowed.max, range.max)};
     if (allowed.min > allowed.max)
@@ -89,11 +110,12 @@ public:
     txn_.put(node_, encode(value, encoding_of(format_)));
     value_ = value;
     txn_.count(options_.counter_changed);
-    if (format_stored_) return;
+    if (is_record_current_) return;
     sdk::write_record<api::StoredCounter>(txn_, encoding_record(txn_, node_.name()),
                                           [&](auto stored) {
                                             stored.setCzxid(czxid_.value_or(txn_.id().value));
                                             stored.setEncoding(format_);
+                                            stored.setSetAfterRestore(set_after_restore_);
                                           });
   }
 
@@ -110,7 +132,8 @@ private:
             troupe::formatted("the counter {} has the encoding {}; pass that one, or none",
                               node_.name(), name_of((*stored)->getEncoding())));
       format_ = (*stored)->getEncoding();
-      format_stored_ = true;
+      set_after_restore_ = (*stored)->getSetAfterRestore();
+      is_record_current_ = true;
     }
     if (format_ == api::Encoding::STORED) format_ = api::Encoding::ASCII;
     const auto value = decode(found ? found->data.view() : "", encoding_of(format_));
@@ -124,6 +147,16 @@ private:
     value_ = *value;
   }
 
+  [[noreturn]] void refuse_as_held() const {
+    throw troupe::decision_refused{
+        error_code::fenced,
+        troupe::formatted("a restore has set the counter {} back to {}, so it could repeat values; "
+                          "set it above those in use with `troupe counter set {} VALUE`, or let "
+                          "all counters go on with `troupe counter release`",
+                          node_.name(), value_, node_.name()),
+        {.path = std::string{troupe::restores_path}}};
+  }
+
   [[noreturn]] void refuse_outside(const std::string& result, bounds allowed) const {
     sdk::txn::refuse(error_code::limit_exceeded,
                      troupe::formatted("{}: {} is outside the range from {} to {}; use an amount "
@@ -135,7 +168,8 @@ private:
   const settings& options_;
   const sdk::znode node_;
   api::Encoding format_;
-  bool format_stored_ = false;
+  bool is_record_current_ = false;
+  std::uint32_t set_after_restore_ = 0;
   std::optional<std::uint64_t> czxid_;  ///< Empty if the znode did not exist.
   std::int64_t value_ = 0;
 };
@@ -145,6 +179,7 @@ void get_counter(sdk::txn& txn, const settings& options, Sync::GetCounterParams:
   const counter_store counter{txn, options, params, troupe::permission_read};
   results.setValue(counter.value());
   results.setEncoding(counter.format());
+  results.setHeld(counter.is_held(restore_holding_counters(txn)));
 }
 
 void add(sdk::txn& txn, const settings& options, Sync::AddParams::Reader params,
@@ -161,7 +196,7 @@ void set_counter(sdk::txn& txn, const settings& options, Sync::SetCounterParams:
   txn.require_grant(txn.mount() / counters_znode / params.getName(), troupe::grant_admin);
   counter_store counter{txn, options, params, troupe::permission_write};
   results.setPrevious(counter.value());
-  counter.set(params.getValue());
+  counter.replace(params.getValue());
 }
 
 void compare_and_set(sdk::txn& txn, const settings& options,
@@ -203,12 +238,25 @@ void delete_counter(sdk::txn& txn, Sync::DeleteCounterParams::Reader params,
 void list_counters(sdk::txn& txn, const settings& options, Sync::ListCountersParams::Reader params,
                    Sync::ListCountersResults::Builder results) {
   const auto names = list_names(txn, counters_znode, params, results);
+  const auto restore = restore_holding_counters(txn);
+  results.setHolding(restore != 0);
   describe_each(names, results.initCounters(static_cast<unsigned>(names.size())),
                 [&](const std::string& name, api::CounterStatus::Builder entry) {
                   const counter_store counter{txn, options, name};
                   entry.setValue(counter.value());
                   entry.setEncoding(counter.format());
+                  entry.setHeld(counter.is_held(restore));
                 });
+}
+
+void release_counters(sdk::txn& txn, Sync::ReleaseCountersParams::Reader /*params*/,
+                      Sync::ReleaseCountersResults::Builder results) {
+  const auto parent = txn.mount() / counters_znode;
+  txn.require_grant(parent, troupe::grant_admin);
+  txn.require(parent, troupe::permission_write);
+  const auto restore = restore_holding_counters(txn);
+  results.setReleased(restore != 0);
+  if (restore != 0) txn.put(release_record(txn), std::to_string(restore));
 }
 
 /// A ZooKeeper client changes a counter with a compare-and-set, as `compare_and_set` does.
@@ -221,6 +269,18 @@ void authorize_counter_write(sdk::txn& txn, const troupe::mount_guard::write& wr
 }
 
 }  // namespace
+
+std::uint32_t restore_holding_counters(sdk::txn& txn) {
+  const auto listed = txn.find(sdk::znode{std::string{troupe::restores_path}});
+  if (!listed) return 0;
+  const auto restores = troupe::decode_restores(listed->data.view());
+  const auto record = txn.find(release_record(txn));
+  const auto released =
+      troupe::parse_number<std::uint32_t>(record ? record->data.view() : "").value_or(0);
+  for (const auto& restore : restores | std::views::reverse)
+    if (restore.holds_ids && restore.epoch > released) return restore.epoch;
+  return 0;
+}
 
 void forget_deleted_counter(sdk::txn& txn, std::string_view name) {
   if (!txn.find(listed_child(txn.mount() / counters_znode, name)))
@@ -236,6 +296,7 @@ void serve_counters(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::reserveRequest, options, reserve);
   recipe.serve(&methods::deleteCounterRequest, delete_counter);
   recipe.serve(&methods::listCountersRequest, options, list_counters);
+  recipe.serve(&methods::releaseCountersRequest, release_counters);
   recipe.authorize_writes(authorize_counter_write);
 }
 

@@ -1,6 +1,7 @@
 /// The handlers of the recipe, by the kind of object.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -59,6 +60,9 @@ void serve_counters(sdk::recipe& recipe, const shared_settings& options);
 /// Removes the private znodes of an object if a client has deleted its public znode.
 using orphan_remover = std::function<void(sdk::txn&, std::string_view name)>;
 [[nodiscard]] orphan_remover serve_rate_limits(sdk::recipe& recipe, const shared_settings& options);
+
+/// Returns the epoch of the restore that holds the counters which were not set since; 0 if none.
+[[nodiscard]] std::uint32_t restore_holding_counters(sdk::txn& txn);
 
 /// Removes the stored encoding of a counter whose znode a client has deleted.
 void forget_deleted_counter(sdk::txn& txn, std::string_view name);

@@ -236,7 +236,10 @@ int counter_show(recipe_client& client, const arguments& given) {
 }
 
 int counter_list(recipe_client& client, const arguments& /*given*/) {
-  return print_all(client, "list_counters", "counters", {"name", "value", "encoding", "problem"});
+  auto rows = client.call_for_all("list_counters", {}, "counters", "name");
+  for (auto& row : rows)
+    if (row.value("held", false)) row["problem"] = "a restore holds it; set or release it";
+  return client.print_table("counters", rows, {"name", "value", "encoding", "problem"});
 }
 
 int counter_add(recipe_client& client, const arguments& given) {
@@ -267,10 +270,11 @@ int counter_delete(recipe_client& client, const arguments& given) {
   return client.print(client.call("delete_counter", named(given)), "");
 }
 
+int counter_release(recipe_client& client, const arguments& /*given*/) {
+  return client.print(client.call("release_counters", json_value::object()), "");
+}
+
 int limit_set(recipe_client& client, const arguments& given) {
-  if (given.burst == 0)
-    client.at.err << "troupe: warning: --burst 0 allows a burst of RATE tokens; for evenly spaced "
-                     "tokens, pass --burst 1\n";
   const auto params = named(given, {{"rate", given.amount},
                                     {"period_ms", cli::to_milliseconds(given.period_s)},
                                     {"burst", given.burst.value_or(0)}});
@@ -396,8 +400,10 @@ void add_counter_commands(cli::command_host& host) {
   counter.add("list", "List the counters", counter_list);
   with_encoding(declare(counter, "show", "Show a counter's value and encoding", counter_show));
   declare(counter, "delete", "Delete a counter", counter_delete);
+  counter.add("release", "After a restore, let all counters go on from their restored values",
+              counter_release);
   counter.add_examples({"get orders", "add orders 5", "set orders 0 --expect 5",
-                        "reserve orders 100", "list", "show orders", "delete orders"});
+                        "reserve orders 100", "list", "show orders", "delete orders", "release"});
 }
 
 void add_ratelimit_commands(cli::command_host& host) {
@@ -407,8 +413,10 @@ void add_ratelimit_commands(cli::command_host& host) {
   const auto set = declare(limit, "set", "Create a rate limit, or change it", limit_set);
   with_amount(set, "RATE", "The number of tokens added per period");
   cli::add_duration(set.command, "--per", set.given.period_s, "The period of RATE (default: 1s)");
-  set.command.add_option("--burst", set.given.burst,
-                         "The maximum number of tokens that can accumulate (default: RATE)");
+  set.command
+      .add_option("--burst", set.given.burst,
+                  "The maximum number of tokens that can accumulate (default: RATE)")
+      ->positive();
   const auto acquire = declare(
       limit, "acquire", "Take tokens, or exit with 3 if they are not granted", limit_acquire);
   with_amount(acquire, "TOKENS", "The number of tokens (default: 1)", false);

@@ -52,6 +52,21 @@ export function setCounter(context: Context, name?: string,
     });
 }
 
+/** Unlike a compare-and-set, this ends a restore's hold on the counter. */
+export function setHeldCounter(context: Context, name: string,
+                               value: number | string): Promise<boolean> {
+  return context.ui.form({ title: `Set the counter ${name}`, action: "Save" },
+    [integer("value", "Value", value, "Enter at least the highest value that is in use.")],
+    values => context.call("set_counter", { name, ...values }));
+}
+
+export function releaseCounters(context: Context): Promise<boolean> {
+  return context.ui.form({
+    title: "Release all counters?", action: "Release", danger: true,
+    body: "The counters that you have not set give out the values of the lost interval again.",
+  }, [], () => context.call("release_counters", {}));
+}
+
 export function addToCounter(context: Context, name: string): Promise<boolean> {
   return context.ui.form({ title: `Add to the counter ${name}`, action: "Add" },
     [integer("delta", "Amount", 1, "A negative amount subtracts.")],

@@ -1,8 +1,8 @@
 // The console's page for barriers, latches, counters and rate limits.
 
 import type { Child, Column, Context, Page, Tile } from "troupe/console";
-import { RateLimit, addToCounter, closeBarrier, confirmedButton, createLatch, setCounter,
-  setRateLimit } from "./actions";
+import { RateLimit, addToCounter, closeBarrier, confirmedButton, createLatch, releaseCounters,
+  setCounter, setHeldCounter, setRateLimit } from "./actions";
 
 interface Item {
   name: string;
@@ -18,6 +18,7 @@ interface Section<Row extends Item> {
   field: string;
   columns: Column<Row>[];
   buttons(row: Row): Child;
+  notice?(results: Record<string, unknown>): Child;
   deletion?: readonly [method: string, consequence: string];
   creation?: readonly [label: string, action: () => unknown];
   empty: readonly [title: string, text: string, command: string];
@@ -36,9 +37,10 @@ function itemList<Row extends Item>(context: Context, section: Section<Row>): Ch
   ];
   const load = async () => {
     const results = await context.call<Record<string, unknown>>(method, { after });
-    return { rows: results[field] as Row[], next: results.next as string };
+    return { rows: results[field] as Row[], next: results.next as string, results };
   };
-  return context.live(load, ({ rows, next }) => [
+  return context.live(load, ({ rows, next, results }) => [
+    section.notice?.(results),
     ui.card(section.title, ui.table(columns, rows, ui.empty(...empty)),
       creation && ui.button(creation[0], creation[1], "primary")),
     ui.pages(after && context.href(tab), next && context.href(tab, next)),
@@ -93,12 +95,19 @@ function latches(context: Context): Child {
 
 function counters(context: Context): Child {
   const { ui } = context;
-  return itemList<Item & { value: number | string; encoding: string }>(context, {
+  type Counter = Item & { value: number | string; encoding: string; held?: boolean };
+  return itemList<Counter>(context, {
     title: "Current values", method: "list_counters", field: "counters",
     columns: [["Encoding", ({ encoding }) => encoding],
       ["Value", ({ value }) => BigInt(value).toLocaleString("en-US"), "right"]],
-    buttons: ({ name, value }) => [ui.button("Add", () => addToCounter(context, name)),
-      ui.button("Set", () => setCounter(context, name, value))],
+    buttons: ({ name, value, held }) => (held
+      ? [ui.badge("held", "warn"), " ",
+        ui.button("Set", () => setHeldCounter(context, name, value))]
+      : [ui.button("Add", () => addToCounter(context, name)),
+        ui.button("Set", () => setCounter(context, name, value))]),
+    notice: ({ holding }) => holding === true && ui.notice("warn",
+      "A restore holds the counters, also new ones. Set those that give out ids, and then release ",
+      "the others. ", ui.button("Release", () => releaseCounters(context))),
     deletion: ["delete_counter", "The counter starts at zero again, so it repeats reserved ids."],
     creation: ["New counter", () => setCounter(context)],
     empty: ["No counters", "The first change creates a counter.", "troupe counter add orders 1"],

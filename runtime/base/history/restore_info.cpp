@@ -29,13 +29,16 @@ std::optional<restore_info> decode_restore_line(std::string_view line) {
                         take_restore_field(line, " run_missed=", run_missed);
   if (!is_valid || !(line.empty() || line.starts_with(' '))) return std::nullopt;
   found.run_missed = run_missed != 0;
+  unsigned holds_ids = 0;
+  found.holds_ids = take_restore_field(line, " holds_ids=", holds_ids) && holds_ids != 0;
   return found;
 }
 
 std::string encode_restore_line(const restore_info& restore) {
-  return formatted("epoch={} source_zxid={} source_time_ms={} time_ms={} run_missed={}",
+  return formatted("epoch={} source_zxid={} source_time_ms={} time_ms={} run_missed={}{}\n",
                    restore.epoch, to_string(restore.source_zxid), restore.source_time.ms,
-                   restore.time.ms, restore.run_missed ? "1\n" : "0\n");
+                   restore.time.ms, restore.run_missed ? 1 : 0,
+                   restore.holds_ids ? " holds_ids=1" : "");
 }
 
 }  // namespace

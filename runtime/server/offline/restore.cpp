@@ -112,12 +112,14 @@ directory_plan plan_restored_directory(const restore_source& source,
   return plan;
 }
 
+bool restores_in_place(const restore_options& options) {
+  std::error_code ignored;
+  return std::filesystem::equivalent(options.from_directory, options.directory, ignored);
+}
+
 result<restore_source> load_source(const restore_options& options, bool holds_target_lock) {
   if (options.from_directory.empty()) return load_backup_source(options.file, options.key_file);
-  std::error_code ignored;
-  const bool is_target =
-      std::filesystem::equivalent(options.from_directory, options.directory, ignored);
-  if (!(is_target && holds_target_lock)) {
+  if (!(restores_in_place(options) && holds_target_lock)) {
     if (auto bad = check_stopped(options.from_directory)) return *bad;
   }
   return load_directory_source(options.from_directory, options.key_file);
@@ -128,6 +130,10 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
   const bool replaces = replaced != nullptr;
   const auto keys = read_keys(options.directory_key_file.value_or(options.key_file));
   if (!keys) return keys.error();
+  // This comes first, so that only one tree is in memory at a time.
+  const auto later_tokens = replaces && !restores_in_place(options)
+                                ? replaced_tokens::read(options.directory, *keys)
+                                : std::nullopt;
   auto source = load_source(options, replaces);
   if (!source) return source.error();
   const auto epoch =
@@ -137,6 +143,8 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
   const auto server = options.server || !replaces ? options.server : server_in(*replaced);
   restore_report report{source->info, begin_new_history(source->tree.state(), *epoch, options),
                         server.value_or(source->identity.server)};
+  if (later_tokens)
+    report.revocations = later_tokens->revoke_in(source->tree.state(), report.record.source_time);
   auto plan = plan_restored_directory(*source, options);
   plan.server = report.server;
   plan.keys = *keys;

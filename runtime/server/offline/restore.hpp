@@ -9,6 +9,7 @@
 
 #include "runtime/server/offline/backup_file.hpp"
 #include "runtime/server/offline/machine_ports.hpp"
+#include "runtime/server/offline/revocations.hpp"
 
 namespace troupe::offline {
 
@@ -35,6 +36,8 @@ struct restore_report {
   restore_info record;
   server_id server;
   std::string kept = {};  ///< The path of the replaced history, if there was one.
+  /// Empty unless the replaced history was readable, and had the source's users.
+  std::optional<kept_revocations> revocations = {};
 };
 
 /// Makes `directory` that of a server that has run alone, and so may found an ensemble. It checks

@@ -103,7 +103,7 @@ class LifeCycle(unittest.TestCase):
         self.assertIn("the ensemble is stopped", self.upgrade("--wait", restore=source))
         self.upgrade("--wait", restore="")
         self.wait_for_rollout()
-        self.assertRegex(self.troupe("troupe-0", "get", "/zookeeper/restores"), "run_missed=0$")
+        self.assertRegex(self.troupe("troupe-0", "get", "/zookeeper/restores"), "holds_ids=1$")
 
     def install(self):
         self.cluster.kubectl("create", "secret", "generic", "keys", "--from-literal=secret=peers",

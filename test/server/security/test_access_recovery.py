@@ -133,6 +133,31 @@ class Backup(unittest.TestCase):
         for token in (ANONYMOUS, later):
             access.troupe("get", "/shop", token=token, code=EXIT_REFUSED)
 
+    def test_a_restore_keeps_the_revocations_of_the_data_that_it_replaces(self):
+        server, access = self.enterContext(closed_server())
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+        def restore(name):
+            server.stop()
+            done = run_troupe("backup", "restore", folder / name, "--replace",
+                              "--data-dir", server.data_dir)
+            server.start()
+            wait_until(access.api().serves, "the restored server")
+            return done.stderr
+
+        ann, bob = (access.add_user(name, "read /") for name in ("ann", "bob"))
+        access.troupe("backup", "save", folder / "monday")
+        second = access.troupe("token", "create", "bob").stdout.strip()
+        access.troupe("backup", "save", folder / "tuesday")
+        access.troupe("token", "revoke", ann)
+        self.assertIn("no token left: ann.", restore("monday"))
+        access.troupe("ls", "/", token=ann, code=EXIT_REFUSED)
+        access.troupe("ls", "/", token=bob)
+        # Monday's data lacks Bob's second token, but has not revoked it.
+        restore("tuesday")
+        access.troupe("ls", "/", token=ann, code=EXIT_REFUSED)
+        access.troupe("ls", "/", token=second)
+
 
 if __name__ == "__main__":
     main()

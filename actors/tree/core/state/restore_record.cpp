@@ -17,8 +17,8 @@ wall_time last_transaction_time(const state& source) {
 }
 
 restore_info record_restore(state& source, std::uint32_t epoch, wall_time now, bool run_missed) {
-  const restore_info restore{epoch, source.applied(), last_transaction_time(source), now,
-                             run_missed};
+  const restore_info restore{epoch, source.applied(), last_transaction_time(source),
+                             now,   run_missed,       !run_missed};
   const auto at = zxid::of(epoch, 1);
   const std::string path{restores_path};
   const node* record = source.find(path);

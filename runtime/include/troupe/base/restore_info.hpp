@@ -26,6 +26,9 @@ struct restore_info {
   wall_time source_time = {};  ///< The time of that transaction, at which the lost interval begins.
   wall_time time = {};         ///< The time of the restore, at which the lost interval ends.
   bool run_missed = false;     ///< The operator states that no work ran in the lost interval.
+  /// Recipes must give out no id of the lost interval again before an operator allows it. This is
+  /// false with `run_missed`, and for the restores of release 0.8.0, which held no ids.
+  bool holds_ids = false;
 
   /// A number above the zxids of all lost transactions, and below those of all new ones.
   [[nodiscard]] constexpr std::uint64_t token_floor() const noexcept {

@@ -216,6 +216,9 @@ void declare_inspect(command_spec& program, const runners& run) {
   command.add_option("--to", options->to, "Print the log up to this transaction")
       ->type_name("ZXID")
       ->check(zxid_argument_problem);
+  for (const auto* const of_summary : {"--top", "--depth"})
+    for (const auto* const other : {"--transactions", "--from", "--to", "OTHER"})
+      command.get_option(of_summary)->excludes(command.get_option(other));
   command.callback([options, run] {
     if (options->wants_log() && !options->others.empty())
       throw usage_error("--transactions, --from and --to need a single directory");

@@ -36,23 +36,36 @@ std::string further_restore_text(const restore_info& record) {
       utc_text((record.time + lead).ms), internal::epoch_after_gap(record.epoch));
 }
 
+std::string access_text(const offline::restore_report& report) {
+  const auto& kept = report.revocations;
+  std::string text = "  - Users and grants that were removed since are back; remove them again.\n";
+  text += kept ? formatted("  - Tokens that the replaced data had revoked stay revoked ({}).\n",
+                           kept->tokens)
+               : "  - Tokens that were revoked since are valid again; revoke them.\n";
+  text += "  - Tokens that were created since are unknown; replace them, and restart their "
+          "clients.\n";
+  if (kept && !kept->users_without_token.empty())
+    text += formatted("  - These users have no token left: {}.\n    If that locks the "
+                      "administrators out, see \"Locked out\" in the guide to access control.\n",
+                      harmless(joined(kept->users_without_token, ", ")));
+  return text;
+}
+
 std::string consequences_text(const offline::restore_report& report, bool keeps_sessions) {
   const auto& record = report.record;
   const auto since = record.source_time.ms > 0 ? utc_text(record.source_time.ms) : "the start";
-  std::string text = formatted(
-      "\nAny write between {} and {} is lost. As a result:\n  - Runs that were unfinished can "
-      "execute again, and messages can be delivered again.\n    Their workers reconnect by "
-      "themselves, so first stop those that must not repeat work.\n  - A lock's holder from that "
-      "time works on until it reconnects or its session times out.\n  - Counters, sequence "
-      "numbers, message ids and offsets can repeat.\n  - The states of entities go back, and their "
-      "alarms that ended since fire again.\n  - Users and tokens that were removed or revoked "
-      "since are valid again; revoke them.\n  - Tokens that were created since are unknown; "
-      "replace them, and restart their clients.\n",
-      since, utc_text(record.time.ms));
+  std::string text = formatted("\nAny write between {} and {} is lost. As a result:\n", since,
+                               utc_text(record.time.ms));
   text += record.run_missed
-              ? "  - Missed fire times and backlogs start, even if they have run (--run-missed).\n"
-              : "  - Missed fire times are held, because they may have run; see `troupe doctor`.\n"
-                "    So are the waiting runs of each job's backlog.\n";
+              ? "  - Runs, missed fire times and counters go on, even if they repeat "
+                "(--run-missed).\n"
+              : "  - Unfinished runs and missed fire times are held, because they may have run.\n"
+                "    So are all counters, until you set or release them; see `troupe doctor`.\n";
+  text += "  - Messages can be delivered again. Sequence numbers, message ids and offsets can "
+          "repeat.\n  - A lock's holder from that time works on until it reconnects or its session "
+          "times out.\n  - The states of entities go back, and their alarms that ended since fire "
+          "again.\n";
+  text += access_text(report);
   text += keeps_sessions
               ? "The source's sessions survive, unless their clients have seen a lost write.\n"
               : "No session can resume.\n";
@@ -79,6 +92,7 @@ void print_restore(const offline::restore_report& report, const offline::restore
   summary["lost_until"] = utc_text(report.record.time.ms);
   summary["next_min_epoch"] = internal::epoch_after_gap(report.record.epoch);
   if (!report.kept.empty()) summary["kept"] = report.kept;
+  if (report.revocations) summary["revoked_tokens"] = report.revocations->tokens;
   at.show.record(json_line(summary), text);
   at.err << consequences_text(report, !options.from_directory.empty());
 }
@@ -132,7 +146,7 @@ void declare_restore(command_spec& parent, const runners& run) {
   restore.add_flag("--replace", options.replace,
                    "Move the server's present data into the subdirectory before-restore-TIME");
   restore.add_flag("--run-missed", options.run_missed,
-                   "For a planned move: start the runs that a restore would hold");
+                   "For a planned move: hold no runs and no counters");
   add_file_name(restore, "--config", request->deployment.path,
                 "The server's deployment file or zoo.cfg, which names its directory, id and key")
       ->type_name("FILE");

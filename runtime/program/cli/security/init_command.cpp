@@ -189,7 +189,7 @@ void add_restore_options(command_spec& command, site_request& request) {
       ->type_name("HOST")
       ->excludes(restore);
   command.add_flag("--run-missed", request.run_missed,
-                   "For a planned move: start the runs that a restore would hold");
+                   "For a planned move: hold no runs and no counters");
   command
       .add_option("--min-epoch", request.min_epoch,
                   "The minimum epoch of the restored data, after a restore without this site")
