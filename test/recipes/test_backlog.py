@@ -281,7 +281,7 @@ class Restore(BacklogCase):
         restore = self.troupe("backup", "restore", "saved", "--replace",
                               "--data-dir", str(self.server.data_dir))
         self.server.start()
-        wait_until(lambda: self.api.serves() and "4 runs" in self.finding("scheduler_runs_held"),
+        wait_until(lambda: self.api.serves() and "5 runs" in self.finding("scheduler_runs_held"),
                    "the finding", poll_s=0.1)
         self.assertEqual(self.finding("scheduler_backlog_restored"), "")
         self.assertIn("held", job.call("describe_run", run="k-b")["waiting"])
@@ -289,11 +289,11 @@ class Restore(BacklogCase):
         self.assertIn("cancelled 1 held run", dismissal.stderr)
         for key, advice in (("missed", job.call("describe_run", run="k-missed")["waiting"]),
                             ("other", self.finding("scheduler_runs_held"))):
-            [command] = re.findall(r"`troupe (tasks backfill pay [^`]+)`", advice)
+            [command] = re.findall(r"`troupe (tasks release pay[^`]*)`", advice)
             self.troupe(*command.split())
             self.assertNotIn("held", job.call("describe_run", run=f"k-{key}")["waiting"])
         self.assertEqual(job.execute(4), ["a", "missed", "b", "other"])
-        self.assertIn("workers reconnect by themselves", restore.stdout + restore.stderr)
+        self.assertIn("runs and missed fire times are held", restore.stderr)
 
 
 class Privacy(RecipeAccessCase):

@@ -1,4 +1,5 @@
-/// The commands that make up for runs: `rerun`, `succeed`, `skip`, `backfill` and `dismiss`.
+/// The commands that make up for runs: `rerun`, `succeed`, `skip`, `backfill`, and
+/// `dismiss` and `release` after a restore.
 #include <algorithm>
 #include <ostream>
 #include <string>
@@ -135,7 +136,7 @@ std::uint32_t dismiss_in_job(const task_wish& wish, const std::string& job, bool
   return reply.tasks;
 }
 
-/// Most of the runs that were in line or postponed may not have run, so they stay held.
+/// Most of the runs that had started or were in line may not have ended, so they stay held.
 void dismiss_missed_times(const task_wish& wish, const tasks::job_facts& job, task_door& door,
                           workplace& at) {
   auto dismissed = stored_trigger(wish.mount, job.job, at).held.size();
@@ -143,9 +144,14 @@ void dismiss_missed_times(const task_wish& wish, const tasks::job_facts& job, ta
   // The job's count includes its held runs.
   if (job.held_fire_times <= dismissed) return;
   at.err << "troupe: the job " << job.job << " keeps "
-         << count_of(job.held_fire_times - dismissed, "held run")
-         << " in its backlog; `troupe tasks explain " << job.job
-         << "` shows how to release or cancel held runs\n";
+         << count_of(job.held_fire_times - dismissed, "held run") << "; `troupe tasks release "
+         << job.job << "` lets them run\n";
+}
+
+std::uint32_t release_in_job(const task_wish& wish, const std::string& job, task_door& door) {
+  const tasks::control request{
+      .action = tasks::action::release_held, .job = job, .run = wish.on.run, .mount = wish.mount};
+  return door.call(request).tasks;
 }
 
 }  // namespace
@@ -198,6 +204,20 @@ int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
     return exit_usage;
   }
   at.show.done();
+  return exit_ok;
+}
+
+int release_restored_runs(const task_wish& wish, task_door& door, workplace& at) {
+  if (wish.on.job.empty() && !wish.all) throw usage_error("name a JOB, or pass --all");
+  std::uint32_t runs = wish.all ? 0 : release_in_job(wish, wish.on.job, door);
+  if (wish.all) {
+    for (const auto& job : all_jobs(wish.mount, door)) {
+      // The job's count includes its held runs.
+      if (job.held_fire_times > stored_trigger(wish.mount, job.job, at).held.size())
+        runs += release_in_job(wish, job.job, door);
+    }
+  }
+  at.show.number("runs", runs);
   return exit_ok;
 }
 

@@ -97,12 +97,17 @@ function heldNotice(context: Context, { job, held_fire_times: held }: Job): Chil
   const { ui } = context;
   const dismiss = () => ui.form({
     title: `Dismiss the held work of ${job}?`, action: "Dismiss", danger: true,
-    body: "No held fire time will start, and all held runs of the backlog are cancelled.",
+    body: "No held fire time will start, and all held runs are cancelled.",
   }, [], () => context.call("control", { action: "dismiss_held", job, all_held: true }));
+  const release = () => ui.form({
+    title: `Release the held runs of ${job}?`, action: "Release",
+    body: "Their unfinished tasks execute, even if they ran before the restore.",
+  }, [], () => context.call("control", { action: "release_held", job }));
   return held > 0 && ui.notice("warn",
     `${held} held ${held === 1 ? "run" : "runs"} may have run before a restore; see `,
     ui.h("code", null, `troupe tasks explain ${job}`),
-    ". Backfill what did not run, and dismiss the rest. ", ui.button("Dismiss", dismiss));
+    ". Release the runs and backfill the fire times that did not run, and dismiss the rest. ",
+    ui.button("Release", release), " ", ui.button("Dismiss", dismiss));
 }
 
 function repairNotice({ ui }: Context, { job, repairable_runs: runs }: Job): Child {

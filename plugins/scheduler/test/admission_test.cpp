@@ -133,6 +133,45 @@ TEST_CASE("a backfill takes turns with the schedule, and costs it no fire time",
   CHECK(!f.trigger().catching_up);
 }
 
+TEST_CASE("a backfill shares max_active, and costs the schedule no fire time", "[admission]") {
+  using enum overlap_policy;
+  const auto limit = GENERATE(1U, 2U);
+  turn_bench f{GENERATE(allow, forbid, replace, queue), limit};
+  const auto begin_backfill = [&](std::uint32_t runs) {
+    f.decide([&](book& with) {
+      backfill(with, "j", 999'997 * minute, 1'000'000 * minute, runs, {.now = true});
+    });
+  };
+  CHECK_THROWS_WITH(begin_backfill(limit + 1), Catch::Contains("max_active"));
+  begin_backfill(limit);
+  REQUIRE(f.executing().size() == limit);
+  CHECK_THROWS_WITH(f.request("by-hand"), Catch::Contains("max_active"));
+  CHECK(f.executing(minute).size() == limit);
+  CHECK(f.executing(minute).size() == limit);
+  for (int step = 0; step < 12; ++step) {
+    REQUIRE(f.executing().size() <= limit);
+    f.work();
+  }
+  for (instant minutes = -3; minutes <= 2; ++minutes)
+    CHECK(f.run("j", f.fire_time(minutes)).state == run_state::succeeded);
+}
+
+TEST_CASE("a backfill and a repair wait for a place below max_active", "[admission]") {
+  turn_bench f{overlap_policy::allow, 1};
+  f.request("1");
+  REQUIRE(f.executing() == run_names{"k-1"});
+  f.fail_run("k-1");
+  f.request("2");
+  f.decide([](book& with) { rerun(with, "j", "k-1", {}); });
+  f.decide([](book& with) { backfill(with, "j", 1'000'000 * minute, 1'000'000 * minute, 1); });
+  CHECK_THAT(f.decide([](book& with) { return waiting_reason(with, "j", "k-1"); }),
+             Catch::Contains("max_active"));
+  for (const auto& next : std::vector<std::string>{"k-2", "k-1", f.fire_time(0)}) {
+    REQUIRE(f.executing() == run_names{next});
+    f.work();
+  }
+}
+
 TEST_CASE("a job that is slower than its schedule stops catching up", "[admission]") {
   turn_bench f{overlap_policy::forbid};
   f.decide([](book& with) { backfill(with, "j", 1'000'000 * minute, 1'000'000 * minute, 1); });

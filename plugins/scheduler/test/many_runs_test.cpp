@@ -85,9 +85,13 @@ TEST_CASE("a new policy releases or replaces 3,000 runs", "[many_runs]") {
         std::vector{run_of(1'000'001 * minute)});
 }
 
-TEST_CASE("a max_active above 100 spares backfills", "[many_runs]") {
+TEST_CASE("a backfill has at most 100 runs at a time", "[many_runs]") {
   crowded_job f{overlap_policy::allow};
-  f.decide([](book& with) { backfill(with, "j", with.now() - 200 * minute, with.now(), 500); });
+  const auto begin_backfill = [&](std::uint32_t runs) {
+    f.decide([&](book& with) { backfill(with, "j", with.now() - 200 * minute, with.now(), runs); });
+  };
+  CHECK_THROWS_WITH(begin_backfill(101), Catch::Contains("at most 100 runs"));
+  begin_backfill(100);
   f.run_timers();
   CHECK(f.trigger().active_count() == 100);
 }

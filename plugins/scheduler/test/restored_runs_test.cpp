@@ -49,8 +49,11 @@ struct restorable_job : backlog_desk {
     decide([&, by = claim_of(name)](book& with) { retry_later(with, name, by, wait, ""); });
   }
   void release_all() {
-    decide([](book& with) { backfill(with, "j", 1, with.now(), 1); });
+    release("");
     ring();
+  }
+  std::uint32_t release(const std::string& run) {
+    return decide([&](book& with) { return release_held_runs(with, "j", run); });
   }
   job_health health() {
     const run_keys jobs{"j"};
@@ -85,6 +88,71 @@ TEST_CASE("a restore holds the runs that were in line, and later runs flow", "[r
   CHECK(f.health().held.empty());
 }
 
+TEST_CASE("a restore holds the runs that had started", "[restore]") {
+  restorable_job f{max_active_limit, 0};
+  f.definition.tasks.front().limits.schedule_to_start = hour;
+  f.define();
+  f.start("assigned");
+  REQUIRE(f.take().run == "k-assigned");
+  f.start_many("r", 300);  // The hook needs several transactions.
+  f.restore();
+  for (int round = 0; round < 2; ++round) {
+    f.pass(2 * hour);
+    f.ring();
+  }
+  f.start("new");
+  CHECK(f.execute(9) == run_keys{"new"});
+  CHECK_THAT(f.health().held, Contains("301 runs"));
+  CHECK_THAT(f.summary("assigned").waiting, Contains("`troupe tasks release j k-assigned`"));
+  CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "k-r0"); }) == 1);
+  CHECK(f.summary("r0").state == run_state::cancelled);
+  f.decide([](book& with) { delete_run(with, "j", "k-r1"); });
+  CHECK(f.release("k-assigned") == 1);
+  CHECK_THROWS_WITH(f.release("k-assigned"), Contains("no held run"));
+  f.start({"j", {"r2"}, true});
+  CHECK(f.execute(9).size() == 2);
+  const bool releases = GENERATE(false, true);
+  CHECK(f.decide([&](book& with) {
+    return releases ? release_held_runs(with, "j", "") : dismiss_held_runs(with, "j", "");
+  }) == 297);
+  for (int round = 0; round < 10; ++round)
+    f.ring();
+  CHECK(f.execute(400).size() == (releases ? 297U : 0U));
+  CHECK(f.trigger().active_count() == 0);
+  CHECK(f.health().held.empty());
+}
+
+TEST_CASE("a restore holds all tasks of a large run, unless the move was planned", "[restore]") {
+  restorable_job f{100, 0};
+  f.definition.tasks.front().shards = 300;
+  f.define();
+  f.start("wide");
+  f.ring();
+  const bool run_missed = GENERATE(false, true);
+  f.restore(run_missed);
+  if (!run_missed) {
+    CHECK(f.execute(1).empty());
+    f.release_all();
+    f.pass(60'000);
+    f.ring();
+  }
+  CHECK(f.execute(400).size() == 300);
+}
+
+TEST_CASE("a restore holds the runs of pending events, until all are released", "[restore]") {
+  restorable_job f{1, 0};
+  for (const std::string key : {"1", "2"})
+    f.put_node("/tasks/eu/events/j/" + key, "");
+  f.pass(hour);
+  f.restore();
+  f.decide([](book& with) { fire(with, "j"); });
+  CHECK(f.execute(9).empty());
+  f.release_all();
+  CHECK(f.execute(9) == run_keys{"1"});
+  f.ring();
+  CHECK(f.execute(9) == run_keys{"2"});
+}
+
 TEST_CASE("a restore holds the postponed runs that came due in its lost interval", "[restore]") {
   restorable_job f;
   for (const auto* const key : {"a1", "a2", "a3", "b1"})
@@ -109,6 +177,7 @@ TEST_CASE("a restore holds the postponed runs that came due in its lost interval
   f.start({"j", {"a2"}, true});
   CHECK(f.execute(9) == run_keys{"a2"});
   if (GENERATE(false, true)) {
+    CHECK(f.release("k-a3") == 1);
     f.release_all();
     CHECK(f.execute(9) == run_keys{"a3", "b1"});
   } else {

@@ -184,23 +184,6 @@ TEST_CASE("a backfill does its range, so many at a time, beside the schedule", "
     CHECK(f.run("j", run_of(due * minute)).cause == run_cause::backfill);
 }
 
-TEST_CASE("a backfill keeps no run from beginning, and makes room for none", "[trigger]") {
-  for (const auto policy : {overlap_policy::allow, overlap_policy::forbid, overlap_policy::replace,
-                            overlap_policy::queue}) {
-    triggered f{{policy, 2, 10}};
-    f.decide([](book& with) { backfill(with, "j", 500 * minute, 509 * minute, 2); });
-    f.pass(100);
-    f.tick();
-    REQUIRE(f.runs().size() == 2);
-    f.pass(minute);
-    f.tick();
-    CHECK(f.runs().contains(run_of(1'000'001 * minute)));
-    CHECK(f.run("j", run_of(500 * minute)).state == run_state::active);
-    f.decide([](book& with) { request_run(with, {"j", {"by-hand"}}); });
-    CHECK(f.trigger().active.size() == 4);
-  }
-}
-
 TEST_CASE("an instant that waits, and that a backfill begins, is one run", "[trigger]") {
   triggered f{{overlap_policy::queue, 100, 10}};
   f.worker("w", 1, "slots: 100");

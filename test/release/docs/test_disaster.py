@@ -27,6 +27,7 @@ schedule: "@every 1s"
 misfire: fire_all
 max_missed: 100
 overlap: allow
+max_active: 3000
 tasks: [ {{ name: pay, command: 'echo $TROUPE_FIRE_TIME $TROUPE_FENCE >> {ledger}' }} ]
 """
 
@@ -57,6 +58,7 @@ class Story:
         self.home = self.hosts.page.scratch
         self.ledger, self.tokens, self.fences = self.home / "ledger", [], []
         self.ledger.touch()
+        self.ids = []
         (self.home / "payout.yaml").write_text(PAYOUT.format(ledger=self.ledger))
         self.hosts.run("troupe create /flags; troupe tasks define payout.yaml")
         os.environ["TROUPE_TLS_CA"] = str(self.home / "site/ca.pem")
@@ -71,7 +73,11 @@ class Story:
         return [(datetime.fromisoformat(due).timestamp(), int(fence)) for due, fence in rows]
 
     def work(self, flag):
-        """Takes a lock, sets a flag, and runs a worker until it has made a new payout."""
+        """Takes an id and a lock, sets a flag, and runs a worker until it has made a new payout."""
+        if self.ids:  # A restore precedes each further call.
+            self.hosts.run("troupe counter add orders 2>&1 || true", "...a restore has set...")
+            self.hosts.run(f"troupe counter set orders {self.ids[-1]}")
+        self.ids.append(int(self.hosts.run("troupe counter add orders").split()[-1]))
         began, earlier = time.time(), len(self.payouts())
         login = ["--tls-certificate", self.home / "site/admin/admin.pem",
                  "--tls-key", self.home / "site/admin/admin-key.pem"]
@@ -101,14 +107,14 @@ class Story:
         self.hosts.provide("new-1", "new-2", "new-3")
         self.follow("disaster.md", "Restore a backup")
 
-    def check_outcome(self, backup_time):
+    def check_outcome(self):
         self.hosts.run("troupe tasks explain payout || true", "...held...")
         self.follow("disaster.md", "After a restore")
         self.assertEqual(self.tokens, sorted(set(self.tokens)))
         for before, after in zip(self.fences, self.fences[1:]):
             self.assertLess(max(before), min(after))
-        # A run that is unfinished in the backup executes at least once, and so may repeat.
-        paid = sorted(due for due, _ in self.payouts() if due > backup_time)
+        self.assertEqual(self.ids, [1, 2, 3])
+        paid = sorted(due for due, _ in self.payouts())
         self.assertEqual(paid, sorted(set(paid)))
         self.hosts.ssh("new-3", "test -s /etc/troupe/ops.url")
         self.assertIn("is updated", self.hosts.ssh("new-1", "sh new-1/install.sh"))
@@ -136,12 +142,11 @@ class Disaster(Story, unittest.TestCase):
         self.found()
         self.work("first")
         self.hosts.run("troupe backup rotate backups; cp backups/* latest.backup")
-        backup_time = time.time()
         self.lose_two()
         self.work("lost")
         self.lose_all()
         self.work("last")
-        self.check_outcome(backup_time)
+        self.check_outcome()
         self.restore_on_the_same_hosts()
 
     def restore_on_the_same_hosts(self) -> None:

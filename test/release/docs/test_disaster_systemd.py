@@ -9,7 +9,6 @@ package's dependencies; it stays unchanged. `./dev check disaster` prepares both
 import os
 import pathlib
 import sys
-import time
 import unittest
 
 from hosts import SystemdHosts
@@ -85,13 +84,12 @@ class DisasterUnderSystemd(Story, unittest.TestCase):
         self.rotate_and_upgrade()
         self.work("first")
         self.schedule_backups()
-        backup_time = time.time()
         self.lose_two()
         self.work("lost")
         self.boot_a_lost_member()
         self.lose_all()
         self.work("last")
-        self.check_outcome(backup_time)
+        self.check_outcome()
         self.hosts.run("troupe doctor --ignore disk --ignore memory")
         earlier = self.backups()
         self.run_block("production.md", "6. Schedule backups")

@@ -42,9 +42,11 @@ admission apply_overlap(const overlap_rules& rules, const job_load& load,
   if (rules.policy == overlap_policy::allow) {
     if (load.counted() < rules.most_active) return admission::start;
     if (!is_fire_time) return admission::hold;
-    // A backlog keeps the job at its limit, so the fire time waits for the next free place.
-    return uses_backlog(rules, load) && load.queued < rules.most_queued ? admission::enqueue
-                                                                        : admission::drop;
+    // A backfill or a backlog keeps the job at its limit, so the fire time waits for a place.
+    const bool fits = load.overlapping > 0
+                          ? load.queued < max_delayed_fire_times
+                          : uses_backlog(rules, load) && load.queued < rules.most_queued;
+    return fits ? admission::enqueue : admission::drop;
   }
   if (load.is_idle()) return admission::start;
   if (!is_delayed(load, request)) {
@@ -82,13 +84,14 @@ admission choose_admission(const overlap_rules& rules, const job_load& load,
     if (load.backfills >=
         std::min<std::size_t>({load.max_backfills, rules.most_active, max_listed_runs}))
       return admission::hold;
-    return in_turn;
+    return may_overlap && is_at_limit ? admission::hold : in_turn;
   case run_source::repair:
-    return in_turn;
+    return may_overlap && is_at_limit && !request.now ? admission::wait : in_turn;
   case run_source::queued_time:
     if (may_overlap && is_at_limit) return admission::hold;
     break;
   case run_source::waiting_run:
+    if (may_overlap && load.running() >= rules.most_active) return admission::hold;
     break;
   case run_source::none:
     return admission::hold;

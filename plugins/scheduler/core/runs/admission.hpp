@@ -26,7 +26,7 @@ enum class run_source : std::uint8_t {
 
 /// A job's unfinished runs and queued fire times. Postponed runs are in none of the counts.
 struct job_load {
-  std::size_t active = 0;     ///< The runs that count for `max_active`: all but backfills.
+  std::size_t active = 0;     ///< The runs outside a backfill.
   std::size_t executing = 0;  ///< The runs that have their turn, without overlapping backfills.
   std::size_t waiting = 0;
   std::size_t queued = 0;
@@ -37,9 +37,16 @@ struct job_load {
   std::size_t deferred = 0;        ///< The executing runs that only wait for RetryLater.
   std::size_t in_line = 0;         ///< The runs in the backlog that wait for their turn.
   bool has_due_postponed = false;  ///< A postponed run waits for its turn.
+  std::size_t overlapping = 0;     ///< The runs of a backfill that do not take turns.
 
-  /// The runs that `max_active` limits.
-  [[nodiscard]] std::size_t counted() const noexcept { return active - std::min(deferred, active); }
+  /// The runs that `max_active` limits. A backfill's run that takes turns executes alone.
+  [[nodiscard]] std::size_t counted() const noexcept {
+    return active - std::min(deferred, active) + overlapping;
+  }
+  /// Under `allow`, the counted runs that do not wait for a place.
+  [[nodiscard]] std::size_t running() const noexcept {
+    return counted() - std::min(waiting, counted());
+  }
   [[nodiscard]] bool has_line() const noexcept { return in_line > 0 || has_due_postponed; }
   [[nodiscard]] bool is_executing() const noexcept { return executing > 0 || is_stopping; }
   [[nodiscard]] bool is_idle() const noexcept { return !is_executing() && waiting + queued == 0; }

@@ -14,6 +14,7 @@
 ///           /triggers/<job>/followed/<run>   runs to follow, beyond the 1,000 in the record
 ///           /triggers/<job>/followed_order/<entry>   the same, in the order of their ends
 ///           /triggers/<job>/undecided/<follower>/<entry>   ends that a follower has yet to judge
+///           /triggers/<job>/held/<run>       the started runs that a restore holds
 ///           /triggers/<job>/rerun            the progress of `rerun_failed`
 ///           /runs/<job>/<run>                a run
 ///           /runs/<job>/<run>/<task>         a task

@@ -65,6 +65,10 @@ bool hold_if_lost(book& with, const std::string& job, instant due) {
   return true;
 }
 
+bool is_lost_request(book& with, const std::string& job, instant requested) {
+  return requested <= lost_interval_end(with) && has_hold(with, job);
+}
+
 void dismiss_held(book& with, const std::string& job, const std::string& run) {
   auto& held = trigger_of(with, job).held;
   const auto first = run.empty() ? held.begin() : std::ranges::find(held, due_of(run).value_or(0));
@@ -98,17 +102,6 @@ std::string held_range(const trigger_record& trigger) {
   const auto& held = trigger.held;
   if (held.empty()) return {};
   return run_of(held.front()) + (held.size() == 1 ? "" : " to " + run_of(held.back()));
-}
-
-std::string release_command(const std::string& job, instant from, instant until) {
-  return troupe::formatted("`troupe tasks backfill {} {} {}`", job, run_of(from - from % 1000),
-                           run_of(until - until % 1000));
-}
-
-std::string release_command(book& with, const std::string& job) {
-  const auto first = first_held_date(with, job, 0);
-  if (!first) refuse_unreadable(with.paths().backlog(job) + "/index");
-  return release_command(job, *first, std::max(*first, with.mount_trigger().lost_until));
 }
 
 }  // namespace scheduler

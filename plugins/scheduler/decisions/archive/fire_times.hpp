@@ -16,6 +16,9 @@ instant lost_interval_end(book& with);
 /// Returns false, and does nothing, unless the fire time may have run in a lost interval.
 bool hold_if_lost(book& with, const std::string& job, instant due);
 
+/// Whether a run that was requested at the calendar time `requested` must begin as a held one.
+bool is_lost_request(book& with, const std::string& job, instant requested);
+
 /// Drops the held fire time that `run` names, or all if it is empty. Refuses if there is none.
 void dismiss_held(book& with, const std::string& job, const std::string& run);
 
@@ -25,10 +28,5 @@ instant lost_and_dropped_until(book& with, const std::string& job, instant due);
 
 /// Returns the first and the last held fire time as a text; empty if there is none.
 std::string held_range(const trigger_record& trigger);
-
-/// Returns the quoted `tasks backfill` command for a range of start times.
-std::string release_command(const std::string& job, instant from, instant until);
-/// The same for all held runs of the job's backlog, which must have one.
-std::string release_command(book& with, const std::string& job);
 
 }  // namespace scheduler

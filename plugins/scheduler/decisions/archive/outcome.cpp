@@ -175,7 +175,7 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
                      const run_record& run) {
   run_facts summary{name,      run.state,   run.due, run.begun,   run.ended,
                     run.tasks, run.overdue, {},      run.revision};
-  if (run.waiting) summary.waiting = waiting_reason(with, job, name);
+  if (run.state == run_state::active) summary.waiting = waiting_reason(with, job, name);
   summary.started_by = run.started_by;
   summary.repaired_by = run.repaired_by;
   summary.key = key_of_run(name, run.key);

@@ -6,7 +6,6 @@
 
 #include "core/assignment/placement.hpp"
 #include "core/cron/dates.hpp"
-#include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
@@ -20,9 +19,6 @@
 
 namespace scheduler {
 namespace {
-
-constexpr const char* held_run_reason =
-    "held, because of possible execution in the lost interval of a restore; ";
 
 std::string backlog_count(std::size_t count, const char* noun) {
   return troupe::formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -56,22 +52,6 @@ std::string why_in_line(book& with, const std::string& job) {
                            backlog_obstacle(with, job));
 }
 
-/// Returns the key as one word of a shell, or a placeholder if quotes are not enough.
-std::string key_in_command(const std::string& key) {
-  const auto is_special = [](unsigned char c) { return c < ' ' || c == '\'' || c == '`'; };
-  if (key.empty() || std::ranges::any_of(key, is_special)) return "KEY";
-  return is_name(key) ? key : "'" + key + "'";
-}
-
-std::string why_run_is_held(const run_facts& run) {
-  const auto start = troupe::formatted("`troupe tasks run {} --key {} --now` starts it, ", run.job,
-                                       key_in_command(run.key));
-  return troupe::formatted(
-      "it is {}{}{} releases all runs of that second, and `troupe tasks dismiss {} {}` cancels it",
-      held_run_reason, due_of(run.run) ? "" : start, release_command(run.job, run.due, run.due),
-      run.job, run.run);
-}
-
 /// `in_line` caches the reason of the runs in line.
 run_facts summary_in_backlog(book& with, const std::string& job, const backlog_run& run,
                              std::string& in_line) {
@@ -86,7 +66,7 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
   if (run.state == backlog_state::scheduled) {
     summary.waiting = "its start time is " + local_time_text({}, summary.due);
   } else if (run.state == backlog_state::held) {
-    summary.waiting = why_run_is_held(summary);
+    summary.waiting = why_run_is_held(job, run.run);
   } else {
     if (in_line.empty()) in_line = why_in_line(with, job);
     summary.waiting = in_line;
@@ -171,13 +151,6 @@ std::string backlog_obstacle(book& with, const std::string& job) {
   return "the next runs are about to start";
 }
 
-std::string why_postponed_run_is_held(const run_name& name, const run_record& run) {
-  run_facts summary{name.run, run.state, held_date(run.postponed)};
-  summary.job = name.job;
-  summary.key = key_of_run(name.run, run.key);
-  return why_run_is_held(summary);
-}
-
 std::optional<run_facts> backlog_summary(book& with, const std::string& job,
                                          const std::string& run) {
   const auto found = find_in_backlog(with, job, run);
@@ -216,10 +189,11 @@ std::string explain_backlog(book& with, const std::string& job) {
                               local_time_text({}, next->at + with.clock_offset()));
   }
   if (const auto held = count_held_runs(with, job); held > 0) {
-    text += troupe::formatted("backlog: {} {}{} releases all, `troupe tasks run {} --key KEY "
-                              "--now` starts one, and `troupe tasks dismiss {}` cancels all\n",
-                              backlog_count(held, "run"), held_run_reason,
-                              release_command(with, job), job, job);
+    text += troupe::formatted(
+        "backlog: {} held, because of possible execution in the lost interval of a restore; "
+        "`troupe tasks release {} [RUN]` lets them run, and `troupe tasks dismiss {} [RUN]` "
+        "cancels them\n",
+        backlog_count(held, "run"), job, job);
   }
   if (const auto tenants = largest_tenants_text(status); !tenants.empty())
     text += troupe::formatted("backlog: {}\n", tenants);

@@ -32,7 +32,4 @@ backlog_summaries list_backlog_summaries(book& with, const std::string& job,
 /// Returns the lines about the backlog for `explain`; none if it is empty.
 std::string explain_backlog(book& with, const std::string& job);
 
-/// For a postponed run that a restore has held.
-std::string why_postponed_run_is_held(const run_name& name, const run_record& run);
-
 }  // namespace scheduler

@@ -64,8 +64,7 @@ private:
     auto text = troupe::formatted("{} has asked to be retried at {}", subject_, end_of_wait());
     const auto& run = *with_.run(name_.job, name_.run);
     if (is_held_by_restore(run.postponed))
-      return troupe::formatted("{}; {}", text,
-                               why_postponed_run_is_held({name_.job, name_.run}, run));
+      return troupe::formatted("{}; {}", text, why_run_is_held(name_.job, name_.run));
     if (task_.until <= with_.elapsed() && run.is_postponed())
       text += ", and waits for its turn; " + backlog_obstacle(with_, name_.job);
     return text;

@@ -8,6 +8,7 @@
 #include <troupe/base/text.hpp>
 
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 
@@ -216,13 +217,16 @@ job_line line_of_job(book& with, const std::string& job) {
   load.catching_up = trigger.catching_up;
   load.deferred = trigger.deferred;
   count_backlog(trigger, load);
+  const bool allows_overlap = line.rules.policy == overlap_policy::allow;
   for (const auto& name : trigger.active) {
     const auto* run = readable_run(with, job, name);
     const bool is_backfill = run != nullptr && run->cause == run_cause::backfill;
     ++(is_backfill ? load.backfills : load.active);
+    if (is_backfill && (allows_overlap || run->overlaps)) ++load.overlapping;
     if (run != nullptr && run->waiting) {
       if (load.waiting++ == 0) line.first_waiting = name;
-    } else if (run == nullptr || !run->overlaps) {
+    } else if (run == nullptr || !run->overlaps || load.overlapping == line.rules.most_active) {
+      // An overlapping run that takes the last place delays the other runs, as if it had the turn.
       ++load.executing;
       line.last_executing = name;
       load.executes_backfill = load.executes_backfill || is_backfill;
@@ -238,15 +242,21 @@ std::string executing_run(book& with, const std::string& job, const job_line& li
 }
 
 std::string waiting_reason(book& with, const std::string& job, const std::string& run) {
+  if (has_hold_mark(with, job, run)) return why_run_is_held(job, run);
   const auto* record = readable_run(with, job, run);
   if (record == nullptr || !record->waiting) return {};
   const auto line = line_of_job(with, job);
+  const bool is_paused = with.job(job)->paused || all_are_paused(with);
+  if (line.rules.policy == overlap_policy::allow) {
+    if (is_paused) return "the job is paused";
+    return troupe::formatted("the job has reached its max_active of {}", line.rules.most_active);
+  }
   if (line.load.executing > 0)
     return troupe::formatted("run {} is active, and the job's runs must not overlap",
                              executing_run(with, job, line));
   if (waits_after_restore(with, job)) return restore_wait_reason;
   if (line.load.is_stopping) return "a worker is stopping a deleted run, for at most cancel_grace";
-  if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
+  if (is_paused) return "the job is paused";
   return "the job's runs start one at a time, in the order of their requests";
 }
 

@@ -55,7 +55,7 @@ const run_record* readable_run(book& with, const std::string& job, const std::st
 /// The calendar time since which the run has been waiting, or executing.
 instant turn_time(const book& with, const run_record& run);
 
-/// Returns why a run waits its turn, or an empty text if it does not.
+/// Returns why a run is held or waits its turn, or an empty text if it does not.
 std::string waiting_reason(book& with, const std::string& job, const std::string& run);
 
 }  // namespace scheduler

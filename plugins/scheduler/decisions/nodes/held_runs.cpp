@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <troupe/base/check.hpp>
+#include <troupe/base/text.hpp>
 
 #include "decisions/nodes/backlog_orders.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -21,6 +22,13 @@ void set_due_time(book& with, const std::string& job, const postponed_run& run, 
     return;  // The leader's loop quarantines a corrupt run, and reports it.
   }
 }
+
+std::string hold_marks_path(const book& with, const std::string& job) {
+  return with.paths().trigger(job) + "/held";
+}
+
+/// Saves a lookup for each task on a mount that was never restored.
+bool may_have_hold_marks(book& with) { return with.mount_trigger().lost_until != 0; }
 
 }  // namespace
 
@@ -60,16 +68,61 @@ std::uint32_t count_held_postponed(book& with, const std::string& job) {
   return static_cast<std::uint32_t>(count.value_or(0));
 }
 
-std::uint32_t count_held_runs(book& with, const std::string& job) {
-  return trigger_of(with, job).backlog.held + count_held_postponed(with, job);
-}
-
 std::optional<instant> first_held_date(book& with, const std::string& job, instant from) {
   std::optional<instant> date;
   if (const auto run = first_held_postponed(with, job, from)) date = held_date(run->place);
   if (const auto run = first_held_run(with, job, from))
     date = std::min(run->time, date.value_or(run->time));
   return date;
+}
+
+void begin_hold(book& with, const std::string& job) {
+  if (!has_hold(with, job)) create_node(with.tree(), hold_marks_path(with, job), {});
+}
+
+void end_hold(book& with, const std::string& job) {
+  const auto path = hold_marks_path(with, job);
+  if (has_hold(with, job)) must(with.tree().remove(path, troupe::any_version), "remove", path);
+}
+
+bool has_hold(book& with, const std::string& job) {
+  return with.tree().node(hold_marks_path(with, job)).has_value();
+}
+
+void add_hold_mark(book& with, const std::string& job, const std::string& run) {
+  const auto path = hold_marks_path(with, job) + "/" + run;
+  if (!with.tree().node(path)) create_node(with.tree(), path, {});
+}
+
+bool remove_hold_mark(book& with, const std::string& job, const std::string& run) {
+  if (!has_hold_mark(with, job, run)) return false;
+  const auto path = hold_marks_path(with, job) + "/" + run;
+  must(with.tree().remove(path, troupe::any_version), "remove", path);
+  return true;
+}
+
+bool has_hold_mark(book& with, const std::string& job, const std::string& run) {
+  return may_have_hold_marks(with) &&
+         with.tree().node(hold_marks_path(with, job) + "/" + run).has_value();
+}
+
+std::vector<std::string> first_marked_runs(book& with, const std::string& job, std::size_t limit) {
+  return with.tree().children_after(hold_marks_path(with, job), {}, limit);
+}
+
+std::uint32_t count_held_runs(book& with, const std::string& job) {
+  auto runs = trigger_of(with, job).backlog.held + count_held_postponed(with, job);
+  if (!may_have_hold_marks(with)) return runs;
+  if (const auto marks = with.tree().node(hold_marks_path(with, job)))
+    runs += static_cast<std::uint32_t>(marks->stat.num_children);
+  return runs;
+}
+
+std::string why_run_is_held(const std::string& job, const std::string& run) {
+  return troupe::formatted(
+      "it is held, because of possible execution in the lost interval of a restore; `troupe tasks "
+      "release {} {}` lets it run, and `troupe tasks dismiss {} {}` cancels it",
+      job, run, job, run);
 }
 
 }  // namespace scheduler

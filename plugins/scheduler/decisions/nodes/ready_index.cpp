@@ -6,6 +6,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/suspects.hpp"
 
 namespace scheduler {
@@ -59,6 +60,7 @@ std::string entry_name(instant since, const task_name& name) {
 }  // namespace
 
 std::string add_ready(book& with, const task_name& name, const task_record& task) {
+  if (has_hold_mark(with, name.job, name.run)) return {};
   const auto& definition = with.definition(name, task);
   const auto& known = with.definition(name.job, with.run(name.job, name.run)->revision);
   class_record what{name.job, known.demands[task.definition], definition.weight, {}};

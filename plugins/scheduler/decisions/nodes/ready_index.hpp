@@ -18,11 +18,12 @@ namespace scheduler {
 inline constexpr std::size_t most_classes = 4096;
 
 /// Puts a task in, which is READY since `task.ready`. Returns the entry's path; empty if its class
-/// would be one too many. That refuses nothing, for only tasks that end make room.
+/// would be one too many. That refuses nothing, for only tasks that end make room. The path is also
+/// empty while a restore holds the task's run.
 std::string add_ready(book& with, const task_name& name, const task_record& task);
 void remove_ready(book& with, task_record& task);
 
-/// Whether a task is READY, and there was no room for it. Its timer tries again.
+/// Whether a task is READY, but has no entry. Its timer tries again.
 bool is_outside(const task_record& task) noexcept;
 /// When that is: the longer it has waited the later, because they may be very many.
 instant next_try(const task_record& task, instant now) noexcept;

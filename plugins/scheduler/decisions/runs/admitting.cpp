@@ -12,6 +12,7 @@
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/bulk.hpp"
@@ -162,6 +163,7 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   if (offer.request.source != run_source::backlog_run)
     with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
   add_active_run(with, job, offer.run);
+  if (offer.is_lost) add_hold_mark(with, job, offer.run);
   store_inputs(with, job, offer, run);
   arm_promise(with, job, offer.run, run);
   create_tasks(with, job, offer, definition);

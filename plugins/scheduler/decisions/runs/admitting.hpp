@@ -18,6 +18,7 @@ struct run_offer {
   run_inputs inputs = {};
   duration delay = 0;    ///< With `request.is_scheduled`, one of these two is set.
   instant start_at = 0;  ///< Calendar time.
+  bool is_lost = false;  ///< The run may have executed in the lost interval of a restore.
 };
 
 /// Admits a run whose name is free, and acts on the verdict, which is never `replace`. If there is

@@ -13,6 +13,7 @@
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/bulk.hpp"
@@ -91,10 +92,31 @@ std::optional<backlog_run> find_after_due_runs(book& with, const std::string& jo
   return find_in_backlog(with, job, run);
 }
 
-/// Ends the operator's decision if no held run is left in its range. Returns false if the next run
-/// does not fit this transaction.
+/// Ends the operator's decision if no held run is left. Returns false if the next run does not fit
+/// this transaction.
+bool apply_to_next_started(book& with, const std::string& job, held_decision& decided) {
+  const auto runs = first_marked_runs(with, job, 1);
+  if (runs.empty()) {
+    if (!decided.dismisses) end_hold(with, job);
+    decided = {};
+  } else if (!decided.dismisses) {
+    if (!with.budget.allows(work_kind::search) || !with.budget.may_write()) return false;
+    if (!release_started_run(with, job, runs.front())) refuse_unreadable(with.paths().trigger(job));
+  } else {
+    if (!may_leave_in_decision(with, job)) return false;
+    with.budget.spend(work_kind::backlog_start);
+    if (!remove_hold_mark(with, job, runs.front())) refuse_unreadable(with.paths().trigger(job));
+    if (readable_run(with, job, runs.front()) != nullptr)
+      cancel_run(with, job, runs.front(), reason::cancel_requested);
+  }
+  return true;
+}
+
+/// The same for the postponed runs, which come first. A range of dates covers no started run.
 bool apply_to_next_postponed(book& with, const std::string& job, held_decision& decided) {
   const auto run = first_held_postponed(with, job, decided.from);
+  if (!run && decided.until == held_decision::end_of_time)
+    return apply_to_next_started(with, job, decided);
   if (!run || held_date(run->place) > decided.until)
     decided = {};
   else if (!decided.dismisses)
@@ -192,7 +214,25 @@ bool cancel_in_backlog(book& with, const std::string& job, const std::string& ru
   return true;
 }
 
+bool release_started_run(book& with, const std::string& job, const std::string& run) {
+  constexpr std::size_t max_tasks = 250, accesses_per_task = 10;
+  if (!remove_hold_mark(with, job, run)) return false;
+  if (readable_run(with, job, run) == nullptr) return true;
+  for (const auto& child : with.tree().children_after(with.paths().run(job, run), {}, max_tasks)) {
+    if (!with.budget.may_write()) break;
+    const task_name name{job, run, child};
+    auto* const task = child.starts_with('~') ? nullptr : with.task(name);
+    with.budget.spend(work_kind::search, accesses_per_task);
+    if (task == nullptr || !is_outside(*task)) continue;
+    with.budget.add_bytes(task->item.size() + task->attempts.size() * most_words);
+    task->place = add_ready(with, name, *task);
+    rearm(with, name, *task);
+  }
+  return true;
+}
+
 void continue_held_now(book& with, const std::string& job, const std::string& run) {
+  release_started_run(with, job, run);
   const auto* record = with.run(job, run);
   if (record == nullptr || !is_held_by_restore(record->postponed)) return;
   continue_postponed(with, job, {run, record->tenant, record->postponed});

@@ -36,7 +36,10 @@ bool cancel_in_backlog(book& with, const std::string& job, const std::string& ru
 /// if it is held or not due, if the job is paused, or if the job or this decision has no room.
 bool leave_line_early(book& with, const std::string& job, const run_in_line& run);
 
-/// Continues a postponed run at once if a restore has held it. Any other run stays as it is.
+/// Ends the hold on a started run. Returns false if there is none. The first tasks of a large run
+/// can get a worker at once, and the others when their timers ring.
+bool release_started_run(book& with, const std::string& job, const std::string& run);
+/// Continues a started or postponed run at once if a restore has held it.
 void continue_held_now(book& with, const std::string& job, const std::string& run);
 /// Cancels a postponed run that a restore has held.
 void dismiss_postponed(book& with, const std::string& job, const postponed_run& run);

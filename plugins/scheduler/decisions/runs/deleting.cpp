@@ -8,6 +8,7 @@
 #include "decisions/archive/archive.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "decisions/nodes/timers.hpp"
@@ -93,6 +94,7 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   with.forget_run(job, run);
   if (auto* trigger = with.trigger(job)) {
     remove_active_run(with, job, run);
+    remove_hold_mark(with, job, run);
     if (trigger->newest_finished == run) trigger->failing = false;
   }
   ++spent;

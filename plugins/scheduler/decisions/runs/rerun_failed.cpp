@@ -4,7 +4,9 @@
 
 #include "codec/rerun_codec.hpp"
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/repair.hpp"
 #include "decisions/tasks/life.hpp"
@@ -43,8 +45,11 @@ bool rerun_if_it_fits(book& with, const std::string& job, const std::string& run
   if (!fits || !with.budget.may_write() || !has_place_for_rerun(with, job) || is_full(with, job))
     return false;
   with.budget.spend(work_kind::run_task, rerun_overhead + tasks);
+  if (is_lost_request(with, job, request.requested + with.clock_offset()))
+    add_hold_mark(with, job, run);
   if (auto problem = try_rerun(with, job, run, {.latest = request.latest, .user = request.user}))
     with.seen.notices.push_back({"scheduler_run_not_repaired", job, run, "", std::move(*problem)});
+  if (with.run(job, run)->state != run_state::active) remove_hold_mark(with, job, run);
   return true;
 }
 

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/backlog_runs.hpp"
+#include "decisions/runs/bulk.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 #include "decisions/runs/start_times.hpp"
 #include "decisions/sources/triggers.hpp"
@@ -41,6 +44,20 @@ void advance_backlog(book& with, const std::string& job, std::size_t free_slots)
     if (at != 0 && (trigger->timer.empty() || is_armed_after(trigger->timer, at)))
       arm(with, timer_of(job), at, trigger->timer);
   });
+}
+
+/// Returns false if the run is not held.
+bool release_one_held_run(book& with, const std::string& job, const std::string& run) {
+  if (auto found = find_in_backlog(with, job, run)) {
+    if (found->state != backlog_state::held) return false;
+    move_in_backlog(with, job, std::move(*found), backlog_state::in_line, with.elapsed());
+    return true;
+  }
+  const bool had_started = release_started_run(with, job, run);
+  const auto* const record = with.run(job, run);
+  if (record == nullptr || !is_held_by_restore(record->postponed)) return had_started;
+  release_postponed(with, job, {run, record->tenant, record->postponed});
+  return true;
 }
 
 }  // namespace
@@ -84,9 +101,26 @@ std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::s
              record != nullptr && is_held_by_restore(record->postponed)) {
     dismiss_postponed(with, job, {run, record->tenant, record->postponed});
     return 1;
+  } else if (record != nullptr && remove_hold_mark(with, job, run)) {
+    cancel_run(with, job, run, reason::cancel_requested);
+    return 1;
   }
   dismiss_held(with, job, run);
   return runs;
+}
+
+std::uint32_t release_held_runs(book& with, const std::string& job, const std::string& run) {
+  const auto held = count_held_runs(with, job);
+  if (held == 0 || with.job(job)->deleted ||
+      (!run.empty() && !release_one_held_run(with, job, run))) {
+    refuse(troupe::error_code::no_node,
+           troupe::formatted("job \"{}\" has no held run{}; `troupe tasks explain {}` shows its "
+                             "state, and `troupe tasks backfill` starts a held fire time",
+                             job, run.empty() ? "" : " " + run, job));
+  }
+  if (run.empty()) decide_held_runs(with, job, {1, held_decision::end_of_time});
+  with.events.freed_jobs.push_back(job);
+  return run.empty() ? held : 1;
 }
 
 }  // namespace scheduler

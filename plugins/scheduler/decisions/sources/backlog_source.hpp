@@ -26,4 +26,8 @@ enum class held_scope : std::uint8_t {
 std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run,
                                 held_scope scope = held_scope::all);
 
+/// Lets the held run that `run` names execute, or all held runs if it is empty. Returns their
+/// number, and refuses if that is 0.
+std::uint32_t release_held_runs(book& with, const std::string& job, const std::string& run);
+
 }  // namespace scheduler

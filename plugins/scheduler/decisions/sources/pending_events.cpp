@@ -8,6 +8,7 @@
 #include <troupe/sdk/txn.hpp>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/fire_times.hpp"
 #include "decisions/archive/past_size.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
@@ -108,8 +109,9 @@ event_outcome offer_event(book& with, const std::string& job, const std::string&
   remove_if_cut_off(with, job, run);
   if (is_name_taken(with, job, run)) return event_outcome::has_run;
   const auto created = with.tree().elapsed_at(stored.stat.czxid, {stored.stat.ctime_ms});
-  const run_offer offer{event_request(event), run, created.ms + with.clock_offset(),
-                        run_inputs{std::string{event.key}, std::string{event.parameters}}};
+  run_offer offer{event_request(event), run, created.ms + with.clock_offset(),
+                  run_inputs{std::string{event.key}, std::string{event.parameters}}};
+  offer.is_lost = is_lost_request(with, job, offer.due);
   const auto verdict = offer_run(with, job, offer);
   if (verdict == admission::hold) return event_outcome::waits;
   return verdict == admission::drop ? event_outcome::dropped : event_outcome::has_run;

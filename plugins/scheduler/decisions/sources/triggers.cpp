@@ -211,6 +211,7 @@ void offer_followed_runs(book& with, const std::string& job, const job_definitio
     run_offer offer{{run_source::follows}, run, due};
     offer.inputs.key =
         before != nullptr ? before->key : archived_key(with, definition.follows, run);
+    offer.is_lost = is_lost_request(with, job, before != nullptr ? before->ended : due);
     if (offer_run(with, job, offer) == admission::hold) return;
   }
 }
@@ -362,8 +363,9 @@ void backfill(book& with, const std::string& job, instant from, instant until,
     } else if (definition.schedule.empty()) {
       refuse(error_code::bad_arguments,
              troupe::formatted(
-                 "job \"{}\" has no held run in this range; {} releases all of its held runs", job,
-                 release_command(with, job)));
+                 "job \"{}\" has no schedule, and its backlog has no held run in this range; "
+                 "`troupe tasks release {}` releases all of its held runs",
+                 job, job));
     }
   }
   if (definition.schedule.empty() || from <= 0 || until < from || from > with.now() ||
@@ -377,6 +379,13 @@ void backfill(book& with, const std::string& job, instant from, instant until,
                ? "a backfill needs at least one run at a time; set --at-a-time to 1 or more"
                : "a backfill's range must start after 1970-01-01T00:00Z, in the past, and not "
                  "after its end");
+  }
+  const auto limit = std::min<std::size_t>(definition.overlap.most_active, max_listed_runs);
+  if (at_a_time > limit && with.tree().has_level(troupe::feature_level::v0_9)) {
+    refuse(error_code::bad_arguments,
+           troupe::formatted("a backfill of job \"{}\" can have at most {} runs at a time, because "
+                             "of the job's max_active and a limit of {}; lower --at-a-time",
+                             job, limit, max_listed_runs));
   }
   if (trigger.backfill_from != 0) {
     refuse(error_code::node_exists,

@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/text.hpp>
+
 #include "core/znodes/text.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/start_times.hpp"
 #include "decisions/tasks/life.hpp"
@@ -65,8 +69,61 @@ std::string revoke_assignments(book& with, const std::string& position) {
   return next.empty() ? std::string{} : next.front() + "/";
 }
 
-/// A position in the first phase is this mark, and the last job that is done.
 constexpr char job_phase_mark = '/';
+
+/// A position in the first phase: `job_phase_mark`, and these fields on lines of their own.
+struct restore_cursor {
+  std::string last_job = {};     ///< The last job that is done.
+  std::string run = {};          ///< The last run of the next job that has its mark.
+  std::string last_task = {};    ///< The last child of that run that is done.
+  std::size_t steps_left = 256;  ///< The runs and tasks that this transaction may still handle.
+
+  static restore_cursor parse(std::string_view position) {
+    auto lines = troupe::split(position.substr(std::min<std::size_t>(position.size(), 1)), "\n");
+    lines.resize(3);
+    return {std::string{lines[0]}, std::string{lines[1]}, std::string{lines[2]}};
+  }
+  [[nodiscard]] std::string position() const {
+    return job_phase_mark + troupe::formatted("{}\n{}\n{}", last_job, run, last_task);
+  }
+};
+
+void withhold_task(book& with, const task_name& name) try {
+  auto* const task = name.task.starts_with('~') ? nullptr : with.task(name);
+  if (task == nullptr || task->place.empty()) return;
+  with.budget.add_bytes(task->item.size() + task->attempts.size() * most_words);
+  remove_ready(with, *task);
+  rearm(with, name, *task);
+} catch (const troupe::decision_refused&) {
+  return;  // The leader's loop quarantines a corrupt run, and reports it.
+}
+
+/// Takes the tasks of the cursor's run out of the ready index. Returns false if more remain.
+bool withhold_tasks(book& with, const std::string& job, restore_cursor& cursor) {
+  const auto path = with.paths().run(job, cursor.run);
+  for (auto& task : with.tree().children_after(path, cursor.last_task, cursor.steps_left + 1)) {
+    if (cursor.steps_left == 0 || !with.budget.may_write()) return false;
+    --cursor.steps_left;
+    withhold_task(with, {job, cursor.run, task});
+    cursor.last_task = std::move(task);
+  }
+  return true;
+}
+
+/// Any active run may have gone on in the lost interval. Returns false if more remain.
+bool hold_started_runs(book& with, const std::string& job, restore_cursor& cursor) {
+  begin_hold(with, job);
+  while (cursor.run.empty() || withhold_tasks(with, job, cursor)) {
+    const auto next = active_runs_after(with, job, cursor.run, 1);
+    if (next.empty()) return true;
+    if (cursor.steps_left == 0) break;
+    --cursor.steps_left;
+    cursor.run = next.front();
+    cursor.last_task.clear();
+    add_hold_mark(with, job, cursor.run);
+  }
+  return false;
+}
 
 /// Holds the runs that may have left the backlog in the lost interval. The recipe has served no
 /// call since then, so that includes all runs in line. Returns false if that needs another step.
@@ -74,8 +131,8 @@ bool hold_backlog(book& with, const std::string& job) {
   const auto& mount = with.mount_trigger();
   const auto lost_until = mount.lost_until - mount.gaps.clock_offset;  // In elapsed time.
   auto& backlog = trigger_of(with, job).backlog;
-  if (backlog.sequence == 0) return true;
   backlog.decided = {};  // It would apply to runs that the operator has not seen.
+  if (backlog.sequence == 0) return true;
   for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
     if (auto run = first_run_in_line(with, job)) {
       const auto date = std::min(run->time, lost_until) + with.clock_offset();
@@ -99,12 +156,13 @@ void wait_for_lost_runs(book& with, const std::string& job) {
 }
 
 /// Returns false if the job needs another step.
-bool restore_job(book& with, const std::string& job, const troupe::restore_info& restore) try {
+bool restore_job(book& with, const std::string& job, const troupe::restore_info& restore,
+                 restore_cursor& cursor) try {
   const auto* record = with.job(job);
   if (record == nullptr || record->deleted || record->revision == 0) return true;
   auto& trigger = trigger_of(with, job);
   if (!restore.run_missed) {
-    if (!hold_backlog(with, job)) return false;
+    if (!hold_started_runs(with, job, cursor) || !hold_backlog(with, job)) return false;
     wait_for_lost_runs(with, job);
   }
   if (trigger.backlog.sequence != 0) {  // No run is left for `scheduler_backlog_restored`.
@@ -121,14 +179,15 @@ bool restore_job(book& with, const std::string& job, const troupe::restore_info&
 }
 
 /// Handles one page of jobs. The definition of each can be large.
-std::string restore_jobs(book& with, const troupe::restore_info& restore, std::string last_done) {
+std::string restore_jobs(book& with, const troupe::restore_info& restore, restore_cursor cursor) {
   constexpr std::size_t page_jobs = 16;
-  const auto jobs = with.tree().children_after(with.paths().folder("jobs"), last_done, page_jobs);
+  const auto jobs =
+      with.tree().children_after(with.paths().folder("jobs"), cursor.last_job, page_jobs);
   for (const auto& job : jobs) {
-    if (!restore_job(with, job, restore)) return job_phase_mark + last_done;
-    last_done = job;
+    if (!restore_job(with, job, restore, cursor)) return cursor.position();
+    cursor = {.last_job = job, .steps_left = cursor.steps_left};
   }
-  return jobs.size() < page_jobs ? std::string{} : job_phase_mark + last_done;
+  return jobs.size() < page_jobs ? std::string{} : cursor.position();
 }
 
 }  // namespace
@@ -148,7 +207,7 @@ std::string handle_restore(book& with, const troupe::restore_info& restore,
   if (!position.empty() && !position.starts_with(job_phase_mark))
     return revoke_assignments(with, position);
   // The jobs come first, because a revoked assignment can let a run leave its backlog.
-  auto next = restore_jobs(with, restore, position.empty() ? position : position.substr(1));
+  auto next = restore_jobs(with, restore, restore_cursor::parse(position));
   return next.empty() ? revoke_assignments(with, {}) : next;
 }
 

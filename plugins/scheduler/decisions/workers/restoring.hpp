@@ -11,7 +11,7 @@
 namespace scheduler {
 
 /// One step of the restore hook. It raises the fence floor, notes the lost interval, holds each
-/// job's backlog, delays the jobs whose runs must not overlap, and revokes the assignments. Returns
+/// job's runs, delays the jobs whose runs must not overlap, and revokes the assignments. Returns
 /// the next position, or the empty one.
 std::string handle_restore(book& with, const troupe::restore_info& restore,
                            const std::string& position);

@@ -10,6 +10,7 @@
 #include "core/runs/stalls.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/nodes/chunked_list.hpp"
+#include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
@@ -55,9 +56,10 @@ void give_up_on_worker(book& with, const task_name& name, task_record& task) {
   }
 }
 
-/// Whether somebody has paused the task's job, its pool or all, so that no worker may have it.
+/// Whether a pause or a restore keeps the task from all workers.
 bool is_held_back(book& with, const task_name& name, const task_record& task) {
   if (task.state != task_state::ready) return false;
+  if (has_hold_mark(with, name.job, name.run)) return true;
   const auto* job = with.job(name.job);
   if ((job != nullptr && job->paused) || all_are_paused(with)) return true;
   const auto& pool = with.definition(name, task).needs.pool;

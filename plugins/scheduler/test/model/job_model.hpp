@@ -144,7 +144,7 @@ public:
     if (is_repair && !now && clock < run.not_before) return false;
     run.graph = std::move(graph);
     if (is_repair) {
-      const bool waits = must_wait() && !now;
+      const bool waits = !now && (is_exclusive() ? must_wait() : is_at_max_active());
       std::erase(failed_to_repair, name);
       run.from = origin::repair;
       run.not_before = 0;
@@ -233,10 +233,8 @@ public:
 private:
   template <class Predicate>
   [[nodiscard]] std::size_t count_active(Predicate holds) const {
-    std::size_t count = 0;
-    for (const auto& name : active_)
-      if (holds(runs.at(name))) ++count;
-    return count;
+    const auto lookup = [&](const auto& name) -> const admitted_run& { return runs.at(name); };
+    return static_cast<std::size_t>(std::ranges::count_if(active_, holds, lookup));
   }
   /// The newest evicted fire time. The names of keyed runs sort after it.
   [[nodiscard]] std::string watermark() const { return evicted_.empty() ? "" : *evicted_.rbegin(); }
@@ -245,12 +243,13 @@ private:
     return clock < std::max(deleted_until, lost_runs_until_);
   }
   [[nodiscard]] bool executes() const {
-    return is_stopping() ||
+    return is_stopping() || overlapping_runs() >= rules_.most_active ||
            count_active([](const auto& run) { return run.counts && !run.waiting; }) > 0;
   }
   [[nodiscard]] bool must_wait() const { return is_exclusive() && (executes() || !line_.empty()); }
   [[nodiscard]] bool is_backfill_due() const {
-    return !backfill_.names.empty() &&
+    const bool overlaps = !is_exclusive() || backfill_.now || backfill_.at_a_time > 1;
+    return !backfill_.names.empty() && !(overlaps && is_at_max_active()) &&
            count_active([](const auto& run) { return run.is_backfill; }) <
                std::min<std::size_t>(backfill_.at_a_time, rules_.most_active);
   }
@@ -259,7 +258,8 @@ private:
     const auto takes_turn = [](const auto& run) {
       return run.is_backfill && run.counts && !run.waiting;
     };
-    if (is_stopping() || count_active(takes_turn) > 0) return true;
+    if (is_stopping() || count_active(takes_turn) > 0 || overlapping_runs() >= rules_.most_active)
+      return true;
     return past_.back() != job_event::idle && past_.back() != job_event::period_outlasted;
   }
   [[nodiscard]] bool is_past_deadline(instant due) const {
@@ -272,12 +272,20 @@ private:
       return range.first <= name && name <= range.second;
     });
   }
+  [[nodiscard]] std::size_t overlapping_runs() const {
+    return count_active(
+        [&](const auto& run) { return run.is_backfill && !(is_exclusive() && run.counts); });
+  }
+  [[nodiscard]] std::size_t waiting_runs() const { return count_active(&admitted_run::waiting); }
   [[nodiscard]] std::size_t counted_runs() const {
-    return count_active([](const auto& run) { return !run.is_backfill; }) - deferred_runs();
+    return active_.size() - count_active(&admitted_run::is_backfill) + overlapping_runs() -
+           deferred_runs();
   }
   [[nodiscard]] bool is_at_max_active() const { return counted_runs() >= rules_.most_active; }
   /// Whether the first waiting run or queued fire time may start.
-  [[nodiscard]] bool has_turn() const { return is_exclusive() ? !executes() : !is_at_max_active(); }
+  [[nodiscard]] bool has_turn() const {
+    return is_exclusive() ? !executes() : counted_runs() - waiting_runs() < rules_.most_active;
+  }
   [[nodiscard]] bool uses_backlog() const { return rules_.backlog > 0 || backlog.has_line(); }
   [[nodiscard]] bool has_prior_request() const {
     return !line_.empty() || !follows.empty() || !events.empty() || is_backfill_due() ||
@@ -402,6 +410,8 @@ private:
     std::erase_if(line_, [&](const auto& entry) {
       return !runs.contains(entry.second) && is_past_deadline(entry.first);
     });
+    for (const auto& [arrival, name] : std::multimap{line_})  // Under `allow`, runs come first.
+      if (!is_exclusive() && runs.contains(name) && has_turn()) start(name);
     for (const auto& [arrival, name] : std::multimap{line_}) {
       if (!has_turn() || (quota_full && !runs.contains(name))) continue;
       if (!runs.contains(name)) create(name, origin::fire_time);
@@ -442,13 +452,13 @@ private:
       return !run.waiting && !run.is_backfill && run.since < due - fire_interval;
     };
     if (count_active(is_slow) > 0) past_.push_back(job_event::period_outlasted);
-    if (!is_exclusive() && is_at_max_active() && uses_backlog()) {
-      if (line_.size() < rules_.most_queued) line_.emplace(due, name);
+    const auto queued = line_.size() - waiting_runs();
+    if (!is_exclusive() && is_at_max_active() && (uses_backlog() || overlapping_runs() > 0)) {
+      if (overlapping_runs() > 0 || queued < rules_.most_queued) line_.emplace(due, name);
       return true;
     }
     if (!must_wait() || (!is_delayed() && rules_.policy != overlap_policy::queue))
       return offer(name, origin::fire_time);
-    const auto queued = line_.size() - count_active([](const auto& run) { return run.waiting; });
     if (is_delayed()) past_.push_back(job_event::fire_time_delayed);
     if (is_delayed() || queued < rules_.most_queued) line_.emplace_hint(line_.begin(), due, name);
     return true;

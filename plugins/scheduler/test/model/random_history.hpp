@@ -265,7 +265,8 @@ private:
       const auto from = periods * fire_interval;
       const bool force = random_.chance(1, 6);
       return both_.start_backfill(job.name, from, from + 2 * fire_interval,
-                                  random_.chance(1, 5) ? 2 : 1, now, force);
+                                  std::min(random_.chance(1, 5) ? 2U : 1U, job.overlap.most_active),
+                                  now, force);
     }
     if (random_.chance(1, 3)) return both_.send_event(job.name, new_key(), origin::event);
     if (both_.has_backlogs && random_.chance(1, 4)) return submit_list(job.name);
