@@ -13,14 +13,9 @@ func (c *Client) invoke(ctx context.Context, call api.Call, send func(request) (
 	if err != nil {
 		return nil, err
 	}
-	call = withOwnJobFlag(ctx, call)
-	warning := c.retargetWarning(ctx, call)
-	answer, err := send(request{Call: call})
+	answer, err := send(request{Call: withOwnJobFlag(ctx, call)})
 	if err != nil {
 		return nil, err
-	}
-	if warning != "" {
-		c.options.Logf("troupe: %s", warning)
 	}
 	return answer.body, nil
 }

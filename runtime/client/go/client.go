@@ -65,7 +65,6 @@ type Client struct {
 	components components
 	monitors   sync.Map      // A *runMonitor for each Job.Component.
 	runReads   chan struct{} // Limits the concurrent reads of all handles of runs.
-	warnings   sync.Map      // Its keys are the texts that warnOnce has logged.
 }
 
 // Connect opens a session. ctx limits only the connecting.
@@ -105,13 +104,6 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 		return nil, err
 	}
 	return c, nil
-}
-
-// warnOnce reports an option that does not take effect, in a call that a program may repeat often.
-func (c *Client) warnOnce(text string) {
-	if _, isKnown := c.warnings.LoadOrStore(text, nil); !isKnown {
-		c.options.Logf("troupe: %s", text)
-	}
 }
 
 // open opens the first session. Even with WaitForServer, a wrong port is an error.

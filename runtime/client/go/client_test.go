@@ -18,8 +18,8 @@ import (
 )
 
 // connect returns a client of a new server.
-func connect(t *testing.T) (context.Context, *Client) {
-	servers := "http://" + startServer(t).HTTP
+func connect(t *testing.T, settings ...string) (context.Context, *Client) {
+	servers := "http://" + startServer(t, settings...).HTTP
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	t.Cleanup(cancel)
 	client := must(Connect(ctx, Options{Servers: servers, SessionTimeout: 40 * time.Second,
@@ -41,6 +41,13 @@ func expect(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Fatalf("got the error %v, want %v", err, want)
+	}
+}
+
+func mentions(t *testing.T, err error, text string) {
+	t.Helper()
+	if !strings.Contains(err.Error(), text) {
+		t.Fatalf("the error %v lacks %q", err, text)
 	}
 }
 
@@ -72,6 +79,7 @@ func TestInvalidOptions(t *testing.T) {
 		{}, {Servers: "ftp://127.0.0.1:0"}, {Servers: "127.0.0.1:0/v1"}, {Servers: "ann:secret@127.0.0.1:0"},
 		{Servers: "127.0.0.1:0", Token: "secret\nword"}, {Servers: "127.0.0.1:0", TokenFile: "secret"},
 		{Servers: "127.0.0.1:0", Token: "secret", User: "ann"}, {Servers: "127.0.0.1:0", Timeout: -1},
+		{Servers: "127.0.0.1:0", Password: "secret"},
 	} {
 		err := errorOf(Connect(context.Background(), options))
 		expect(t, err, ErrBadRequest)
@@ -83,7 +91,7 @@ func TestNilIsEmptyMessage(t *testing.T) {
 	ctx, c := connect(t)
 	expect(t, errorOf(c.Queue("nil").Put(ctx, nil)), nil)
 	messages := make([]api.QueuesNewMessage, 2)
-	equal(t, len(must(c.Queue("nil").PutMessages(ctx, messages...))), 2)
+	equal(t, len(must(c.Queue("nil").PutMessages(ctx, messages...)).IDs), 2)
 	equal(t, messages[0].Data, nil)
 }
 
@@ -130,7 +138,7 @@ func TestMaxOutage(t *testing.T) {
 	c.transport.timeout = 50 * time.Millisecond
 	expect(t, errorOf(c.Lock(ctx, "outage", LockOptions{})), ErrMaxOutage)
 	expect(t, c.Queue("outage").Consume(ctx, nil), ErrMaxOutage)
-	expect(t, c.Work(ctx, WorkerOptions{}, nil), ErrMaxOutage)
+	expect(t, c.Work(ctx, WorkerOptions{Jobs: []string{"*"}}, nil), ErrMaxOutage)
 }
 
 func TestTree(t *testing.T) {

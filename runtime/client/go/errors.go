@@ -35,7 +35,7 @@ var (
 	ErrNotEmpty   = &Error{Code: "not_empty"}
 	ErrNoAuth     = &Error{Code: "no_auth"}     // An ACL or a missing grant forbids the request.
 	ErrAuthFailed = &Error{Code: "auth_failed"} // The credentials are invalid or revoked.
-	ErrFenced     = &Error{Code: "fenced"}      // A fencing token or a message's receipt is stale.
+	ErrFenced     = &Error{Code: "fenced"}      // A token or a receipt is stale, or a restore holds the counter.
 	ErrBusy       = &Error{Code: "busy"}        // The lock is held, and the call was not to wait.
 	ErrDeadlock   = &Error{Code: "deadlock"}    // Nested locks wait for each other. See WithLock.
 	ErrOverrun    = &Error{Code: "overrun"}     // The server no longer has a watch's next changes.

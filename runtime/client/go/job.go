@@ -17,6 +17,17 @@ import (
 // that error is quota_exceeded.
 var ErrJobFull = &Error{Code: "job_full"}
 
+// ErrKeyTaken means that the key of a start belongs to a run that has other parameters, or that was
+// cancelled. errors.As finds its *KeyTakenError.
+var ErrKeyTaken = &Error{Code: "key_taken"}
+
+// KeyTakenError is the cause of ErrKeyTaken, in the errors of a Job.
+type KeyTakenError struct {
+	Run *Run // Holds the key until it is deleted.
+}
+
+func (e *KeyTakenError) Error() string { return e.Run.String() + " holds the key" }
+
 var plainKey = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,64}$`)
 
 // Job is a job of the scheduler. Change its fields before its first use. api.Tasks has the other
@@ -37,14 +48,13 @@ type StartOptions struct {
 // RunOptions are the optional settings of a run.
 type RunOptions struct {
 	// Key is any text of up to 256 bytes; by default random. If it has a run already, StartWith
-	// returns that run unchanged.
+	// returns that run unchanged, or ErrKeyTaken.
 	Key      string
 	Priority *int // From 0 to 9, highest first. It replaces the priorities of the run's tasks.
 
-	Tenant     string        // In the job's backlog, the tenants take turns.
-	Delay      time.Duration // The run starts no earlier than after this time.
-	At         time.Time     // The run starts no earlier than at this time. Set only Delay or At.
-	AllowEmpty bool          // The job's parameters do not replace empty or nil ones.
+	Tenant string        // In the job's backlog, the tenants take turns.
+	Delay  time.Duration // The run starts no earlier than after this time.
+	At     time.Time     // The run starts no earlier than at this time. Set only Delay or At.
 
 	_ struct{} // A literal must name its fields, so that a release can add some.
 }
@@ -69,9 +79,9 @@ func (j *Job) Start(ctx context.Context, parameters []byte, options StartOptions
 	return j.StartWith(ctx, parameters, RunOptions{Key: options.Key, Priority: options.Priority})
 }
 
-// StartWith starts a run. With nil parameters, the run has those of the job. So it has with empty
-// ones, which cause a warning; see AllowEmpty. With ErrOutcomeUnknown, StartWith also returns the
-// handle, whose key makes another start safe.
+// StartWith starts a run. With nil parameters, the run has those of the job. Other empty
+// parameters stay empty. With ErrOutcomeUnknown, StartWith also returns the handle, whose key makes
+// another start safe.
 func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptions) (*Run, error) {
 	if err := options.check(); err != nil {
 		return nil, err
@@ -90,25 +100,23 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 		return nil, newError(ErrUnavailable, "%v was not started: the request was not sent, or no member "+
 			"accepted it (%w)", run, err)
 	case err != nil:
-		return nil, j.markIfFull(err)
+		return nil, run.explainRefusal(err)
 	}
 	run.isNew = reply.Started || options.Key == ""
-	if reply.UsedDefault && parameters != nil {
-		j.client.options.Logf("troupe: the parameters are empty, so %v has the job's default parameters; "+
-			"set AllowEmpty for an empty value, or pass nil for the default", run)
-	}
-	if !run.isNew && reply.Waiting == "" {
-		run.warnIfCancelled(ctx, tasks)
-	}
 	return run, nil
 }
 
-// markIfFull reads the text, because the job's own limits have the same code as a quota.
-func (j *Job) markIfFull(err error) error {
+// explainRefusal completes the server's error for the start of this run.
+func (r *Run) explainRefusal(err error) error {
 	var problem *Error
-	if errors.As(err, &problem) && problem.Code == "quota_exceeded" &&
-		strings.Contains(problem.Detail, `job "`+j.Name+`" has `) {
-		problem.isJobFull = true
+	if !errors.As(err, &problem) {
+		return err
+	}
+	switch problem.Code {
+	case ErrKeyTaken.Code:
+		problem.cause = &KeyTakenError{r}
+	case "quota_exceeded": // The job's own limits have the same code as a quota.
+		problem.isJobFull = strings.Contains(problem.Detail, `job "`+r.job.Name+`" has `)
 	}
 	return err
 }
@@ -137,7 +145,7 @@ func (o RunOptions) request(run *Run, parameters []byte) api.TasksStartRunParams
 	if o.Priority != nil {
 		request.Priority = api.Ptr(int64(*o.Priority))
 	}
-	if o.AllowEmpty && len(parameters) == 0 {
+	if parameters != nil && len(parameters) == 0 {
 		request.AllowEmpty = api.Ptr(true)
 	}
 	if o.Delay > 0 { // A negative delay is the rest of a time that has passed.

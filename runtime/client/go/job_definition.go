@@ -2,7 +2,6 @@ package troupe
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -15,8 +14,6 @@ const (
 	definedBacklog   = 100_000
 )
 
-const defaultMaxBackoffMs int64 = 60_000
-
 // JobOptions are the optional settings of a job with one task.
 type JobOptions struct {
 	Timeout      time.Duration // Limits one attempt; by default unlimited.
@@ -26,7 +23,7 @@ type JobOptions struct {
 	MaxActive    int           // The runs that can be active at once; by default 3,000.
 	Backlog      *int          // The runs that can wait beyond MaxActive; by default 100,000.
 
-	MaxBackoff time.Duration          // Each retry doubles the bound up to this; by default a minute.
+	MaxBackoff time.Duration          // Limits the doubling of that bound; by default a minute, or Backoff.
 	Pool       string                 // The task counts against the limit that `troupe tasks pool` sets.
 	UniqueKeys bool                   // A key starts no second run for 30 days.
 	OnFailure  api.TasksFailureAction // Where a failed run is announced. Set at most one field.
@@ -46,20 +43,21 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 	}
 	job := options.definition(j.Name)
 	for _, task := range job.Tasks {
-		limit := *orDefault(task.MaxBackoffMs, api.Ptr(defaultMaxBackoffMs))
-		if task.BackoffMs != nil && *task.BackoffMs > limit {
-			j.client.warnOnce(fmt.Sprintf("job %s has a backoff of %d ms, but its retries wait at most %d ms; "+
-				"raise MaxBackoff", j.Name, *task.BackoffMs, limit))
+		if exceeds(task.BackoffMs, task.MaxBackoffMs) {
+			return newError(ErrBadRequest, "job %s has a Backoff of %d ms, above its MaxBackoff of %d ms; "+
+				"raise or omit MaxBackoff", j.Name, *task.BackoffMs, *task.MaxBackoffMs)
 		}
-		total := *orDefault(task.TotalTimeoutMs, new(int64))
-		if task.TimeoutMs != nil && total > 0 && *task.TimeoutMs > total {
-			j.client.warnOnce(fmt.Sprintf("job %s has a timeout of %d ms, but its task ends after %d ms; "+
-				"raise TotalTimeout", j.Name, *task.TimeoutMs, total))
+		if exceeds(task.TimeoutMs, task.TotalTimeoutMs) && *task.TotalTimeoutMs != 0 {
+			return newError(ErrBadRequest, "job %s has a Timeout of %d ms, above its TotalTimeout of %d ms; "+
+				"raise TotalTimeout, or omit Timeout", j.Name, *task.TimeoutMs, *task.TotalTimeoutMs)
 		}
 	}
 	_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
 	return err
 }
+
+// exceeds is false if either value is omitted.
+func exceeds(value, limit *int64) bool { return value != nil && limit != nil && *value > *limit }
 
 func (o JobOptions) definition(name string) *api.TasksJob {
 	task := api.TasksTask{Name: definedTask, TimeoutMs: api.Ptr(millisecondsUp(o.Timeout)),

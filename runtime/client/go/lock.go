@@ -26,17 +26,18 @@ type LockOptions struct {
 	NoWait bool                    // Fail with ErrBusy instead of waiting.
 
 	// With Permits, the lock is a semaphore of this size, and the claim takes Count of its permits
-	// (by default one). Kind does not apply.
+	// (by default one). Count needs Permits, which excludes Kind.
 	Permits, Count int64
 }
 
-func (o LockOptions) warnOfUnused(c *Client) {
-	if o.Permits == 0 && o.Count != 0 {
-		c.warnOnce("LockOptions.Count has no effect without Permits, so the claim is for the whole lock; " +
-			"set Permits to the semaphore's size")
-	} else if o.Permits != 0 && o.Kind != "" {
-		c.warnOnce("LockOptions.Kind has no effect with Permits, so the claim is for a semaphore's permits")
+func (o LockOptions) validate() error {
+	switch {
+	case o.Permits == 0 && o.Count != 0:
+		return newError(ErrBadRequest, "LockOptions.Count needs Permits; set Permits to the semaphore's size")
+	case o.Permits != 0 && o.Kind != "":
+		return newError(ErrBadRequest, "a semaphore has no Kind; set only one of LockOptions.Kind and Permits")
 	}
+	return nil
 }
 
 // Lock is a held lock, or the term of a leader. It has a session of its own, because closing that
@@ -65,7 +66,9 @@ type Lock struct {
 // ctx limits only the wait, and after an error the caller neither holds the lock nor waits for it.
 // Otherwise the caller must call Release, also after a loss.
 func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
-	options.warnOfUnused(c)
+	if err := options.validate(); err != nil {
+		return nil, err
+	}
 	own, owner := c.newRenewedSession(true), randomID()
 	l := &Lock{revoked: make(chan struct{}), hasPermits: options.Permits != 0}
 	var last error

@@ -23,6 +23,9 @@ func (l *login) configure(o Options) error {
 	if o.Token != "" && o.TokenFile != "" || o.User != "" && o.Token+o.TokenFile != "" {
 		return newError(ErrBadRequest, "set only one of Token, TokenFile and User")
 	}
+	if o.Password != "" && o.User == "" {
+		return newError(ErrBadRequest, "a Password needs a User")
+	}
 	if o.Token+o.TokenFile+o.User == "" && !temporary.HasForeignToken(o.Servers) {
 		o.Token, o.TokenFile = os.Getenv("TROUPE_AUTH_TOKEN"), os.Getenv("TROUPE_AUTH_TOKEN_FILE")
 	}

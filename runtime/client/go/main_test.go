@@ -34,10 +34,10 @@ func TestMain(m *testing.M) {
 }
 
 // startServer starts an empty server that accepts testToken.
-func startServer(t *testing.T) troupetest.Server {
+func startServer(t *testing.T, settings ...string) troupetest.Server {
 	tokens := t.TempDir() + "/tokens"
 	expect(t, os.WriteFile(tokens, []byte(testToken+" sasl:go\n"), 0o600), nil)
-	return troupetest.Start(t, "http.tokens_file="+tokens)
+	return troupetest.Start(t, append(settings, "http.tokens_file="+tokens)...)
 }
 
 // startServerWithoutRecipes returns the HTTP address of a server that is still starting. It cannot

@@ -26,7 +26,7 @@ const (
 // PickOptions configure Balancer.Pick. The zero value picks by weight among all available instances.
 type PickOptions struct {
 	Strategy Strategy
-	Key      string   // For the strategy Hash, or to keep a key on one side of a canary.
+	Key      string   // For the strategy Hash, or to keep a key on one side of a canary or a zone.
 	Zone     string   // Preferred, unless it is empty or overloaded.
 	Tag      string   // Only instances with this tag match.
 	Exclude  []string // The ids of instances that do not match.
@@ -42,8 +42,8 @@ func (o PickOptions) validate() error {
 			"LeastLoaded or Hash", o.Strategy)
 	case o.Strategy == Hash && o.Key == "":
 		return newError(ErrBadRequest, "the strategy Hash needs a Key")
-	case o.Strategy != Hash && o.Key != "" && o.CanaryTag == "":
-		return newError(ErrBadRequest, "a Key needs the strategy Hash or a CanaryTag")
+	case o.Strategy != Hash && o.Key != "" && o.CanaryTag == "" && o.Zone == "":
+		return newError(ErrBadRequest, "a Key needs the strategy Hash, a CanaryTag or a Zone")
 	case o.CanaryPercent < 0 || o.CanaryPercent > 100 || o.CanaryPercent > 0 && o.CanaryTag == "":
 		return newError(ErrBadRequest, "CanaryPercent must be from 0 to 100, and needs a CanaryTag")
 	}

@@ -34,19 +34,26 @@ func (c *Client) Queue(name string) *Queue {
 
 // Put adds a message and returns its id, which is empty if the server no longer has it for a retry.
 func (q *Queue) Put(ctx context.Context, data []byte) (string, error) {
-	ids, err := q.PutMessages(ctx, api.QueuesNewMessage{Data: data})
+	result, err := q.PutMessages(ctx, api.QueuesNewMessage{Data: data})
 	if err != nil {
 		return "", err
 	}
-	return ids[0], nil
+	return result.IDs[0], nil
 }
 
-// PutMessages adds up to 500 messages atomically, and returns their ids. After ErrOutcomeUnknown,
-// repeat only messages that have a DedupID. The ids may be empty, as for Put.
-func (q *Queue) PutMessages(ctx context.Context, messages ...api.QueuesNewMessage) ([]string, error) {
+// PutMessages adds up to 500 messages atomically. The result has their IDs, and counts the Duplicates
+// that the queue has dropped because of their DedupID. If the server no longer has the result for a
+// retry, the IDs are empty and that count is -1.
+//
+// After ErrOutcomeUnknown, repeat only messages that have a DedupID.
+func (q *Queue) PutMessages(ctx context.Context, messages ...api.QueuesNewMessage) (api.QueuesPutResult, error) {
 	messages = append([]api.QueuesNewMessage(nil), messages...)
-	for i := range messages {
-		if messages[i].Data == nil {
+	for i, message := range messages {
+		if message.TTLMs != nil && *message.TTLMs == 0 {
+			return api.QueuesPutResult{}, newError(ErrBadRequest, "message %d has a TTLMs of 0, which would "+
+				"never expire; pass at least 1, or nil for no limit", i)
+		}
+		if message.Data == nil {
 			messages[i].Data = []byte{} // The request would omit nil.
 		}
 	}
@@ -55,9 +62,9 @@ func (q *Queue) PutMessages(ctx context.Context, messages ...api.QueuesNewMessag
 	if isResultGone(err) {
 		q.client.options.Logf("troupe: the put to the queue %s has succeeded, but its ids are lost; "+
 			"raise max_retry_bytes of tree.znode", q.Name)
-		return make([]string, len(messages)), nil
+		return api.QueuesPutResult{IDs: make([]string, len(messages)), Duplicates: -1}, nil
 	}
-	return result.IDs, err
+	return result, err
 }
 
 // Consume calls handler for each message, also across outages, and keeps the message hidden

@@ -5,21 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"sort"
 	"strings"
 
 	"troupe.example/troupe/api"
 )
 
-const (
-	// Up to this size, reading a run's tasks is cheaper than describe_job, which reads the job's runs.
-	smallRunTasks = 8
-	cutAdvice     = "store large output elsewhere, and return its location"
-)
-
-// cutLine ends a result that `troupe worker` has cut.
-var cutLine = regexp.MustCompile(`\n\[troupe: this result is cut: ([^\n]+)\]\n\z`)
+// Up to this size, reading a run's tasks is cheaper than describe_job, which reads the job's runs.
+const smallRunTasks = 8
 
 // RunState is the state of a run.
 type RunState = api.TasksRunFactsState
@@ -37,7 +30,7 @@ var (
 	ErrRunFailed    = &Error{Code: "run_failed"} // errors.As finds its *TaskFailure.
 	ErrRunCancelled = &Error{Code: "run_cancelled"}
 	// ErrNoResult means that the task was skipped or is fanned out, that the run has several final
-	// tasks, or that it has moved to the history. For Run.JSON, the result may also be cut or invalid.
+	// tasks, or that it has moved to the history. For Run.JSON, the result may also be invalid.
 	ErrNoResult = &Error{Code: "no_result"}
 )
 
@@ -64,7 +57,7 @@ func (r *Run) Key() string { return r.key }
 func (r *Run) Name() string { return r.name }
 
 // IsNew reports whether the start that returned this handle has created the run. It is false if the
-// key had a run already, whose parameters and options then still apply.
+// key had a run already, whose options then still apply.
 func (r *Run) IsNew() bool { return r.isNew }
 
 // RunStatus is the result of Run.Status.
@@ -98,25 +91,22 @@ func (r *Run) Wait(ctx context.Context) (RunState, error) {
 }
 
 // Result waits as Wait does, and returns the result of task, or for "" of the only final task. It
-// returns ErrRunFailed or ErrRunCancelled, unless the named task has succeeded. See also ErrNoResult.
-// A cut result causes a warning; see IsCut.
+// returns ErrRunFailed or ErrRunCancelled, unless the named task has succeeded. See also ErrNoResult
+// and ErrIncompleteResult.
 func (r *Run) Result(ctx context.Context, task string) ([]byte, error) {
 	found, err := r.singleTask(ctx, task)
 	if err != nil {
 		return nil, err
 	}
-	return r.checkedResult(found), nil
+	return found.Result, nil
 }
 
 // JSON is like Result, but decodes the result into value, as json.Unmarshal does. It returns
-// ErrNoResult if the result is cut or cannot be decoded.
+// ErrNoResult if the result cannot be decoded.
 func (r *Run) JSON(ctx context.Context, task string, value any) error {
 	found, err := r.singleTask(ctx, task)
 	if err != nil {
 		return err
-	}
-	if line := cutLine.FindSubmatch(found.Result); line != nil {
-		return newError(ErrNoResult, "the result of task %s of %v is cut: %s; %s", found.name, r, line[1], cutAdvice)
 	}
 	if err := json.Unmarshal(found.Result, value); err != nil {
 		return newError(ErrNoResult, "the result of task %s of %v is not JSON for a %T (%w); Result returns its bytes",
@@ -124,9 +114,6 @@ func (r *Run) JSON(ctx context.Context, task string, value any) error {
 	}
 	return nil
 }
-
-// IsCut reports whether `troupe worker` has cut this result of a command at the size limit.
-func (*Run) IsCut(result []byte) bool { return cutLine.Match(result) }
 
 // Results is like Result, but returns one result for each item of a fanned-out task, in order. An item
 // that was skipped or marked as succeeded has an empty result.
@@ -136,7 +123,7 @@ func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
 		return nil, err
 	}
 	if !found.FannedOut {
-		return [][]byte{r.checkedResult(found)}, nil
+		return [][]byte{found.Result}, nil
 	}
 	results := make([][]byte, found.Items)
 	for i := range results {
@@ -144,7 +131,7 @@ func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		results[i] = r.checkedResult(item)
+		results[i] = item.Result
 	}
 	return results, nil
 }
@@ -164,15 +151,6 @@ func (r *Run) Delete(ctx context.Context) error {
 	_, err := r.job.tasks().Control(ctx, api.TasksControlParams{
 		Action: api.TasksControlParamsActionDeleteRun, Job: r.job.Name, Run: r.Name()})
 	return err
-}
-
-// warnIfCancelled follows a successful start, so a failure of its read is no error.
-func (r *Run) warnIfCancelled(ctx context.Context, tasks api.Tasks) {
-	found, err := tasks.DescribeRun(ctx, api.TasksDescribeRunParams{Job: r.job.Name, Run: r.Name()})
-	if err == nil && found.Summary != nil && found.Summary.State == RunCancelled {
-		r.job.client.options.Logf("troupe: %v was cancelled, and its key starts no other run; call the "+
-			"run's Delete first, or use another key", r)
-	}
 }
 
 // describe returns a result that has a Summary, or an error.
@@ -197,22 +175,26 @@ type namedTask struct {
 	api.TasksDescribeTaskResult
 }
 
-// checkedResult warns if the result is cut.
-func (r *Run) checkedResult(task namedTask) []byte {
-	if line := cutLine.FindSubmatch(task.Result); line != nil {
-		r.job.client.options.Logf("troupe: the result of task %s of %v is cut: %s; %s", task.name, r, line[1], cutAdvice)
-	}
-	return task.Result
+func (r *Run) taskParams(name string) api.TasksDescribeTaskParams {
+	return api.TasksDescribeTaskParams{Job: r.job.Name, Run: r.Name(), Task: name}
 }
 
+// task returns ErrIncompleteResult instead of a task whose result is cut or masked.
 func (r *Run) task(ctx context.Context, name string) (namedTask, error) {
 	found := namedTask{name: name}
 	err := r.read(ctx, func() (err error) {
-		found.TasksDescribeTaskResult, err = r.job.tasks().DescribeTask(ctx,
-			api.TasksDescribeTaskParams{Job: r.job.Name, Run: r.Name(), Task: name})
+		found.TasksDescribeTaskResult, err = describeWithResult(ctx, r.job.tasks(), r.taskParams(name))
 		return err
 	})
 	return found, err
+}
+
+func (r *Run) taskIgnoringResult(ctx context.Context, name string) (details api.TasksDescribeTaskResult, _ error) {
+	err := r.read(ctx, func() (err error) {
+		details, err = describeIgnoringResult(ctx, r.job.tasks(), r.taskParams(name))
+		return err
+	})
+	return details, err
 }
 
 // item reads a task of a fan-out, which can fail after the fan-out was marked as succeeded or skipped.
@@ -257,7 +239,7 @@ func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ e
 	if final := ended.final; final != nil && final.State == "succeeded" && (name == "" || name == final.name) {
 		found = *final
 		found.Result = append([]byte{}, final.Result...) // Other waits may have the same reply.
-		return found, nil
+		return found, requireWholeResult(r.taskParams(found.name), found.TasksDescribeTaskResult)
 	}
 	if state := ended.summary.State; state == RunFailed || state == RunSucceeded && name == "" {
 		if ended, err = r.withTasks(ctx, ended); err != nil {
@@ -285,7 +267,7 @@ func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ e
 	}
 	if found.State == "skipped" && found.Items > 0 {
 		// One skipped item makes a fan-out skipped. If it never began, its rule has skipped all items.
-		if first, err := r.task(ctx, name+"~0"); err != nil || first.Reason != "upstream_rule" {
+		if first, err := r.taskIgnoringResult(ctx, name+"~0"); err != nil || first.Reason != "upstream_rule" {
 			return found, err
 		}
 	}
@@ -313,7 +295,7 @@ func (r *Run) failure(ctx context.Context, ended endedRun, wanted string) error 
 	if dead.Task == "" { // The list of a large run is incomplete.
 		return newError(ErrRunFailed, "%v has failed; see `troupe tasks logs %s %s`", r, r.job.Name, r.Name())
 	}
-	details, err := r.task(ctx, dead.Task)
+	details, err := r.taskIgnoringResult(ctx, dead.Task)
 	if err != nil && len(dead.Attempts) > 0 { // The history has only the start of the message.
 		details.Error = dead.Attempts[len(dead.Attempts)-1].Error
 	}
@@ -383,7 +365,7 @@ func (r *Run) graph(ctx context.Context, ended endedRun) (graph []api.TasksTask,
 	}
 	for _, task := range ended.tasks {
 		if !strings.Contains(task.Task, "~") {
-			details, err := r.task(ctx, task.Task)
+			details, err := r.taskIgnoringResult(ctx, task.Task)
 			if err != nil {
 				return nil, err
 			}

@@ -88,21 +88,15 @@ func newMask(secrets map[string]string) (m mask) {
 	return m
 }
 
-// With a zero byte for each secret, beyondWords finds one that is part of a word, or a whole line.
-var beyondWords = regexp.MustCompile(`(?m)[^ \t\r\n\x00]\x00|\x00[^ \t\r\n\x00]|^[ \t\r]*\x00[ \t\r\x00]*$`)
-
-// damageTo returns an error if masking would change an item, or the result beyond allowed.
-func (m mask) damageTo(result []byte, items [][]byte, allowed string) error {
-	subject, marked := "", bytes.ReplaceAll(result, []byte{0}, []byte{1})
-	for _, value := range m { // The longest comes first.
-		marked = bytes.ReplaceAll(marked, value, []byte{0})
-	}
-	if allowed == "none" && bytes.IndexByte(marked, 0) >= 0 || allowed == "words" && beyondWords.Match(marked) {
-		subject = "the result"
+// damageTo returns an error if masking would change an item, or a result that other tasks read.
+func (m mask) damageTo(result []byte, items [][]byte, isResultRead bool) error {
+	subject, alternative := "", ""
+	if isResultRead && !bytes.Equal(m.apply(result), result) {
+		subject, alternative = "the result", "; if no task reads the result, set `result: none`"
 	}
 	for _, item := range items {
 		if !bytes.Equal(m.apply(item), item) {
-			subject = "an item"
+			subject, alternative = "an item", ""
 		}
 	}
 	if subject == "" {
@@ -110,7 +104,7 @@ func (m mask) damageTo(result []byte, items [][]byte, allowed string) error {
 	}
 	return &TaskError{Class: "secret_in_output", Permanent: true, Err: fmt.Errorf("%s contains the "+
 		"value of a secret, and other tasks would read *** in its place; leave the value out, or move "+
-		"it from `secrets` to `env` if it is not secret", subject)}
+		"it from `secrets` to `env` if it is not secret%s", subject, alternative)}
 }
 
 func (m mask) apply(data []byte) []byte { return (&maskedStream{mask: m}).feed(data, true) }

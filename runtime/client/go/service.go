@@ -48,8 +48,11 @@ func (s *Service) Register(ctx context.Context, instance Instance) (*Registratio
 		return nil, newError(ErrBadRequest, "an instance with a TTL needs no session; use api.Services")
 	}
 	if instance.IntervalMs != nil && instance.Check == "" {
-		s.client.warnOnce("Instance.IntervalMs has no effect without Check, so the instance's health is not " +
-			`checked; add one, such as "tcp"`)
+		return nil, newError(ErrBadRequest, `Instance.IntervalMs needs a Check, such as "tcp"`)
+	}
+	if instance.Service != "" && instance.Service != s.Name {
+		return nil, newError(ErrBadRequest, "the handle of the service %s cannot register an instance of %s; "+
+			"omit Instance.Service", s.Name, instance.Service)
 	}
 	instance.Service = s.Name
 	r := &Registration{own: s.client.newRenewedSession(false), instance: instance,

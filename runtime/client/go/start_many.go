@@ -46,7 +46,7 @@ func (e *StartManyError) Unwrap() error { return e.cause }
 // An invalid input starts no run. With an error, which is a *StartManyError, StartMany also returns
 // the runs that have started.
 func (j *Job) StartMany(ctx context.Context, inputs []RunInput) ([]*Run, error) {
-	bulk := bulkStart{job: j, inputs: inputs, firstEmpty: -1, callRuns: maxCallRuns}
+	bulk := bulkStart{job: j, inputs: inputs, callRuns: maxCallRuns}
 	// On a thin link, a call must still arrive within one member's share of the timeout.
 	bulk.callBytes = batchLimit{count: smallBatchBytes, maximum: maxCallBytes,
 		target: shorter(batchTarget, j.client.transport.timeout/membersPerTimeout/2)}
@@ -69,11 +69,10 @@ type bulkStart struct {
 	runs     []*Run
 	requests []api.TasksRunInputs
 
-	firstEmpty int // Only a single start reports that the job's parameters have replaced empty ones.
-	started    int
-	doubtEnd   int
-	callRuns   int // The size of the next call.
-	callBytes  batchLimit
+	started   int
+	doubtEnd  int
+	callRuns  int // The size of the next call.
+	callBytes batchLimit
 }
 
 func (b *bulkStart) prepare() error {
@@ -87,9 +86,6 @@ func (b *bulkStart) prepare() error {
 		b.requests = append(b.requests, api.TasksRunInputs{Key: one.Key, Parameters: one.Parameters,
 			Priority: one.Priority, AllowEmpty: one.AllowEmpty, Tenant: one.Tenant, DelayMs: one.DelayMs,
 			StartAtMs: one.StartAtMs})
-		if b.firstEmpty < 0 && input.Parameters != nil && len(input.Parameters) == 0 && !input.Options.AllowEmpty {
-			b.firstEmpty = i
-		}
 	}
 	return nil
 }
@@ -111,7 +107,7 @@ func (r RunInput) check() *Error {
 // call's size.
 func (b *bulkStart) endOfCall() (end, size int) {
 	const fieldBytes, escapedBytes = 160, 6 // At most, for a run and for a byte of text.
-	for end = b.started; end < len(b.requests) && end-b.started < b.callRuns && end != b.firstEmpty; end++ {
+	for end = b.started; end < len(b.requests) && end-b.started < b.callRuns; end++ {
 		request := b.requests[end]
 		bytes := fieldBytes + escapedBytes*(len(request.Key)+len(request.Tenant)) + len(request.Parameters)*4/3
 		if end > b.started && size+bytes > b.callBytes.count {
@@ -125,9 +121,6 @@ func (b *bulkStart) endOfCall() (end, size int) {
 // step makes a bulk call. If the server refuses that, StartWith starts the next run or explains why not.
 func (b *bulkStart) step(ctx context.Context) error {
 	end, size := b.endOfCall()
-	if end == b.started {
-		return b.startNext(ctx)
-	}
 	tasks := api.Tasks{Caller: sessionless{b.job.client}, Component: b.job.Component}
 	sentAt := time.Now()
 	reply, err := tasks.StartRuns(ctx, api.TasksStartRunsParams{Job: b.job.Name, Runs: b.requests[b.started:end]})

@@ -38,10 +38,8 @@ type Task struct {
 	progress progress
 	mask     mask
 
-	masking     string // How far masking may change the result.
-	commandNote string
-
-	hasReadMasked atomic.Bool // The log has warned of a masked upstream result.
+	resultUse  string // As in the task's details; empty if they cannot be read.
+	hasCommand bool
 
 	parameters     []byte
 	parametersErr  error
@@ -78,16 +76,12 @@ func (t *Task) Progress(value []byte) {
 	t.unsentProgress.Store(api.Ptr(append([]byte{}, value...)))
 }
 
-// Describe reads a task of the same run, such as an upstream one for its Result.
-// A FannedOut task has no Result; describe each of its Items as TASK~0, TASK~1 and so on.
+// Describe reads a task of the same run, such as an upstream one for its Result. It returns
+// ErrIncompleteResult if that result is cut or masked. A FannedOut task has no Result; describe each
+// of its Items as TASK~0, TASK~1 and so on.
 func (t *Task) Describe(ctx context.Context, task string) (api.TasksDescribeTaskResult, error) {
-	details, err := t.worker.calls(t.worker).DescribeTask(ctx,
+	return describeWithResult(ctx, t.worker.calls(t.worker),
 		api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: task})
-	if details.ResultMasked && task != t.Task && !t.hasReadMasked.Swap(true) {
-		fmt.Fprintf(t, "[troupe: warning: the result of task %s has *** in place of a secret's value; "+
-			"if this task needs that text, move the value from `secrets` to `env`]\n", task)
-	}
-	return details, err
 }
 
 // Write never waits for the network. Output that the log cannot hold replaces older output.
@@ -107,15 +101,19 @@ func (t *Task) appendLog(output []byte, isLast bool) {
 	}
 }
 
-// readInputs sets Env and Secrets.
-func (t *Task) readInputs() (err error) {
+// prepare sets Env and Secrets, or returns the reason why the handler must not run.
+func (t *Task) prepare() (err error) {
+	if t.hasCommand { // A leader of release 0.8.0 assigns such a task by its labels.
+		return &TaskError{Class: "no-shell",
+			Err: errors.New("the task has a command, which only `troupe worker --shell` runs")}
+	}
 	t.Env, t.Secrets = map[string]string{}, map[string]string{}
 	for _, variable := range t.TasksAssignment.Env {
 		t.Env[variable.Name] = variable.Value
 	}
 	for _, name := range t.TasksAssignment.Secrets {
 		if t.Secrets[name], err = readSecret(t.worker.options.SecretsDir, name); err != nil {
-			return err
+			return &TaskError{Class: "missing_secret", Err: err}
 		}
 	}
 	t.mask = newMask(t.Secrets)
@@ -126,7 +124,8 @@ func (t *Task) readInputs() (err error) {
 // details needs no call if a poll or a report has returned them with the task.
 func (t *Task) details(ctx context.Context, given *api.TasksTaskDetails) (api.TasksDescribeTaskResult, error) {
 	if given == nil {
-		return t.Describe(ctx, t.Task)
+		return describeIgnoringResult(ctx, t.worker.calls(t.worker),
+			api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: t.Task})
 	}
 	return api.TasksDescribeTaskResult(*given), nil
 }
@@ -139,11 +138,11 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		w.client.options.Logf("troupe: task %s will be cancelled if the session is lost, because "+
 			"its worker_grace cannot be read: %v", t.Name, err)
 	}
-	t.masking, t.parameters, t.parametersErr = details.Masking, details.Parameters, err
+	t.resultUse, t.parameters, t.parametersErr = details.ResultUse, details.Parameters, err
 	if t.Key, t.Tenant = details.Key, details.Tenant; t.Key == "" && strings.HasPrefix(t.Run, "k-") {
 		t.Key = t.Run[len("k-"):] // The worker may not be allowed to read the details.
 	}
-	t.commandNote = t.checkCommand(details)
+	t.hasCommand = details.Command != ""
 	select {
 	case w.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -166,13 +165,12 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		t.releaseSlot()
 		return err
 	}
-	w.noteJob(t.Job)
 	w.unreported.Add(1)
 	defer w.unreported.Add(-1)
 	outcome, isGraceOver := t.execute(ctx, time.Duration(details.WorkerGraceMs)*time.Millisecond)
 	if outcome.State == "cancelled" && isGraceOver {
 		// A lost task needs no report: the scheduler retries it, and counts no failure.
-		if details, err = t.Describe(w.ctx, t.Task); err != nil ||
+		if details, err = t.details(w.ctx, nil); err != nil ||
 			details.State != "running" && details.State != "cancelling" {
 			return err
 		}
@@ -206,10 +204,10 @@ func (t *Task) releaseSlot() {
 
 // execute calls the handler beside its heartbeats, and returns when the whole log is sent.
 func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksReport, bool) {
-	if err := t.readInputs(); err != nil {
+	if err := t.prepare(); err != nil {
 		t.releaseSlot()
 		t.worker.client.options.Logf("troupe: task %s failed: %v", t.logName(), err)
-		return t.failure(&TaskError{Class: "missing_secret", Err: err}), false
+		return t.failure(err), false
 	}
 	running, stop := context.WithCancel(t.worker.ctx)
 	isGraceOver, logSent := make(chan bool), make(chan struct{})
@@ -274,7 +272,6 @@ func (t *Task) supervise(ctx context.Context, handler *handlerContext, grace tim
 // report cancels the attempt if the scheduler's reply asks for that.
 func (t *Task) report(ctx context.Context, caller api.Caller, report api.TasksReport) error {
 	report.Name, report.Attempt, report.Fence = t.Name, &t.Attempt, &t.Fence
-	report.Note = strings.Trim(report.Note+"; "+t.commandNote, "; ")
 	result, err := t.worker.calls(caller).Report(ctx,
 		api.TasksReportParams{Worker: t.worker.name, Reports: []api.TasksReport{report}})
 	if err == nil && (result.Replies[0] == "cancel" || result.Replies[0] == "stale") {

@@ -20,7 +20,7 @@ const (
 func (t *Task) outcome(result []byte, err error) api.TasksReport {
 	var report api.TasksReport
 	if err == nil {
-		err = t.mask.damageTo(result, t.Items, t.masking)
+		err = t.mask.damageTo(result, t.Items, t.resultUse == "whole")
 	}
 	if err == nil {
 		report = t.success(result)
@@ -46,9 +46,7 @@ func (t *Task) applyLimits(report *api.TasksReport) error {
 	if len(report.Output) <= maxResultBytes {
 		return nil
 	}
-	if defined, err := t.definition(t.worker.ctx); err != nil {
-		t.worker.client.options.Logf("troupe: cannot read the definition of task %s: %v", t.Name, err)
-	} else if defined.Result == api.TasksTaskResultNone {
+	if t.resultUse == "none" {
 		report.Output = nil
 		return nil
 	}

@@ -38,18 +38,19 @@ func (c *Client) Topic(name string) *Topic { return &Topic{Name: name, client: c
 // Publish appends a message and returns its offset. The client's retries never append it twice.
 // The offset is -1 if the server no longer has it for a retry.
 func (t *Topic) Publish(ctx context.Context, data []byte) (int64, error) {
-	offsets, err := t.PublishMessages(ctx, api.TopicsNewMessage{Data: data})
+	result, err := t.PublishMessages(ctx, api.TopicsNewMessage{Data: data})
 	if err != nil {
 		return 0, err
 	}
-	return offsets[0], nil
+	return result.Offsets[0], nil
 }
 
-// PublishMessages appends messages atomically, and returns their offsets, which may be -1 as for
-// Publish. A message whose DedupID the topic has seen recently gets the offset of the first one.
-func (t *Topic) PublishMessages(ctx context.Context, messages ...api.TopicsNewMessage) ([]int64, error) {
+// PublishMessages appends messages atomically. The result has their Offsets, and counts the Duplicates
+// that the topic has dropped because of their DedupID. A duplicate has the offset of the first message.
+// If the server no longer has the result for a retry, the Offsets and that count are -1.
+func (t *Topic) PublishMessages(ctx context.Context, messages ...api.TopicsNewMessage) (api.TopicsPublishResult, error) {
 	if len(messages) == 0 {
-		return nil, nil
+		return api.TopicsPublishResult{}, nil
 	}
 	messages = append([]api.TopicsNewMessage(nil), messages...)
 	lost := make([]int64, len(messages))
@@ -62,9 +63,9 @@ func (t *Topic) PublishMessages(ctx context.Context, messages ...api.TopicsNewMe
 	if isResultGone(err) {
 		t.client.options.Logf("troupe: the publish to the topic %s has succeeded, but its offset is "+
 			"lost; raise max_retry_bytes of tree.znode", t.Name)
-		return lost, nil
+		return api.TopicsPublishResult{Offsets: lost, Duplicates: -1}, nil
 	}
-	return result.Offsets, err
+	return result, err
 }
 
 // Consume waits until it is the group's active consumer, and then calls handler for each message,

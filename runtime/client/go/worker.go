@@ -17,7 +17,7 @@ import (
 // WorkerOptions select the tasks of a worker.
 type WorkerOptions struct {
 	Labels    []string
-	Jobs      []string // If set, the worker takes only these jobs. A name may end in *.
+	Jobs      []string // The handler's jobs; required. A name may end in *, and "*" takes all.
 	Slots     int      // The number of tasks that run at once; by default 1.
 	Component string   // If it is empty, the client finds the scheduler.
 
@@ -44,12 +44,15 @@ type WorkerOptions struct {
 type TaskHandler func(context.Context, *Task) ([]byte, error)
 
 // Work executes the scheduler's tasks, each in a goroutine, and registers again after an outage. It
-// returns only after all handlers have returned. The handler gets no task that has a command,
-// unless the task requires one of the worker's labels.
+// returns only after all handlers have returned. The handler gets no task that has a command.
 //
 // The end of ctx drains: the running handlers finish, their outcomes are reported, tasks that have
 // not started go back to the scheduler, and Work returns nil.
 func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHandler) error {
+	if strings.Trim(strings.Join(options.Jobs, ""), ", \t") == "" {
+		return newError(ErrBadRequest, `a worker needs the names of its handler's jobs; set Jobs, with "*" `+
+			"for all jobs, or call Job.Work")
+	}
 	if options.Slots < 0 {
 		return newError(ErrBadRequest, "a worker needs at least one slot, not %d", options.Slots)
 	}
@@ -115,9 +118,6 @@ type worker struct {
 	goroutines sync.WaitGroup
 	unfinished atomic.Int64 // The attempts whose goroutine runs.
 	unreported atomic.Int64 // The attempts whose handler runs, or whose outcome is not yet reported.
-
-	warnedJob atomic.Value // The job of the last warning about a command.
-	jobs      jobCheck
 
 	// The replies to polls and reports arrive in any order. If an outdated one lists an ended attempt,
 	// the scheduler refuses the second start.
@@ -289,9 +289,7 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 	for name, amount := range options.Resources {
 		record += fmt.Sprintf("resource-%s: %d\n", name, amount)
 	}
-	if len(options.Jobs) > 0 {
-		record += "jobs: " + strings.Join(options.Jobs, ",") + "\n"
-	}
+	record += "jobs: " + strings.Join(options.Jobs, ",") + "\n"
 	err := tasks.Register(ctx, api.TasksRegisterParams{Worker: w.name, Record: record})
 	if w.sentLoad = load; err != nil {
 		w.sentLoad = -1

@@ -228,15 +228,6 @@ class Java(JavaCase):
         proxy.drops = {}
         self.assertEqual(self.line(program), "result_gone=true")
 
-    def test_retarget_warns_of_a_lost_label(self):
-        self.client.config().set("rollout", "old")
-        self.client.config().stage("rollout", "new", label="canary")
-        done = subprocess.run(
-            ["java", *servers.JVM_FLAGS, "-cp", self.classpath, CASES.with_name("Retarget.java"),
-             f"127.0.0.1:{self.http.port}"], cwd=self.folder, env=environment({}), text=True,
-            capture_output=True, check=True, timeout=BUILD_DEADLINE_S)
-        self.assertEqual(re.findall("has removed the (.*) from", done.stderr), ["label 'canary'"])
-
     def test_a_run_of_the_own_job_does_not_wait(self):
         self.client.recipe("tasks").define_job(
             job={"name": "own", "overlap": "forbid", "tasks": [{"name": "only"}]})
@@ -246,14 +237,13 @@ class Java(JavaCase):
         self.addCleanup(program.kill)
         self.assertEqual(self.line(program), "false true")
 
-    def test_options_without_effect_get_a_warning(self):
-        log = subprocess.run(
-            ["java", *servers.JVM_FLAGS, "-cp", self.classpath,
-             CASES.with_name("UnusedOptions.java"), self.url], env=environment({}), check=True,
-            capture_output=True, encoding="utf-8", timeout=BUILD_DEADLINE_S).stderr
-        for text in ("instead of 86400000 ms", "its retries wait at most", "its task ends after",
-                     "intervalMs has no effect without check"):
-            self.assertEqual(log.count(text), 1, log)
+    def test_arguments_take_effect_or_are_refused(self):
+        done = subprocess.run(
+            ["java", *servers.JVM_FLAGS, "-cp", self.classpath, CASES.with_name("Literal.java"),
+             self.url], env=environment({}), check=False, capture_output=True, encoding="utf-8",
+            timeout=BUILD_DEADLINE_S)
+        self.assertEqual((done.stdout, done.returncode), ("", 0), done.stderr)
+        self.assertEqual(done.stderr.count("instead of 86400000 ms"), 1, done.stderr)
 
     def test_cases(self):
         """One JVM runs all methods of Cases.java."""

@@ -16,13 +16,26 @@ LISTERS = pathlib.Path(__file__).resolve().with_name("signatures")
 JACKSON = [f"/usr/share/java/jackson-{name}.jar" for name in ("core", "databind", "annotations")]
 COMMITS = dict(re.findall(r"\[(\d+\.\d+\.\d+)\]=(\w+)",
                           (servers.ROOT / "runtime/tooling/dev/upgrade.sh").read_text("utf-8")))
-# The signatures that a release may remove on purpose. The manual shows none of them.
+# The signatures that a release may remove on purpose. If the manual shows one, the changelog has
+# the upgrade step.
 REMOVED = {
     "java": [
         # A generated record is a result, and its only constructor gains each new field.
         r"troupe\.api\.\w+\$\w+: new\(.*\) \[.*\]",
+        r"troupe\.JobHandle\$StartOptions: \S+ allowEmpty\(.*",
+        r"troupe\.RunHandle: .*isCut\(.*",
+        # These results have gained the number of duplicates.
+        r"troupe\.WorkQueue: \S+ putAll\(.*",
+        r"troupe\.TopicHandle: long publish\(.*, java\.lang\.String\)",
     ],
-    "go": [],
+    "go": [
+        r"troupe\.RunOptions has the field AllowEmpty .*",
+        r"\*troupe\.Run has the method IsCut .*",
+        # These results have gained the number of duplicates.
+        r"\*troupe\.(Queue has the method Put|Topic has the method Publish)Messages .*",
+        # These parameters have gained the list Reset.
+        r"api\.(ConfigRetarget|TasksSetPool|TopicsConfigure)Params is comparable",
+    ],
 }
 
 
@@ -56,8 +69,9 @@ class LibrarySignatures(unittest.TestCase):
         lost = [line for line in sorted(previous - current)
                 if not any(re.fullmatch(pattern, line) for pattern in REMOVED[language])]
         if lost:
-            self.fail("\n".join(["these no longer hold; keep them or, if the previous release's "
-                                 "manual does not show them, list them in REMOVED:", *lost]))
+            self.fail("\n".join(["these no longer hold; keep them, or list them in REMOVED. If "
+                                 "the previous release's manual shows them, the changelog needs "
+                                 "the upgrade step:", *lost]))
 
 
 if __name__ == "__main__":

@@ -689,9 +689,10 @@ type TasksAttemptFacts struct {
 }
 
 type TasksDescribeTaskParams struct {
-	Job  string `json:"job"`
-	Run  string `json:"run"`
-	Task string `json:"task"`
+	Job           string `json:"job"`
+	Run           string `json:"run"`
+	Task          string `json:"task"`
+	WithoutResult *bool  `json:"without_result,omitempty"`
 }
 
 type TasksDescribeTaskResult struct {

@@ -205,6 +205,7 @@ public final class Cases {
         return bytes("got ");
       }
       if (task.assignment().task().equals("all")) {
+        thrown(TroupeException.NoResult.class, () -> task.resultOf("each"));
         seen.add("" + task.resultsOf("each").stream().map(one -> new String(one, UTF_8)).toList());
         return null;
       }
@@ -381,10 +382,9 @@ public final class Cases {
   }
 
   void drainEndsInAnOutage() throws Exception {
-    var tasks = new Tasks(client);
-    tasks.defineJob(new Tasks.DefineJobParams().job(new Tasks.Job().name("stuck")
+    new Tasks(client).defineJob(new Tasks.DefineJobParams().job(new Tasks.Job().name("stuck")
         .workerGraceMs(600_000).tasks(List.of(new Tasks.Task().name("only")))));
-    tasks.startRun(new Tasks.StartRunParams().job("stuck").key("a"));
+    client.job("stuck").start();
     client.queue("stuck").put("only");
     var started = new CountDownLatch(2);
     var finish = new CountDownLatch(1);

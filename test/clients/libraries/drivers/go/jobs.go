@@ -16,7 +16,6 @@ type runFields struct{ Key, Data, Tenant string }
 
 // jobFields are the optional fields of the commands for jobs and workers.
 type jobFields struct {
-	AllowEmpty bool `json:"allow_empty"`
 	UseDefault bool `json:"use_default"`
 	Tenant     string
 	DelayMs    time.Duration `json:"delay_ms"`
@@ -75,14 +74,6 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 	case "result":
 		result, err := job.Run(c.Key).Result(ctx, c.Task)
 		return string(result), err
-	case "is_cut":
-		run := job.Run(c.Key)
-		results, err := run.Results(ctx, "")
-		answers := []bool{}
-		for _, result := range results {
-			answers = append(answers, run.IsCut(result))
-		}
-		return answers, err
 	case "json":
 		var value any
 		err := job.Run(c.Key).JSON(ctx, "", &value)
@@ -99,7 +90,7 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 }
 
 func (c *command) runOptions(key, tenant string) troupe.RunOptions {
-	options := troupe.RunOptions{Key: key, Priority: c.Priority, AllowEmpty: c.AllowEmpty,
+	options := troupe.RunOptions{Key: key, Priority: c.Priority,
 		Tenant: tenant, Delay: c.DelayMs * time.Millisecond}
 	if c.StartAtMs != 0 {
 		options.At = time.UnixMilli(c.StartAtMs)
@@ -137,7 +128,7 @@ func (c *command) work(ctx context.Context, client *troupe.Client) error {
 	if c.Job != "" {
 		return client.Job(c.Job).Work(ctx, options, c.handleTask)
 	}
-	options.Labels = []string{c.Label}
+	options.Jobs, options.Labels = []string{"*"}, []string{c.Label}
 	return client.Work(ctx, options, c.handleTask)
 }
 

@@ -118,7 +118,7 @@ func (c *command) run(ctx context.Context) (any, error) {
 			return "", nil
 		}
 		return string(value), err
-	case "define", "start", "is_new", "start_many", "name", "status", "wait", "result", "results", "is_cut",
+	case "define", "start", "is_new", "start_many", "name", "status", "wait", "result", "results",
 		"json", "cancel", "delete":
 		return c.useJob(ctx, client.Job(c.Job))
 	case "check":
@@ -197,12 +197,12 @@ func (c *command) run(ctx context.Context) (any, error) {
 		if c.DedupID == "" {
 			return client.Topic(c.Topic).Publish(ctx, data)
 		}
-		offsets, err := client.Topic(c.Topic).PublishMessages(ctx,
+		result, err := client.Topic(c.Topic).PublishMessages(ctx,
 			api.TopicsNewMessage{Data: data, DedupID: c.DedupID})
 		if err != nil {
 			return nil, err
 		}
-		return offsets[0], nil
+		return result.Offsets[0], nil
 	case "subscribe":
 		return nil, c.subscribe(ctx, client.Topic(c.Topic))
 	case "balance":
@@ -418,9 +418,13 @@ func main() {
 				errors.As(err, &problem)
 				progress := &troupe.StartManyError{}
 				errors.As(err, &progress)
-				c.emit("error", fields{"code": problem.Code, "message": err.Error(),
+				line := fields{"code": problem.Code, "message": err.Error(),
 					"full":    errors.Is(err, troupe.ErrJobFull),
-					"started": keysOf(progress.Started), "in_doubt": keysOf(progress.InDoubt)})
+					"started": keysOf(progress.Started), "in_doubt": keysOf(progress.InDoubt)}
+				if taken := (&troupe.KeyTakenError{}); errors.As(err, &taken) {
+					line["key"] = taken.Run.Key()
+				}
+				c.emit("error", line)
 			} else {
 				c.emit("done", fields{"result": result})
 			}

@@ -30,7 +30,6 @@ import troupe.Mirror;
 import troupe.Options;
 import troupe.PermanentException;
 import troupe.RetryLater;
-import troupe.RunHandle;
 import troupe.Task;
 import troupe.TroupeException;
 import troupe.Worker;
@@ -81,6 +80,7 @@ public final class Driver {
     } catch (TroupeException error) {
       emit("error", "code", error.code(), "message", error.getMessage(),
           "full", error instanceof TroupeException.JobFull,
+          "key", error instanceof TroupeException.KeyTaken taken ? taken.run().key() : null,
           "started", Submitting.keysOf(error.started()),
           "in_doubt", Submitting.keysOf(error.inDoubt()));
     } catch (InterruptedException | RuntimeException error) {
@@ -135,13 +135,13 @@ public final class Driver {
         return Map.of("state", status.state().name().toLowerCase(Locale.ROOT),
             "waiting", status.waiting(), "progress", new String(status.progress(), UTF_8));
       }
-      case "name", "wait", "result", "results", "is_cut" -> {
+      case "name", "wait", "result", "results" -> {
         return awaitRun();
       }
       case "append" -> {
         var topic = client.topic(text("topic"));
-        if (command.has("dedup_id")) return topic.publish(text("data"), text("dedup_id"));
-        return topic.publish(text("data"));
+        if (!command.has("dedup_id")) return topic.publish(text("data"));
+        return topic.publish(text("data"), text("dedup_id")).offset();
       }
       case "pick" -> {
         var ids = new ArrayList<String>();
@@ -192,7 +192,6 @@ public final class Driver {
       case "name" -> run.name();
       case "wait" -> run.await(timeout).name().toLowerCase(Locale.ROOT);
       case "result" -> new String(run.result(name, timeout), UTF_8);
-      case "is_cut" -> run.results(name, timeout).stream().map(RunHandle::isCut).toList();
       default -> run.results(name, timeout).stream().map(item -> new String(item, UTF_8)).toList();
     };
   }
@@ -354,7 +353,7 @@ public final class Driver {
       return result;
     };
     var worker = command.has("job") ? client.job(text("job")).worker(handler)
-        : client.worker(handler).labels(text("label"));
+        : client.worker(handler).jobs("*").labels(text("label"));
     if (!command.has("default_name")) worker.namePrefix("team");
     worker.resources(Map.of("vans", 3));
     worker.slots(command.path("concurrency").asInt(1));

@@ -55,7 +55,7 @@ record Submitting(Client client, JsonNode command) {
   }
 
   private StartOptions optionsOf(JsonNode run) {
-    var options = new StartOptions().allowEmpty(command.path("allow_empty").asBoolean());
+    var options = new StartOptions();
     if (!run.get("key").asText().isEmpty()) options.key(run.get("key").asText());
     if (run.has("tenant")) options.tenant(run.get("tenant").asText());
     if (command.has("priority")) options.priority(command.get("priority").asInt());

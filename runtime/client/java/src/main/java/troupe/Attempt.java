@@ -47,8 +47,7 @@ final class Attempt implements Runnable {
   private final Signal logSent = new Signal();
   private final Signal ended = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
-  private String masking = ""; // Likewise.
-  private String commandNote = ""; // Likewise.
+  private String resultUse = ""; // Likewise. It is empty if the details cannot be read.
   /** Null until the handler ends, and after a cancellation that may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
@@ -140,7 +139,7 @@ final class Attempt implements Runnable {
         send(report(ReportState.CANCELLED).note(Slots.NO_SLOT_NOTE));
       } else if (!isGraceOver) {
         send(report(ReportState.CANCELLED));
-      } else if (task.describe(assignment.task()).state().matches("running|cancelling")) {
+      } else if (task.readDetails().state().matches("running|cancelling")) {
         // A lost task needs no report: the scheduler retries it, and counts no failure.
         send(failure("worker-restarted", "the worker lost its session during this attempt"));
       }
@@ -162,8 +161,7 @@ final class Attempt implements Runnable {
       awaitTurn();
       reportedIn = worker.session;
       if (!task.isCancelled) send(report(ReportState.RUNNING));
-      if (task.isCancelled || !readSecrets()) return false;
-      worker.noteJob(assignment.job());
+      if (task.isCancelled || !prepare()) return false;
       log = new TaskLog(task.secrets);
       task.log = new PrintStream(log, true, UTF_8);
       synchronized (this) { // `cancel` must not interrupt the thread before its start.
@@ -208,14 +206,12 @@ final class Attempt implements Runnable {
     return false;
   }
 
-  /** Learns the masking rule, checks the command, and returns the job's worker_grace. */
+  /** Reads the task's details, and returns the job's worker_grace. */
   private Duration readDetails() {
     try {
-      var details =
-          given != null ? TaskResults.asDescribed(given) : task.describe(assignment.task());
+      var details = given != null ? TaskResults.asDescribed(given) : task.readDetails();
       task.details = details;
-      masking = details.masking();
-      commandNote = worker.commands.noteFor(assignment, details.command());
+      resultUse = details.resultUse();
       return Duration.ofMillis(details.workerGraceMs());
     } catch (TroupeException error) {
       Transport.LOG.log(WARNING, "task " + assignment.name() + " will be cancelled if the session "
@@ -224,15 +220,25 @@ final class Attempt implements Runnable {
     }
   }
 
-  private boolean readSecrets() {
+  /** Reads the secrets. Returns false if the handler must not run, and then sets the outcome. */
+  private boolean prepare() {
+    // A leader of release 0.8.0 assigns a command by the task's labels.
+    if (task.details != null && !task.details.command().isEmpty()) {
+      failUnstarted("no-shell", "the task has a command, which only `troupe worker --shell` runs");
+      return false;
+    }
     try {
       task.secrets = Secrets.read(worker.secretsDir, assignment.secrets());
       return true;
     } catch (IOException error) {
-      Transport.LOG.log(WARNING, "task " + logName() + " failed: " + error.getMessage());
-      outcome = failure("missing_secret", error.getMessage());
+      failUnstarted("missing_secret", error.getMessage());
       return false;
     }
+  }
+
+  private void failUnstarted(String errorClass, String message) {
+    Transport.LOG.log(WARNING, "task " + logName() + " failed: " + message);
+    outcome = failure(errorClass, message);
   }
 
   private void runHandler() {
@@ -265,13 +271,12 @@ final class Attempt implements Runnable {
   private Tasks.Report success(byte[] result) {
     try {
       List<byte[]> items = task.items;
-      String damage = task.secrets.damageTo(result, items, masking);
+      String damage = task.secrets.damageTo(result, items, resultUse.equals("whole"));
       if (damage != null) return permanentFailure("secret_in_output", damage);
       var report = report(ReportState.SUCCEEDED).output(task.secrets.mask(result)).items(items);
       if (Arrays.equals(report.output(), result)) return withinLimits(report);
       logRemark(MASKED_NOTE);
-      return withinLimits(
-          report.note(MASKED_NOTE + (commandNote.isEmpty() ? "" : "; " + commandNote)));
+      return withinLimits(report.note(MASKED_NOTE));
     } catch (OutOfMemoryError error) {
       return permanentFailure("result-too-large", "the worker lacks the memory to encode a result "
           + "of " + result.length + " bytes and its items");
@@ -286,8 +291,7 @@ final class Attempt implements Runnable {
           + " bytes; at most " + MAX_ITEMS + " with " + MAX_ITEMS_BYTES + " bytes");
     }
     if (report.output().length <= MAX_RESULT_BYTES) return report;
-    var use = worker.commands.definitionOf(assignment).map(Tasks.Task::result);
-    if (use.orElse(null) == Tasks.TaskResult.NONE) return report.output(new byte[0]);
+    if (resultUse.equals("none")) return report.output(new byte[0]);
     return tooLarge(
         "the result has " + report.output().length + " bytes; at most " + MAX_RESULT_BYTES);
   }
@@ -417,7 +421,7 @@ final class Attempt implements Runnable {
 
   private Tasks.Report report(ReportState state) {
     return new Tasks.Report().name(assignment.name()).attempt(assignment.attempt())
-        .fence(assignment.fence()).state(state).note(commandNote);
+        .fence(assignment.fence()).state(state);
   }
 
   private Tasks.Report failure(String errorClass, String message) {

@@ -64,7 +64,7 @@ public final class Balancer implements AutoCloseable {
       return this;
     }
 
-    /** Sets the key for the strategy HASH. A key also stays on one side of a canary. */
+    /** Sets the key for the strategy HASH. A key also stays on one side of a canary or a zone. */
     public PickOptions key(String value) {
       key = Objects.requireNonNull(value, "key");
       return this;
@@ -102,8 +102,8 @@ public final class Balancer implements AutoCloseable {
       if (strategy == Strategy.HASH && key.isEmpty()) {
         throw new IllegalArgumentException("the strategy HASH needs a key");
       }
-      if (strategy != Strategy.HASH && !key.isEmpty() && canaryTag.isEmpty()) {
-        throw new IllegalArgumentException("a key needs the strategy HASH or a canary");
+      if (strategy != Strategy.HASH && !key.isEmpty() && canaryTag.isEmpty() && zone.isEmpty()) {
+        throw new IllegalArgumentException("a key needs the strategy HASH, a canary or a zone");
       }
     }
   }

@@ -25,8 +25,6 @@ final class BulkStart {
   private final JobHandle job;
   private final BatchLimit callBytes;
   private final List<Entry> entries = new ArrayList<>();
-  // Only a single start reports that the job's parameters have replaced empty ones.
-  private int firstEmpty = -1;
   private int started;
   private int doubtEnd;
   private int callRuns = MAX_CALL_RUNS; // The size of the next call.
@@ -44,8 +42,7 @@ final class BulkStart {
     inputs.forEach(this::add);
     try {
       while (started < entries.size()) {
-        int end = endOfCall();
-        if (end == started || !startUntil(end)) startNext();
+        if (!startUntil(endOfCall())) startNext();
       }
     } catch (TroupeException error) {
       List<RunHandle> inDoubt = runs(started, Math.max(doubtEnd, started));
@@ -78,7 +75,6 @@ final class BulkStart {
     }
     if (options.hasTwoStartTimes()) throw invalid(JobHandle.TWO_START_TIMES);
     boolean isEmpty = input.parameters != null && size == 0;
-    if (firstEmpty < 0 && isEmpty && !options.allowEmpty) firstEmpty = entries.size();
     var request = options.toInputs(isEmpty).key(run.key()).parameters(input.parameters);
     entries.add(new Entry(input, run, request,
         MAX_FIELD_BYTES + MAX_ESCAPED_BYTES * (keyBytes + tenantBytes) + size * 4 / 3));
@@ -94,7 +90,7 @@ final class BulkStart {
     int end = started;
     for (int size = 0; end < Math.min(entries.size(), started + callRuns); end++) {
       size += entries.get(end).maxBytes();
-      if (end == firstEmpty || end > started && size > callBytes.count()) break;
+      if (end > started && size > callBytes.count()) break;
     }
     return end;
   }

@@ -293,7 +293,7 @@ public final class Client implements Caller, AutoCloseable {
     return transport.share(transport.timeout);
   }
 
-  /** Returns a worker of the scheduler, which starts with {@link Worker#run}. */
+  /** Returns a worker, which needs {@link Worker#jobs}, and starts with {@link Worker#run}. */
   public Worker worker(Worker.Handler handler) {
     return new Worker(sessions, handler);
   }

@@ -55,11 +55,6 @@ final class Components {
         call.waitTime());
   }
 
-  boolean hasType(String name, String recipeType) {
-    Listed found = find(new Default(name, recipeType, false), "its name", "unknown_recipe");
-    return found.component().equals(name) && found.type().equals(recipeType);
-  }
-
   LockPlace findLock(String name) {
     if (!name.startsWith("/")) {
       Listed found = find(LOCKS, "the lock's whole path", "bad_path");

@@ -1,6 +1,5 @@
 package troupe;
 
-import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
@@ -27,7 +26,6 @@ public final class JobHandle {
   /** The optional settings of a run. */
   public static final class StartOptions {
     String key;
-    boolean allowEmpty;
     String tenant = "";
     private Integer priority;
     private long delayMs;
@@ -35,7 +33,7 @@ public final class JobHandle {
 
     /**
      * Any text of up to 256 bytes; by default random. If the key has a run already, {@code start}
-     * returns that run unchanged.
+     * returns that run unchanged, or throws KeyTaken.
      */
     public StartOptions key(String value) {
       if (value != null && !UTF_8.newEncoder().canEncode(value)) {
@@ -51,12 +49,6 @@ public final class JobHandle {
         throw badRequest("the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
       }
       priority = value;
-      return this;
-    }
-
-    /** Keeps the job's parameters from replacing empty ones. */
-    public StartOptions allowEmpty(boolean value) {
-      allowEmpty = value;
       return this;
     }
 
@@ -81,7 +73,6 @@ public final class JobHandle {
     StartOptions copy() {
       var copy = new StartOptions();
       copy.key = key;
-      copy.allowEmpty = allowEmpty;
       copy.tenant = tenant;
       copy.priority = priority;
       copy.delayMs = delayMs;
@@ -107,7 +98,7 @@ public final class JobHandle {
     Tasks.RunInputs toInputs(boolean isEmpty) {
       var inputs = new Tasks.RunInputs();
       if (priority != null) inputs.priority(priority);
-      if (allowEmpty && isEmpty) inputs.allowEmpty(true);
+      if (isEmpty) inputs.allowEmpty(true);
       if (!tenant.isEmpty()) inputs.tenant(tenant);
       if (delayMs != 0) inputs.delayMs(delayMs);
       if (startAtMs() != 0) inputs.startAtMs(startAtMs());
@@ -117,7 +108,7 @@ public final class JobHandle {
     private void applyTo(Tasks.StartRunParams request, boolean isEmpty) {
       if (hasTwoStartTimes()) throw badRequest(TWO_START_TIMES);
       if (priority != null) request.priority(priority);
-      if (allowEmpty && isEmpty) request.allowEmpty(true);
+      if (isEmpty) request.allowEmpty(true);
       if (!tenant.isEmpty()) request.tenant(tenant);
       if (delayMs != 0) request.delayMs(delayMs);
       if (startAtMs() != 0) request.startAtMs(startAtMs());
@@ -175,8 +166,7 @@ public final class JobHandle {
   }
 
   /**
-   * Starts a run. Null means the job's parameters. They also replace empty ones, with a warning,
-   * unless {@link StartOptions#allowEmpty} is set. After OutcomeUnknown, start the run again with
+   * Starts a run. Null means the job's parameters. After OutcomeUnknown, start the run again with
    * the {@code key} of the exception's {@link TroupeException#problem}.
    */
   public RunHandle start(byte[] parameters, StartOptions options) {
@@ -191,11 +181,6 @@ public final class JobHandle {
       reply = new Tasks.StartRunResult(false, run.name(), false, false, ""); // It has started.
     }
     run.isNew = reply.started() || options.key == null;
-    if (reply.usedDefault() && parameters != null) {
-      Transport.LOG.log(WARNING, "the parameters are empty, so " + run + " has the job's default "
-          + "parameters; set allowEmpty for an empty value, or omit them for the default");
-    }
-    if (!run.isNew && reply.waiting().isEmpty()) run.warnIfCancelled();
     return run;
   }
 
@@ -223,6 +208,7 @@ public final class JobHandle {
       return new TroupeException.Unavailable(
           run + " was not started: the request was not sent, or no member accepted it" + cause);
     }
+    if (error.code().equals("key_taken")) return new TroupeException.KeyTaken(error, run);
     // The job's own limits have the same code as a quota.
     if (error.code().equals("quota_exceeded")
         && error.getMessage().contains("job \"" + run.job.id.name() + "\" has ")) {

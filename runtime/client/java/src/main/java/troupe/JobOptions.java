@@ -1,18 +1,14 @@
 package troupe;
 
-import static java.lang.System.Logger.Level.WARNING;
-
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BiConsumer;
-import troupe.api.Codec;
 import troupe.api.Tasks;
 
 /** The optional settings of a job with one task, for {@link JobHandle#define}. */
 public final class JobOptions {
   // All libraries make the same definition, so programs in several languages can share a job.
   private static final String TASK_NAME = "main";
-  private static final long DEFAULT_MAX_BACKOFF_MS = 60_000;
   private int maxActive = 3000; // The scheduler's limit.
   private int backlog = 100_000;
   private Integer maxAttempts;
@@ -30,13 +26,13 @@ public final class JobOptions {
 
   /** Limits one attempt; by default unlimited. */
   public JobOptions timeout(Duration value) {
-    timeout = checked("timeout", value);
+    timeout = limit("timeout", value);
     return this;
   }
 
   /** Limits all attempts with their waits; by default unlimited. */
   public JobOptions totalTimeout(Duration value) {
-    totalTimeout = checked("totalTimeout", value);
+    totalTimeout = limit("totalTimeout", value);
     return this;
   }
 
@@ -52,7 +48,7 @@ public final class JobOptions {
     return this;
   }
 
-  /** Each retry doubles the bound of the pause up to this; by default a minute. */
+  /** Each retry doubles the bound of the pause up to this; by default a minute, or backoff. */
   public JobOptions maxBackoff(Duration value) {
     maxBackoff = checked("maxBackoff", value);
     return this;
@@ -99,6 +95,13 @@ public final class JobOptions {
     throw new TroupeException("bad_request", "the job's " + name + " " + value + " is negative");
   }
 
+  /** The server would take zero for no limit. */
+  private static Duration limit(String name, Duration value) {
+    if (!value.isZero()) return checked(name, value);
+    throw new TroupeException("bad_request",
+        "the job's " + name + " is zero; pass a positive time, or omit it for no limit");
+  }
+
   Tasks.Job toJob(String name) {
     var task = new Tasks.Task().name(TASK_NAME).timeoutMs(Deadline.millisUp(timeout))
         .totalTimeoutMs(Deadline.millisUp(totalTimeout));
@@ -110,20 +113,25 @@ public final class JobOptions {
     if (uniqueKeys) job.uniqueKeys(true);
     if (onFailure != null) job.onFailure(onFailure);
     customizer.accept(job, task);
-    warnOfCappedDurations(name, task);
+    requireUncappedDurations(name, task);
     return job;
   }
 
-  private static void warnOfCappedDurations(String name, Tasks.Task task) {
-    record Fields(long backoffMs, Long maxBackoffMs, long timeoutMs, long totalTimeoutMs) {}
-    Fields fields = Codec.decode(Codec.encode(task), Fields.class);
-    if (fields.totalTimeoutMs() > 0 && fields.timeoutMs() > fields.totalTimeoutMs()) {
-      Transport.LOG.log(WARNING, "job " + name + " has a timeout of " + fields.timeoutMs()
-          + " ms, but its task ends after " + fields.totalTimeoutMs() + " ms; raise totalTimeout");
+  private static void requireUncappedDurations(String name, Tasks.Task task) {
+    if (exceeds(task.backoffMs(), task.maxBackoffMs())) {
+      throw new TroupeException("bad_request", "job " + name + " has a backoff of "
+          + task.backoffMs() + " ms, above its maxBackoff of " + task.maxBackoffMs()
+          + " ms; raise or omit maxBackoff");
     }
-    long limit = fields.maxBackoffMs() == null ? DEFAULT_MAX_BACKOFF_MS : fields.maxBackoffMs();
-    if (fields.backoffMs() <= limit) return;
-    Transport.LOG.log(WARNING, "job " + name + " has a backoff of " + fields.backoffMs()
-        + " ms, but its retries wait at most " + limit + " ms; raise maxBackoff");
+    if (exceeds(task.timeoutMs(), task.totalTimeoutMs()) && task.totalTimeoutMs() != 0) {
+      throw new TroupeException("bad_request", "job " + name + " has a timeout of "
+          + task.timeoutMs() + " ms, above its totalTimeout of " + task.totalTimeoutMs()
+          + " ms; raise totalTimeout, or omit timeout");
+    }
+  }
+
+  /** Returns false if either value is omitted. */
+  private static boolean exceeds(Long value, Long limit) {
+    return value != null && limit != null && value > limit;
   }
 }

@@ -25,16 +25,15 @@ public final class Registration implements AutoCloseable {
   private boolean isReplaced; // Another registration has the id.
 
   Registration(Sessions all, String component, Services.RegisterParams given) {
-    record Fields(String service, long ttlMs, long intervalMs, String check) {}
+    record Fields(String service, Long ttlMs, Long intervalMs, String check) {}
     byte[] json = Codec.encode(given);
     Fields fields = Codec.decode(json, Fields.class);
-    if (fields.ttlMs() != 0) {
+    if (fields.ttlMs() != null) {
       throw new IllegalArgumentException("a Registration lasts as long as its client; for ttlMs, "
           + "call register and heartbeat of troupe.api.Services");
     }
-    if (fields.intervalMs() != 0 && (fields.check() == null || fields.check().isEmpty())) {
-      Transport.LOG.log(WARNING, "intervalMs has no effect without check, so the instance's health "
-          + "is not checked; add one, such as \"tcp\"");
+    if (fields.intervalMs() != null && fields.check().isEmpty()) {
+      throw new IllegalArgumentException("intervalMs needs a check, such as \"tcp\"");
     }
     sessions = all.new Renewed();
     this.component = component;
@@ -59,7 +58,7 @@ public final class Registration implements AutoCloseable {
   public void close() {
     ended.set();
     try {
-      // The session's end removes the instance too, but would leave its id drained.
+      // The session's end removes the instance too, but this method does not wait for that.
       new Services(owner, component).deregister(new Services.DeregisterParams()
           .service(service).id(id()).token(registered.token()));
     } catch (TroupeException error) {

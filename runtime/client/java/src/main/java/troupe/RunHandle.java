@@ -1,7 +1,5 @@
 package troupe;
 
-import static java.lang.System.Logger.Level.DEBUG;
-import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.security.MessageDigest;
@@ -65,7 +63,7 @@ public final class RunHandle {
 
   /**
    * Whether the start that returned this handle has created the run. It is false if the key had a
-   * run already, whose parameters and options then still apply.
+   * run already, whose options then still apply.
    */
   public boolean isNew() {
     return isNew;
@@ -106,8 +104,8 @@ public final class RunHandle {
 
   /**
    * Waits as {@code await} does, and returns the result of a task, or for null of the only final
-   * one. Throws RunFailed or RunCancelled, unless the named task has succeeded, and NoResult. A
-   * cut result causes a warning; see {@link #isCut}.
+   * one. Throws RunFailed or RunCancelled, unless the named task has succeeded. It also throws
+   * NoResult, and IncompleteResult for a result that is cut or masked.
    */
   public byte[] result(String task, Duration timeout) throws InterruptedException {
     NamedTask found = within(timeout, reader -> reader.finishedTask(task));
@@ -132,11 +130,6 @@ public final class RunHandle {
     });
   }
 
-  /** Whether {@code troupe worker} has cut this result of a command at the size limit. */
-  public static boolean isCut(byte[] result) {
-    return TaskResults.cutReason(result).isPresent();
-  }
-
   /** Cancels the run, unless it has ended. {@code await} returns once its tasks have stopped. */
   public void cancel() {
     try {
@@ -151,19 +144,6 @@ public final class RunHandle {
   public void delete() {
     job.tasks.control(new Tasks.ControlParams().action(Tasks.ControlParamsAction.DELETE_RUN)
         .job(job.id.name()).run(name()));
-  }
-
-  /** The start has succeeded, so a failure of this read is no error. */
-  void warnIfCancelled() {
-    try {
-      var summary = job.sessionless()
-          .describeRun(new Tasks.DescribeRunParams().job(job.id.name()).run(name())).summary();
-      if (summary == null || summary.state() != RunFactsState.CANCELLED) return;
-      Transport.LOG.log(WARNING, this + " was cancelled, and its key starts no other run; call the "
-          + "run's delete() first, or use another key");
-    } catch (TroupeException error) {
-      Transport.LOG.log(DEBUG, "the state of " + this + " is unknown", error);
-    }
   }
 
   /** Returns a result that has a summary. */

@@ -94,8 +94,15 @@ final class RunReader {
   }
 
   private DescribeTaskResult task(String task) {
-    return read(() -> job.tasks.describeTask(
-        new Tasks.DescribeTaskParams().job(job.id.name()).run(run.name()).task(task)));
+    return read(() -> job.tasks.describeTask(paramsOf(task)));
+  }
+
+  private DescribeTaskResult taskIgnoringResult(String task) {
+    return read(() -> TaskResults.describeIgnoringResult(job.tasks, paramsOf(task)));
+  }
+
+  private Tasks.DescribeTaskParams paramsOf(String task) {
+    return new Tasks.DescribeTaskParams().job(job.id.name()).run(run.name()).task(task);
   }
 
   private NamedTask select(EndedRun reply, String wanted) {
@@ -129,7 +136,7 @@ final class RunReader {
   /** One skipped item makes a fan-out skipped. If it never began, its rule has skipped all. */
   private boolean isPartlySkipped(String name, DescribeTaskResult details) {
     return details.state().equals("skipped") && details.items() > 0
-        && !task(name + "~0").reason().equals("upstream_rule");
+        && !taskIgnoringResult(name + "~0").reason().equals("upstream_rule");
   }
 
   private TroupeException missingResult(
@@ -153,7 +160,7 @@ final class RunReader {
     }
     String error;
     try {
-      error = task(dead.task()).error();
+      error = taskIgnoringResult(dead.task()).error();
     } catch (TroupeException.NoNode archived) { // The history has only the start of the message.
       var attempts = dead.attempts();
       error = attempts.isEmpty() ? "" : attempts.get(attempts.size() - 1).error();
@@ -185,7 +192,8 @@ final class RunReader {
           .revision(ended.summary().revision()))).definition().tasks();
     }
     return ended.tasks().stream().map(Tasks.TaskFacts::task).filter(name -> !name.contains("~"))
-        .map(name -> new Tasks.Task().name(name).dependsOn(task(name).dependsOn())).toList();
+        .map(name -> new Tasks.Task().name(name).dependsOn(taskIgnoringResult(name).dependsOn()))
+        .toList();
   }
 
   /** Explains a dead task that has no error message. */

@@ -1,6 +1,5 @@
 package troupe;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
@@ -19,9 +18,6 @@ import java.util.stream.Stream;
 final class Secrets {
   static final Secrets NONE = new Secrets(Map.of());
   private static final int MAX_SECRET_BYTES = 64 << 10;
-  /** With a zero for each secret, this finds one that is part of a word, or a whole line. */
-  private static final Pattern BEYOND_WORDS =
-      Pattern.compile("(?md)[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$");
   /** Escaped line ends count too, because a JSON key file holds a whole PEM key in one string. */
   private static final Pattern LINE_END = Pattern.compile("[\r\n]|\\\\[rn]");
   private static final int MIN_LINE_BYTES = 6;
@@ -84,19 +80,17 @@ final class Secrets {
     throw new IOException(rule);
   }
 
-  /** Returns an error if masking would change an item, or the result too much; otherwise null. */
-  String damageTo(byte[] result, List<byte[]> items, String allowed) {
-    String marked = new String(result, ISO_8859_1).replace('\0', '\1');
-    for (String value : forms) {
-      marked = marked.replace(new String(value.getBytes(UTF_8), ISO_8859_1), "\0");
-    }
-    boolean inItem = items.stream().anyMatch(item -> !Arrays.equals(mask(item), item));
-    boolean inResult = allowed.equals("none") && marked.contains("\0")
-        || allowed.equals("words") && BEYOND_WORDS.matcher(marked).find();
-    if (!inItem && !inResult) return null;
-    return (inItem ? "an item" : "the result") + " contains the value of a secret, and other tasks "
-        + "would read *** in its place; leave the value out, or move it from `secrets` to `env` if "
-        + "it is not secret";
+  /** Returns an error if masking would change an item, or a result that tasks read; else null. */
+  String damageTo(byte[] result, List<byte[]> items, boolean isResultRead) {
+    String problem = " contains the value of a secret, and other tasks would read *** in its "
+        + "place; leave the value out, or move it from `secrets` to `env` if it is not secret";
+    if (items.stream().anyMatch(this::occursIn)) return "an item" + problem;
+    if (!isResultRead || !occursIn(result)) return null;
+    return "the result" + problem + "; if no task reads the result, set `result: none`";
+  }
+
+  private boolean occursIn(byte[] data) {
+    return !Arrays.equals(mask(data), data);
   }
 
   byte[] mask(byte[] data) {

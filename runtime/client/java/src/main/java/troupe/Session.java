@@ -87,9 +87,8 @@ public final class Session implements Caller {
   /** Makes a call in this session, or throws SessionExpired. */
   @Override
   public byte[] invoke(Call call) {
-    Caller direct = each -> send(Request.of(each), transport.timeout).body();
-    byte[] result = Rollouts.invoke(transport.components.withComponent(OwnJob.withFlag(call)),
-        transport.components, direct);
+    Call complete = transport.components.withComponent(OwnJob.withFlag(call));
+    byte[] result = send(Request.of(complete), transport.timeout).body();
     if (call.target().equals("/v1/txn") && call.body() != null
         && new String(call.body(), UTF_8).contains("\"ephemeral\":true")) {
       hasEphemerals.set(true);

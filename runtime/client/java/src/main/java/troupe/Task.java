@@ -1,13 +1,11 @@
 package troupe;
 
-import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.PrintStream;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
@@ -24,7 +22,6 @@ public final class Task {
   volatile List<byte[]> items = List.of();
   volatile Secrets secrets = Secrets.NONE;
   volatile PrintStream log; // It is set before the handler starts.
-  private final AtomicBoolean hasReadMasked = new AtomicBoolean();
   private final Worker worker;
   private final Tasks.Assignment assignment;
 
@@ -89,14 +86,15 @@ public final class Task {
     unsentProgress.set(Arrays.copyOf(masked, Math.min(masked.length, MAX_PROGRESS_BYTES)));
   }
 
-  /** Reads the result of an upstream task. For a fanned-out task, call {@link #resultsOf}. */
+  /**
+   * Reads the result of an upstream task. Throws IncompleteResult if it is cut or masked, and
+   * NoResult for a fanned-out task, which needs {@link #resultsOf}.
+   */
   public byte[] resultOf(String task) {
     var details = describe(task);
-    if (details.fannedOut()) {
-      Transport.LOG.log(WARNING,
-          titleOf(task) + " is fanned out, so its own result is empty; call `resultsOf`");
-    }
-    return resultIn(details, task);
+    if (!details.fannedOut()) return TaskResults.checkedResult(details, titleOf(task));
+    throw new TroupeException.NoResult(titleOf(task) + " is fanned out; call `resultsOf`, or name "
+        + "an item such as " + task + "~0");
   }
 
   /**
@@ -106,7 +104,7 @@ public final class Task {
   public List<byte[]> resultsOf(String task) {
     var details = describe(task);
     if (!details.fannedOut()) {
-      return List.of(resultIn(details, task));
+      return List.of(TaskResults.checkedResult(details, titleOf(task)));
     }
     return LongStream.range(0, details.items()).mapToObj(i -> resultOf(task + "~" + i)).toList();
   }
@@ -124,24 +122,24 @@ public final class Task {
   }
 
   private Tasks.DescribeTaskResult details() {
-    return details != null ? details : describe(assignment.task());
-  }
-
-  private byte[] resultIn(Tasks.DescribeTaskResult upstream, String task) {
-    if (upstream.resultMasked() && !hasReadMasked.getAndSet(true)) {
-      log.println("[troupe: warning: the result of task " + task + " has *** in place of a "
-          + "secret's value; if this task needs that text, move the value from `secrets` to "
-          + "`env`]");
-    }
-    return TaskResults.checkedResult(upstream, titleOf(task));
+    return details != null ? details : readDetails();
   }
 
   private String titleOf(String task) {
     return "task " + task + " of run " + assignment.run() + " of job " + assignment.job();
   }
 
-  Tasks.DescribeTaskResult describe(String task) {
-    return worker.call(tasks -> tasks.describeTask(
-        new Tasks.DescribeTaskParams().job(assignment.job()).run(assignment.run()).task(task)));
+  /** Reads this task's current details. */
+  Tasks.DescribeTaskResult readDetails() {
+    return worker.call(
+        tasks -> TaskResults.describeIgnoringResult(tasks, paramsOf(assignment.task())));
+  }
+
+  private Tasks.DescribeTaskResult describe(String task) {
+    return worker.call(tasks -> tasks.describeTask(paramsOf(task)));
+  }
+
+  private Tasks.DescribeTaskParams paramsOf(String task) {
+    return new Tasks.DescribeTaskParams().job(assignment.job()).run(assignment.run()).task(task);
   }
 }

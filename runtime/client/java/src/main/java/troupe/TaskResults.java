@@ -1,9 +1,7 @@
 package troupe;
 
-import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import java.util.Optional;
 import java.util.regex.Pattern;
 import troupe.api.Tasks;
 import troupe.api.Tasks.DescribeTaskResult;
@@ -25,16 +23,32 @@ final class TaskResults {
         task.workerGraceMs(), task.workerKind());
   }
 
-  /** Returns why {@code troupe worker} has cut the result, or nothing if it is whole. */
-  static Optional<String> cutReason(byte[] result) {
-    var line = CUT_LINE.matcher(new String(result, ISO_8859_1));
-    return line.find() ? Optional.of(line.group(1)) : Optional.empty();
+  /**
+   * Returns the result of the task that {@code title} names, or throws IncompleteResult. A server
+   * makes this check only from feature level 9.
+   */
+  static byte[] checkedResult(DescribeTaskResult details, String title) {
+    var line = CUT_LINE.matcher(new String(details.result(), ISO_8859_1));
+    String reason;
+    if (line.find()) {
+      reason = line.group(1) + "; store large data elsewhere, and return its location";
+    } else if (details.resultMasked()) {
+      reason = "its worker has masked a secret in it; leave the value out, or move it from "
+          + "`secrets` to `env` if it is not secret";
+    } else {
+      return details.result();
+    }
+    throw new TroupeException.IncompleteResult(
+        "the result of " + title + " is incomplete: " + reason);
   }
 
-  /** Returns the result of the task that {@code title} names, with a warning if it is cut. */
-  static byte[] checkedResult(DescribeTaskResult details, String title) {
-    cutReason(details.result()).ifPresent(reason -> Transport.LOG.log(WARNING, "the result of "
-        + title + " is cut: " + reason + "; store large output elsewhere, and return its location"));
-    return details.result();
+  /** Also succeeds if the task's result is incomplete. */
+  static DescribeTaskResult describeIgnoringResult(Tasks tasks, Tasks.DescribeTaskParams task) {
+    try {
+      return tasks.describeTask(task);
+    } catch (TroupeException.IncompleteResult incomplete) {
+      // Only a server that has this error knows the field.
+      return tasks.describeTask(task.withoutResult(true));
+    }
   }
 }

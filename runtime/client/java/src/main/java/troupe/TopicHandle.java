@@ -14,6 +14,15 @@ public final class TopicHandle {
   private final String component;
   private final String name;
 
+  /**
+   * The result of a publish with a dedup id.
+   *
+   * @param offset the message's offset, or for a duplicate that of the first message. It is -1 if
+   *     the server no longer has the result for a retry, and {@code isDuplicate} is then false.
+   * @param isDuplicate whether the topic has dropped the message
+   */
+  public record Published(long offset, boolean isDuplicate) {}
+
   TopicHandle(Caller client, Sessions sessions, String component, String name) {
     topics = new Topics(client, component);
     this.sessions = sessions;
@@ -31,28 +40,29 @@ public final class TopicHandle {
    * offset is -1 if the server no longer has it for a retry.
    */
   public long publish(byte[] data) {
-    return publish(data, null);
+    return publish(data, null).offset();
   }
 
-  /** Appends a message in UTF-8 with a dedup id, and returns its offset. */
-  public long publish(String text, String dedupId) {
+  /** Appends a message in UTF-8 with a dedup id. */
+  public Published publish(String text, String dedupId) {
     return publish(text.getBytes(UTF_8), dedupId);
   }
 
-  /**
-   * Appends a message, unless the topic has seen its {@code dedupId} recently. A duplicate gets the
-   * offset of the first message. A null id means none.
-   */
-  public long publish(byte[] data, String dedupId) {
+  /** Appends a message, unless the topic has seen its {@code dedupId} recently. Null means none. */
+  public Published publish(byte[] data, String dedupId) {
+    if ("".equals(dedupId)) {
+      throw new IllegalArgumentException("a dedupId must not be empty; omit it for none");
+    }
     var message = new Topics.NewMessage().data(data).dedupId(dedupId);
     try {
-      return topics.publish(new Topics.PublishParams().topic(name).messages(List.of(message)))
-          .offsets().get(0);
+      var result =
+          topics.publish(new Topics.PublishParams().topic(name).messages(List.of(message)));
+      return new Published(result.offsets().get(0), result.duplicates() > 0);
     } catch (TroupeException.OutcomeUnknown error) {
       if (!error.isResultGone()) throw error;
       Transport.LOG.log(WARNING, "the publish to the topic " + name + " has succeeded, but its "
           + "offset is lost; raise max_retry_bytes of tree.znode");
-      return -1;
+      return new Published(-1, false);
     }
   }
 

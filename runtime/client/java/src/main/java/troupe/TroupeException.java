@@ -82,6 +82,7 @@ public class TroupeException extends RuntimeException {
       case "bad_version" -> new BadVersion(code, detail);
       case "no_auth" -> new NoAuth(code, detail);
       case "auth_failed" -> new AuthFailed(code, detail);
+      case "incomplete_result" -> new IncompleteResult(detail);
       case "fenced" -> new Fenced(code, detail);
       case "session_expired", "session_lost" -> new SessionExpired(code, detail);
       case "unavailable" -> new Unavailable(detail);
@@ -139,7 +140,7 @@ public class TroupeException extends RuntimeException {
     AuthFailed(String code, String detail) { super(code, detail); }
   }
 
-  /** A fencing token or a message's receipt is stale. */
+  /** A fencing token or a message's receipt is stale, or a restore holds the counter. */
   public static final class Fenced extends TroupeException {
     Fenced(String code, String detail) { super(code, detail); }
   }
@@ -195,6 +196,20 @@ public class TroupeException extends RuntimeException {
     }
   }
 
+  /** The key of a job's start belongs to a run that has other parameters, or was cancelled. */
+  public static final class KeyTaken extends TroupeException {
+    private final transient RunHandle run;
+
+    KeyTaken(TroupeException refusal, RunHandle run) {
+      super(refusal.code, String.valueOf(refusal.problem.get("detail")));
+      super.problem = refusal.problem;
+      this.run = run;
+    }
+
+    /** Returns the run that holds the key until it is deleted. */
+    public RunHandle run() { return run; }
+  }
+
   /** The wait for a run has timed out. The run continues. */
   public static final class RunTimeout extends TroupeException {
     RunTimeout(String detail) { super("timed_out", detail); }
@@ -226,6 +241,11 @@ public class TroupeException extends RuntimeException {
   /** The task was skipped or is fanned out, or the run has several final tasks or is archived. */
   public static final class NoResult extends TroupeException {
     NoResult(String detail) { super("no_result", detail); }
+  }
+
+  /** The task has succeeded, but its worker has cut the result, or has masked a secret in it. */
+  public static final class IncompleteResult extends TroupeException {
+    IncompleteResult(String detail) { super("incomplete_result", detail); }
   }
 
   /** The client or the watch was closed. A request in progress may have taken effect. */

@@ -12,16 +12,13 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import troupe.api.Server;
 import troupe.api.Tasks;
 
 /**
  * Runs the scheduler's tasks, each in a thread of its own. After a lost session it registers again,
- * and keeps its tasks for their job's {@code worker_grace}. It gets no task that has a command,
- * unless the task requires one of its labels.
+ * and keeps its tasks for their job's {@code worker_grace}. It gets no task that has a command.
  */
 public final class Worker extends Loop {
   private static final long POLL_MS = 1000;
@@ -35,16 +32,13 @@ public final class Worker extends Loop {
   volatile Session session;
   /** Null if the worker takes no task with secrets. */
   Path secretsDir;
-  final CommandCheck commands = new CommandCheck(this);
   final Inbox inbox = new Inbox(this);
   private final Sessions.Renewed sessions;
   private final Signal ended = new Signal();
-  private final AtomicReference<String> firstJob = new AtomicReference<>();
-  private final AtomicBoolean hasSeveralJobs = new AtomicBoolean();
   private boolean hasOwnPrefix;
   private String component; // If it is null, the client finds the scheduler.
   private List<String> labels = List.of();
-  private List<String> jobs; // Null for all jobs.
+  private List<String> jobs = List.of();
   private List<Tasks.Amount> resources = List.of();
   private LoadMeter load = new LoadMeter(0, null);
   private volatile long sentLoad; // Negative if the last registration has failed.
@@ -84,6 +78,11 @@ public final class Worker extends Loop {
 
   /** Sets the amounts that the worker's tasks share. */
   public Worker resources(Map<String, ? extends Number> amounts) {
+    amounts.forEach((resource, amount) -> {
+      if (amount.doubleValue() == (double) amount.longValue()) return;
+      throw new IllegalArgumentException(
+          "the amount of the resource " + resource + " must be a whole number, not " + amount);
+    });
     resources = amounts.entrySet().stream().map(entry ->
         new Tasks.Amount().name(entry.getKey()).amount(entry.getValue().longValue())).toList();
     return this;
@@ -104,7 +103,7 @@ public final class Worker extends Loop {
     return this;
   }
 
-  /** Limits the worker to these jobs. A name may end in {@code *}. */
+  /** Names the handler's jobs, as {@link #run} requires. A name may end in *, and "*" takes all. */
   public Worker jobs(String... jobs) {
     this.jobs = List.of(jobs);
     return this;
@@ -139,6 +138,10 @@ public final class Worker extends Loop {
 
   @Override
   void work() {
+    if (String.join("", jobs).matches("[,\\s]*")) {
+      throw new IllegalArgumentException("a worker needs the names of its handler's jobs; call "
+          + "`jobs`, with \"*\" for all jobs, or make the worker with a job's handle");
+    }
     var outage = new Outage("the worker " + name);
     try {
       load.start(ended);
@@ -266,23 +269,13 @@ public final class Worker extends Loop {
     });
   }
 
-  /** Warns once when a worker without jobs gets a second job. */
-  void noteJob(String job) {
-    if (jobs != null && !jobs.isEmpty()) return;
-    firstJob.compareAndSet(null, job);
-    if (job.equals(firstJob.get()) || hasSeveralJobs.getAndSet(true)) return;
-    Transport.LOG.log(WARNING, "a worker without jobs runs one handler for the jobs "
-        + firstJob.get() + " and " + job
-        + "; set its jobs, or take all jobs on purpose with \"*\"");
-  }
-
   private String asRecord(boolean isDraining, long value) {
     return offer.lines() + "labels: " + String.join(",", labels) + "\ndraining: " + isDraining
         + "\nfeatures: " + (secretsDir == null ? "env" : "env,secrets,masking")
         + ",no-commands,next-task,brief-polls\nload: " + value + "\n"
         + resources.stream().map(each -> "resource-" + each.name() + ": " + each.amount() + "\n")
             .collect(joining())
-        + (jobs == null || jobs.isEmpty() ? "" : "jobs: " + String.join(",", jobs) + "\n");
+        + "jobs: " + String.join(",", jobs) + "\n";
   }
 
   <T> T callIn(Session current, Function<Tasks, T> call) {

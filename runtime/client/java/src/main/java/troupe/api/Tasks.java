@@ -864,12 +864,14 @@ public final class Tasks {
     private String job;
     private String run;
     private String task;
+    private Boolean withoutResult;
     /** Required. */
     public DescribeTaskParams job(String value) { job = value; return this; }
     /** Required. */
     public DescribeTaskParams run(String value) { run = value; return this; }
     /** Required. */
     public DescribeTaskParams task(String value) { task = value; return this; }
+    public DescribeTaskParams withoutResult(boolean value) { withoutResult = value; return this; }
   }
 
   /**
