@@ -34,10 +34,11 @@ std::vector<sdk::option_spec> options() {
           .for_example("4GiB")
           .reloadable(),
       sdk::option_spec::boolean("enforce_quota",
-                                "Refuse writes that would exceed the hard limits of a quota. "
-                                "Consuming and deleting always work.")
+                                "Enforce the hard quotas of single paths, as ZooKeeper's "
+                                "enforceQuota does. The quotas of teams and patterns are always "
+                                "enforced.")
           .must_agree()
-          .by_default(false)
+          .by_default(true)
           .reloadable(),
       sdk::option_spec::boolean("initial_access_control",
                                 "Turn access control on in the first transaction, unless the tree "

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <troupe/sdk/log.hpp>
-
 #include "actors/tree/memory_limit.hpp"
 
 namespace troupe::tree {
@@ -18,12 +16,6 @@ tree_options options_of(const sdk::option_values& values, sdk::disk& disk) {
   options.enforce_quota = values.boolean("enforce_quota");
   options.initial_access_control = values.boolean("initial_access_control");
   options.skip_acl = values.boolean("skip_acl");
-  if (options.skip_acl) {
-    sdk::log::warning("acls_not_enforced",
-                      {{"reason", "the ACLs of znodes restrict no client"},
-                       {"do", "remove skip_acl (skipACL in zoo.cfg) once the "
-                              "clients have the identities that the ACLs name"}});
-  }
   options.schemes = {allows("digest"), allows("ip"), allows("x509"), allows("sasl")};
   options.decision_accesses = static_cast<std::size_t>(values.integer("decision_accesses"));
   options.container_never_used = values.milliseconds("container_never_used");

@@ -5,10 +5,6 @@ sections:
   Clients and sessions:
     access_mode_changed:
       meaning: The server has loaded or applied a new [access control](../operate/access-control.md) `mode`.
-    acls_not_enforced:
-      meaning: >-
-        At start: the tree's option `skip_acl` is true.
-      action: Follow `do`.
     clock_skew_ended:
       meaning: This server's wall clock agrees with the ensemble's time again.
     clock_skewed:

@@ -5,7 +5,7 @@ plugins: [ group ]
 components:
   peers:     { type: peer.tcp, members: { 1: "127.0.0.1:2881", 2: "127.0.0.1:2882", 3: "127.0.0.1:2883" } }
   log:       { type: storage.wal, damage: replace }
-  tree:      { type: tree.znode, enforce_quota: true }
+  tree:      { type: tree.znode }
   election:  { type: election.fast }
   broadcast: { type: broadcast.zab }
   sessions:  { type: session.replicated, timeout: { min: 2s, max: 40s }, tick: 200ms }

@@ -55,8 +55,8 @@ TROUPE_OPTIONS = {
 }
 
 
-# What `plain` servers leave at its default: no TTL nodes, quotas not enforced, no super user.
-PLAIN_TROUPE = {"tree.extended_types": None, "tree.enforce_quota": None,
+# A `plain` server has ZooKeeper's defaults: no TTL nodes, quotas not enforced, no super user.
+PLAIN_TROUPE = {"tree.extended_types": None, "tree.enforce_quota": "false",
                 "clients.super_digest": None}
 PLAIN_ZOOKEEPER = {"zookeeper.extendedTypesEnabled": "false", "zookeeper.enforceQuota": "false",
                    "zookeeper.DigestAuthenticationProvider.superDigest": None}

@@ -25,7 +25,7 @@ struct listing_limits {
 
 struct tree_options {
   bool extended_types = false;  ///< TTL nodes
-  bool enforce_quota = false;
+  bool enforce_quota = false;   ///< Only for plain quotas; the others are always enforced.
   bool skip_acl = false;  ///< Every ACL grants every permission to every client.
   scheme_set schemes;
   /// A container that never had a child goes after this time; zero: never.

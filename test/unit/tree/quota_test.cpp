@@ -129,7 +129,7 @@ TEST_CASE("tree: hard limits refuse, soft ones do not", "[tree][quota]") {
   CHECK(f.error(create("/app/c")) == code::quota_exceeded);
   CHECK(f.error(set("/app/a", "123456", 99)) == code::quota_exceeded);
   CHECK(f.error(set("/app/a", "54321")) == code::ok);
-  // Usage is that of the applied state, also within a multi.
+  // As in ZooKeeper, a deletion makes no room within its own multi.
   CHECK(f.errors({delete_op{"/app/b"}, create("/app/c")}) ==
         std::vector<code>{code::ok, code::quota_exceeded});
   f.one(delete_op{"/zookeeper/quota/app/zookeeper_stats"});
@@ -140,6 +140,19 @@ TEST_CASE("tree: hard limits refuse, soft ones do not", "[tree][quota]") {
   lenient.one(create("/app"));
   add_quota(lenient, "/app", "countHardLimit=1");
   CHECK(lenient.error(create("/app/a")) == code::ok);
+}
+
+TEST_CASE("tree: neither a multi nor a burst of writes passes a hard limit", "[tree][quota]") {
+  fixture f{enforcing()};
+  f.one(create("/app"));
+  add_quota(f, "/app", "byteHardLimit=5");
+  CHECK(f.errors({create("/app/a", "123"), create("/app/b", "123")}) ==
+        std::vector<code>{code::ok, code::quota_exceeded});
+  CHECK(std::holds_alternative<txn>(f.prepare(create("/app/a", "123"))));
+  CHECK(std::holds_alternative<verdict>(f.prepare(create("/app/b", "123"))));
+  CHECK(std::holds_alternative<verdict>(f.prepare(set("/app", "123"))));
+  CHECK(std::holds_alternative<txn>(f.prepare(delete_op{"/app/a"})));
+  CHECK(std::holds_alternative<txn>(f.prepare(create("/app/b", "12345"))));
 }
 
 TEST_CASE("tree: hard limits hold for decisions, too", "[tree][quota]") {
@@ -339,20 +352,21 @@ TEST_CASE("tree: a quota warns of a recipe that has not declared its parts", "[t
 TEST_CASE("tree: a user lists the quotas within its grants", "[tree][quota]") {
   policies::governed_tree server;
   server.allow(grant_read, "/billing-eu");
+  server.put("/billing-us");
   for (const std::string subject : {"/billing-*", "/search"}) {
     server.put("/zookeeper/quota" + subject);
     server.one(create("/zookeeper/quota" + subject + "/zookeeper_limits",
                       "byteHardLimit=9;troupe_pattern=1"),
                alice, server.root);
   }
-  server.put("/billing-us");
   const auto list = [&](const identities& caller) {
     return server.one(access_op{.what = access_op::action::list_quotas}, alice, caller).path;
   };
   using Catch::Contains;
   CHECK_THAT(list(server.ann), Contains(R"("paths":["/billing-*"],"nodes":1,"bytes":172,)") &&
-                                   Contains("it is not enforced") && !Contains("/search"));
-  CHECK_THAT(list(server.root), Contains("/billing-*") && Contains("/search"));
+                                   !Contains("it is not enforced") && !Contains("/search"));
+  CHECK_THAT(list(server.root),
+             Contains("/billing-*") && Contains("/search") && Contains("it is not enforced"));
   CHECK_THAT(list(server.anonymous), Contains(R"("quotas":[])"));
 }
 

@@ -132,7 +132,7 @@ error_code ask_guards(const check_context& in, mount_guard::write::kind what, st
 }
 
 bool enforces_quotas(const check_context& in) noexcept {
-  return in.options.enforce_quota && !in.committed.quotas().empty();
+  return !in.committed.quotas().empty() && !in.ignores_quotas;
 }
 
 /// Patterns and groups count what a znode costs against the tree's limit, and not only its data.
@@ -187,6 +187,17 @@ bool is_in_marking_mount(const check_context& in, std::string_view path) noexcep
   return mount != nullptr && mount->limits.marks_new_work;
 }
 
+/// Returns by how much the earlier writes of this transaction change the quota's usage.
+quota_usage drafted_usage(const check_context& in, const quota_table::entry& quota) {
+  for (const auto& sum : in.pending.growth().by_quota)
+    if (sum.quota->shared == quota.shared) return sum.more;
+  return {};
+}
+
+quota_usage only_growth(quota_usage change) {
+  return {std::max<std::int64_t>(change.count, 0), std::max<std::int64_t>(change.bytes, 0)};
+}
+
 /// A recipe that does not mark its new work gets the error of a plain quota from the write itself,
 /// and may go on. Parts, patterns and groups judge only the whole decision.
 bool fits_plain_quota(const check_context& in, std::string_view path, std::string_view data,
@@ -194,32 +205,33 @@ bool fits_plain_quota(const check_context& in, std::string_view path, std::strin
   bool fits = true;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
     if (!is_checked || !quota.limits.is_plain() || !quota.covers(path)) return;
-    quota_usage drafted;
-    for (const auto& sum : in.pending.growth().by_quota)
-      if (sum.quota->shared == quota.shared) drafted = sum.more;
+    auto drafted = drafted_usage(in, quota);
     // The write passes if it adds nothing, or no more than the decision has freed.
-    const quota_usage free{std::max<std::int64_t>(drafted.count, 0),
-                           std::max<std::int64_t>(drafted.bytes, 0)};
+    const auto free = only_growth(drafted);
     drafted += more;
     fits = fits && !find_quota_excess(quota, drafted, free);
   });
   return fits;
 }
 
-/// Hard limits refuse; soft ones only inform. The writes of clients count once they are applied, so
-/// a burst in flight can overshoot, as in ZooKeeper.
+/// Hard limits refuse; soft ones only inform. The transactions in flight count, and so does the
+/// growth of this one. As in ZooKeeper, a client's deletion makes no room within its own multi.
 error_code check_quotas(const check_context& in, std::string_view path, std::string_view data,
                         quota_usage more, node_kind kind = node_kind::persistent) {
-  if (!enforces_quotas(in) || (more.count <= 0 && more.bytes <= 0)) return error_code::ok;
+  if ((more.count <= 0 && more.bytes <= 0) || !enforces_quotas(in)) return error_code::ok;
   if (in.is_decision) {
-    const bool fits = is_in_marking_mount(in, path) || fits_plain_quota(in, path, data, more);
+    const bool fits = !in.options.enforce_quota || is_in_marking_mount(in, path) ||
+                      fits_plain_quota(in, path, data, more);
     return fits ? error_code::ok : error_code::quota_exceeded;
   }
   std::int64_t overshoot = 0;
   quota_excess exceeded;
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
-    if (!is_checked) return;
-    const auto over = find_quota_excess(quota, counted_by(quota, path, more));
+    if (!is_checked || !quota.limits.is_enforced(in.options.enforce_quota)) return;
+    const auto earlier = only_growth(drafted_usage(in, quota));
+    auto total = counted_by(quota, path, more);
+    total += earlier;
+    const auto over = find_quota_excess(quota, total, earlier);
     if (!over) return;
     exceeded = *over;
     // Where a claim costs more than its data, the overshoot is measured in empty znodes.
@@ -235,12 +247,13 @@ error_code check_quotas(const check_context& in, std::string_view path, std::str
   return error;
 }
 
-void charge_decision(const check_context& in, std::string_view path, std::string_view data,
-                     quota_usage more) {
+void charge_quotas(const check_context& in, std::string_view path, std::string_view data,
+                   quota_usage more) {
   if (more == quota_usage{}) return;
-  const bool is_marked = is_in_marking_mount(in, path);
+  const bool is_marked = in.is_decision && is_in_marking_mount(in, path);
   in.pending.for_each_quota(path, data, [&](const quota_table::entry& quota, bool is_checked) {
-    in.pending.growth().add(quota, is_checked, is_marked, counted_by(quota, path, more));
+    if (quota.limits.is_enforced(in.options.enforce_quota))
+      in.pending.growth().add(quota, is_checked, is_marked, counted_by(quota, path, more));
   });
 }
 
@@ -273,7 +286,7 @@ bool fits_transaction(const check_context& in, std::size_t bytes) {
   return in.pending.add_bytes(change_bytes + bytes) <= in.options.transaction_bytes;
 }
 
-/// As with quotas, a burst in flight can overshoot.
+/// A burst in flight can overshoot.
 bool fits_end_of_session(const check_context& in, std::string_view path) {
   const auto* owner = in.committed.sessions().find(in.session);
   if (!owner) return true;
@@ -357,7 +370,7 @@ error_code check_and_draft(const check_context& in, create_op& op, std::vector<t
   const auto at = in.pending.draft_at().counter();
   parent.children_created =
       static_cast<std::int32_t>(static_cast<std::uint32_t>(parent.children_created) + 1U);
-  if (in.is_decision && enforces_quotas(in)) charge_decision(in, path, op.data.view(), {1, length});
+  if (enforces_quotas(in)) charge_quotas(in, path, op.data.view(), {1, length});
   in.pending.grow(path, state::node_bytes + static_cast<std::int64_t>(path.size()) + length);
   ++parent.num_children;
   parent.children_at = at;
@@ -397,13 +410,13 @@ error_code check_and_draft(const check_context& in, delete_op& op, std::vector<t
   if (const auto error = ask_guards(in, mount_guard::write::kind::remove, op.path);
       error != error_code::ok)
     return error;
-  if (in.is_decision && enforces_quotas(in)) {
+  if (enforces_quotas(in)) {
     // Only a part that is named by its data needs them.
     const auto part = in.committed.mounts().part_of(op.path);
     const auto old = part && part.kind->named_by_data && part.top == op.path
                          ? in.pending.facts(op.path, in.committed.find(op.path))
                          : std::nullopt;
-    charge_decision(in, op.path, old ? old->data.view() : "", {-1, -node.data_length});
+    charge_quotas(in, op.path, old ? old->data.view() : "", {-1, -node.data_length});
   }
   draft_deletion(in.pending, op.path, std::move(node), std::move(parent));
   into.emplace_back(change::delete_node{std::move(op.path)});
@@ -431,7 +444,7 @@ error_code check_and_draft(const check_context& in, set_data_op& op,
       error != error_code::ok)
     return error;
   node.version = next_version(node.version);
-  if (in.is_decision && enforces_quotas(in)) charge_decision(in, op.path, op.data.view(), more);
+  if (more.bytes != 0 && enforces_quotas(in)) charge_quotas(in, op.path, op.data.view(), more);
   in.pending.grow(op.path, more.bytes);
   node.data_length = length;
   node.data_at = in.pending.draft_at().counter();

@@ -20,6 +20,7 @@ struct check_context {
   write_guards* guards = nullptr;                 ///< asked last; null: nobody is
   const std::vector<guard_op>* passed = nullptr;  ///< as in `mount_guard::write`
   bool is_decision = false;  ///< Quotas judge it at its end, and not write by write.
+  bool ignores_quotas = false;
 };
 
 /// Asks the guards of mounts.

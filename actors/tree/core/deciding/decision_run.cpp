@@ -154,9 +154,10 @@ error_code decision_run::set_data(std::string_view path, blob data, std::int32_t
 }
 
 bool decision_run::fits_quotas(std::string_view path, std::size_t bytes) const {
-  if (!options_.enforce_quota || committed_.quotas().empty()) return true;
+  if (committed_.quotas().empty()) return true;
   bool fits = true;
   pending_.for_each_quota(path, {}, [&](const quota_table::entry& quota, bool is_checked) {
+    if (!quota.limits.is_enforced(options_.enforce_quota)) return;
     quota_usage more{1, static_cast<std::int64_t>(bytes)};
     if (!quota.limits.is_plain()) more.bytes += state::node_bytes + std::ssize(path);
     for (const auto& sum : pending_.growth().by_quota)
@@ -170,9 +171,10 @@ bool decision_run::fits_quotas(std::string_view path, std::size_t bytes) const {
 
 quota_capacity decision_run::quota_at(std::string_view path) {
   quota_capacity found;
-  if (!options_.enforce_quota) return found;
+  if (committed_.quotas().empty()) return found;
   double max_share = 0;
   pending_.for_each_quota(path, {}, [&](const quota_table::entry& quota, bool is_checked) {
+    if (!quota.limits.is_enforced(options_.enforce_quota)) return;
     const auto lowers = [&](std::optional<std::int64_t>& lowest, std::int64_t limit,
                             std::int64_t used) {
       if (!is_checked || limit < 0) return false;

@@ -142,9 +142,8 @@ void preparer::leave(std::vector<remains> what, txn& into) {
   });
   overlay_.open(heir);
   into.changes.emplace_back(change::create_session{heir, longest->lifetime});
-  auto options = options_;
-  options.enforce_quota = false;  // what went has made room
-  const check_context in{committed_, options, overlay_, heir, server_itself()};
+  check_context in{committed_, options_, overlay_, heir, server_itself()};
+  in.ignores_quotas = true;  // what went has made room
   for (auto& one : what) {
     const auto path = one.node.path;
     const auto error = check_and_draft(in, one.node, into.changes);

@@ -111,11 +111,9 @@ std::optional<write_result> check_revert(const check_context& in, const revert_o
 
 write_result draft_revert(const check_context& in, revert_op& revert,
                           std::vector<txn_change>& into) {
-  // A quota counts only applied changes, and the way to a state that fitted can lead over it.
-  auto options = in.options;
-  options.enforce_quota = false;
-  const check_context as_server{in.committed, options,         in.pending,
-                                in.session,   server_itself(), in.guards};
+  check_context as_server{in.committed, in.options,      in.pending,
+                          in.session,   server_itself(), in.guards};
+  as_server.ignores_quotas = true;  // The way to a state that fitted can lead over a quota.
   revert_drafter drafter{as_server, into};
   into.reserve(into.size() + 3 * revert.steps.size() + 1);
   for (auto& step : revert.steps) {

@@ -234,7 +234,8 @@ std::pair<quota_usage, quota_usage> room_ledger::usage_of(const limit_entry& lim
   const auto& growth = pending_.growth();
   if (limit.key.first == limit_kind::quota) {
     const auto* const quota = committed_.quotas().find(limit.quota_subject);
-    if (!options_.enforce_quota || quota == nullptr || quota->shared != limit.account)
+    if (quota == nullptr || quota->shared != limit.account ||
+        !quota->limits.is_enforced(options_.enforce_quota))
       return {{}, {-1, -1}};
     auto used = limit.account->usage;
     used += limit.account->in_flight;

@@ -16,7 +16,7 @@
 
 namespace troupe::tree {
 
-/// By how much a decision changes the usage of one quota, or of one group.
+/// By how much a transaction changes the usage of one quota, or of one group.
 struct quota_growth {
   const quota_table::entry* quota = nullptr;
   bool is_checked = false;  ///< The limits of `quota` apply to one of the writes.
@@ -56,7 +56,7 @@ struct tree_growth {
   std::int64_t total = 0;
   std::vector<std::pair<const mount_table::mount*, std::int64_t>> by_mount;
   bool deletes = false;                     ///< The transaction deletes a znode.
-  std::vector<quota_growth> by_quota = {};  ///< Only of a decision, while quotas are enforced.
+  std::vector<quota_growth> by_quota = {};  ///< Without the ends of sessions and undos.
 
   /// `mount` may be null.
   void add(const mount_table::mount* mount, std::int64_t bytes) {

@@ -422,8 +422,11 @@ private:
     }
     if (scope_.policy.mode() != access_mode::on)
       warnings_.emplace_back("grants are not enforced until you run `troupe auth enable`");
-    if (!quotas_.empty() && !scope_.enforces_quotas)
-      warnings_.emplace_back("quotas are not enforced; set `enforce_quota: true` on tree.znode");
+    if (std::ranges::any_of(quotas_, [&](const auto& quota) {
+          return !quota.second.is_enforced(scope_.enforces_quotas);
+        }))
+      warnings_.emplace_back("the quotas of single paths are not enforced; set `enforce_quota: "
+                             "true` on tree.znode");
     if (auto warning = overcommit_warning(scope_, plan_)) warnings_.push_back(*std::move(warning));
     plan_.answer = document_json(
         {{"problems", problems_}, {"changes", changes}, {"id", plan_.id}, {"warnings", warnings_}});

@@ -34,7 +34,7 @@ bool concerns_caller(const check_context& in, const caller_grants& grants,
 
 /// Returns the reason for which the quota does not refuse what a user would expect, or null.
 const char* quota_warning(const check_context& in, const quota_table::entry& quota) {
-  if (quota.limits.is_hard() && !in.options.enforce_quota)
+  if (quota.limits.is_hard() && !quota.limits.is_enforced(in.options.enforce_quota))
     return "it is not enforced; set `enforce_quota: true` on tree.znode of all members, and reload";
   for (const auto* outer = quota.outer; outer != nullptr && quota.limits.is_plain();
        outer = outer->outer) {
@@ -140,17 +140,19 @@ bool is_open_quota(const state& committed, const quota_table::entry& quota) {
          committed.access().passes_acl(*committed.acl_of(*holder).list, permission_read, {}, known);
 }
 
-void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
+void add_quota_findings(const quota_table& quotas, bool enforce_quota, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts) {
   quotas_by_share fullest, most_exceeded;
-  std::set<const quota_table::account*> hard, nearly_full, exceeded;
+  std::set<const quota_table::account*> not_enforced, nearly_full, exceeded;
   for (const auto& [subject, quota] : quotas.all()) {
     if (!leads || !quota.limits.is_hard()) continue;
-    hard.insert(quota.shared.get());
-    if (is_enforced && !nearly_full.contains(quota.shared.get()) &&
-        add_if_nearly_full(quota, fullest))
+    if (!quota.limits.is_enforced(enforce_quota)) {
+      not_enforced.insert(quota.shared.get());
+      continue;
+    }
+    if (!nearly_full.contains(quota.shared.get()) && add_if_nearly_full(quota, fullest))
       nearly_full.insert(quota.shared.get());
-    if (is_enforced && is_exceeded(quota) && exceeded.insert(quota.shared.get()).second)
+    if (is_exceeded(quota) && exceeded.insert(quota.shared.get()).second)
       add_if_nearly_full(quota, most_exceeded);
   }
   health::add_finding(facts,
@@ -167,14 +169,13 @@ void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
   health::add_finding(facts,
                       {"quota_not_enforced", "hard quotas that are not enforced",
                        "set `enforce_quota: true` on tree.znode of all members, and reload"},
-                      is_enforced ? 0 : hard.size());
+                      not_enforced.size());
 }
 
 void add_acl_finding(const state& committed, const tree_options& options, bool leads,
                      std::vector<std::pair<std::string, std::string>>& facts) {
   const quota_table::entry* largest = nullptr;
-  if (leads && options.enforce_quota && options.max_bytes != 0 &&
-      committed.acls().bytes() > options.max_bytes / 8) {
+  if (leads && options.max_bytes != 0 && committed.acls().bytes() > options.max_bytes / 8) {
     for (const auto& [subject, quota] : committed.quotas().all())
       if (!quota.limits.is_plain() && quota.limits.is_hard() &&
           (largest == nullptr || quota.acl_bytes > largest->acl_bytes))

@@ -19,7 +19,7 @@ namespace troupe::tree {
 [[nodiscard]] bool is_open_quota(const state& committed, const quota_table::entry& quota);
 
 /// Adds the findings about quotas to the tree's status. Only the leader counts them.
-void add_quota_findings(const quota_table& quotas, bool is_enforced, bool leads,
+void add_quota_findings(const quota_table& quotas, bool enforce_quota, bool leads,
                         std::vector<std::pair<std::string, std::string>>& facts);
 
 /// The same for the memory of ACLs.

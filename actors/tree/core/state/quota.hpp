@@ -44,6 +44,10 @@ struct quota_limits {
   [[nodiscard]] bool is_hard() const noexcept { return count_hard > -1 || bytes_hard > -1; }
   /// ZooKeeper has neither patterns nor groups.
   [[nodiscard]] bool is_plain() const noexcept { return !pattern && group.empty(); }
+  /// ZooKeeper's switch applies only to the quotas that ZooKeeper has.
+  [[nodiscard]] bool is_enforced(bool enforce_quota) const noexcept {
+    return enforce_quota || !is_plain();
+  }
   bool operator==(const quota_limits&) const = default;
 };
 /// Reads a limits node. Whatever is not understood is no limit.
@@ -75,7 +79,7 @@ public:
   /// The usage that limits are compared with: that of one quota, or of its group.
   struct account {
     quota_usage usage;
-    quota_usage in_flight;  ///< Of decisions. Only the leader's `size_budget` changes it.
+    quota_usage in_flight;  ///< Only the leader's `size_budget` changes it.
     /// The last result of `largest_object`, so that a flood of refusals costs few searches.
     std::string largest = {};
     std::optional<wall_time> largest_at = {};
