@@ -38,7 +38,7 @@ class KeeperCase(ServerCase):
 
     def setUp(self):
         self.client = self.wire()
-        self.assertEqual(self.client.ok(keeper.FLAGS)["data"], b"\xf8")
+        self.assertEqual(self.client.ok(keeper.FLAGS)["data"], b"\xfa\x20")
         self.top = f"/{self._testMethodName}"
         self.client.ok(create(self.top))
 
@@ -119,6 +119,39 @@ class Operations(KeeperCase):
         self.client.ok(create(f"{top}/closed", acl=acl_without(wire.PERM_READ)))
         self.assertEqual([self.error(filtered_list(top, which)) for which in range(4)],
                          ["OK", "NOAUTH", "NOAUTH", "MARSHALLINGERROR"])
+
+    def test_a_list_with_stats_and_data(self):
+        self.client.ok(create(f"{self.top}/e", b"ephemeral", flags=EPHEMERAL))
+        self.client.ok(create(f"{self.top}/p", b"persistent"))
+        whole = keeper.detailed_list(self.top, True, True)
+        names, parent, stats, data = found = self.client.ok(whole)
+        self.assertEqual((sorted(names), parent.num_children), (["e", "p"], 2))
+        self.assertEqual([{"data": text, "stat": stat} for text, stat in zip(data, stats)],
+                         [self.client.ok(get_data(f"{self.top}/{name}")) for name in names])
+        results = self.client.ok(keeper.multi_read(
+            whole, keeper.detailed_list("/none", True, True),
+            keeper.detailed_list(self.top, True, False),
+            keeper.detailed_list(self.top, False, True, keeper.PERSISTENT)))
+        self.assertEqual(results, [(0, found), (CODES["NONODE"], None),
+                                   (0, (names, parent, stats, [])),
+                                   (0, (["p"], parent, [], [b"persistent"]))])
+        self.client.ok(create(f"{self.top}/closed", b"secret", acl_without(wire.PERM_READ)))
+        self.assertEqual(self.error(whole), "NOAUTH")
+
+    def test_check_stat_notices_a_lease_that_was_created_again(self):
+        lease, entry = f"{self.top}/lease", f"{self.top}/entry"
+        # ClickHouse takes the zxid of the reply for the lease's czxid.
+        held = keeper.check_stat(lease, czxid=self.client.call(wire.multi(create(lease))).zxid)
+        self.commit(held, keeper.check_stat(lease, 0, version=0), create(entry))
+        self.assertEqual([self.error(request) for request in (
+            held, keeper.check_stat(lease, 1), keeper.check_stat(lease, version=1),
+            keeper.check_stat(lease, mzxid=1))],
+            ["OK", "BADVERSION", "BADVERSION", "MARSHALLINGERROR"])
+        self.expect_failure([held, create(entry)], 1, "NODEEXISTS")
+        self.client.ok(delete(lease))
+        self.expect_failure([held, delete(entry)], 0, "NONODE")
+        self.client.ok(create(lease))
+        self.expect_failure([delete(entry), held], 1, "BADVERSION")
 
     def test_long_lists(self):
         names = [f"{number:04}" for number in range(5000)]

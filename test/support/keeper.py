@@ -1,7 +1,9 @@
 """ClickHouse Keeper's extensions, as requests for `wire.Wire`."""
 
+import struct
+
 from . import wire
-from .jute import OPEN, WireError, pack_int, pack_string
+from .jute import OPEN, Stat, WireError, pack_int, pack_string
 
 ALL, PERSISTENT, EPHEMERAL = 0, 1, 2
 FLAGS = wire.get_data("/keeper/feature_flags")
@@ -11,6 +13,21 @@ def filtered_list(path, which=ALL, watch=False):
     plain = wire.get_children2(path, watch)
     return wire.raw(500, plain.body + bytes([which]), f"filteredList {path!r} {which}",
                     plain.decode)
+
+
+def detailed_list(path, stats, data, which=ALL):
+    """The value has a list of names, the parent's Stat, a list of Stats and a list of data."""
+    def decode(reader):
+        return (reader.vector(reader.string), reader.stat(), reader.vector(reader.stat),
+                reader.vector(reader.buffer))
+    return wire.raw(506, filtered_list(path, which).body + bytes([stats, data]),
+                    f"listWithStatAndData {path!r}", decode)
+
+
+def check_stat(path, expected_version=-1, **fields):
+    stat = Stat(*[-1] * len(Stat._fields))._replace(**fields)
+    body = pack_string(path) + pack_int(expected_version) + struct.pack(">qqqqiiiqiiq", *stat)
+    return wire.raw(504, body, f"checkStat {path!r} {fields}")
 
 
 def check_not_exists(path, version=-1):

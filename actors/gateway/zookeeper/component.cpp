@@ -127,12 +127,12 @@ std::vector<option_spec> options() {
                                      "data can be arbitrarily stale. ZooKeeper's "
                                      "readonlymode.enabled.")
                     .by_default(false));
-  all.push_back(option_spec::boolean("keeper_extensions",
-                                     "Offer ClickHouse Keeper's multi-reads, filtered lists, "
-                                     "checkNotExists, createIfNotExists and removeRecursive to "
-                                     "clients that read /keeper/feature_flags, as ClickHouse does. "
-                                     "Other clients get ZooKeeper's replies.")
-                    .by_default(false));
+  all.push_back(
+      option_spec::boolean("keeper_extensions",
+                           "Offer ClickHouse Keeper's extensions, such as multi-reads, to "
+                           "clients that read /keeper/feature_flags, as ClickHouse does. "
+                           "Other clients get ZooKeeper's replies.")
+          .by_default(false));
   all.push_back(
       option_spec::boolean("tcp_keepalive", "Enable TCP keepalive probes on idle connections.")
           .by_default(true));

@@ -35,6 +35,8 @@ constexpr std::pair<opcode, const char*> operation_names[] = {
     {opcode::check_not_exists, "checkNotExists"},
     {opcode::create_if_not_exists, "createIfNotExists"},
     {opcode::remove_recursive, "removeRecursive"},
+    {opcode::check_stat, "checkStat"},
+    {opcode::detailed_list, "listWithStatAndData"},
     {opcode::close_session, "closeSession"}};
 
 constexpr double nanoseconds_per_second = 1e9;

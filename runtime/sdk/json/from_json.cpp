@@ -15,6 +15,7 @@
 #include <capnp/serialize.h>
 #include <kj/io.h>
 
+#include <troupe/base/json_keys.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/sdk/component_type.hpp>
 
@@ -388,6 +389,8 @@ private:
       if (std::in_range<Integer>(*negative)) return static_cast<Integer>(*negative);
     } else if (const auto text = source_.string_of(value)) {
       if (const auto number = parse_number<Integer>(*text)) return *number;
+    } else if (const auto whole = value_as<double>(value).and_then(json_whole_number)) {
+      if (std::in_range<Integer>(*whole)) return static_cast<Integer>(*whole);
     }
     expected(formatted("an integer from {} to {}", std::numeric_limits<Integer>::min(),
                        std::numeric_limits<Integer>::max()));

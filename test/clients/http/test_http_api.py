@@ -27,10 +27,13 @@ class Tree(ApiCase):
         created = self.api.put(self.tree, data)
         self.assertEqual((created.status, created.json["path"]), (201, self.root))
         found = self.api.get(self.tree)
-        self.assertEqual((found.body, found.headers["ETag"]), (data, '"0"'))
+        self.assertEqual((found.body, found.headers["ETag"]), (data, created.headers["ETag"]))
         self.assertEqual(found.headers["X-Content-Type-Options"], "nosniff")
         updated = self.api.put(self.tree, iter([b"two ", b"chunks"]))
-        self.assertEqual((updated.status, updated.headers["ETag"]), (200, '"1"'))
+        czxid = created.json["stat"]["czxid"]
+        self.assertEqual((updated.status, updated.headers["ETag"]), (200, f'"{czxid}.1"'))
+        by_library = self.api.get(self.tree, {"User-Agent": "troupe-java"})
+        self.assertEqual(by_library.headers["ETag"], '"1"')
         self.assertEqual(self.api.get(self.tree + "?consistency=local").body, b"two chunks")
         stat = self.api.get(self.tree + "?stat").json
         self.assertEqual(stat, updated.json["stat"])
@@ -69,6 +72,13 @@ class Tree(ApiCase):
         self.assertEqual(self.api.get(self.tree + "?children&prefix=n").json["children"], names)
         self.assertIn(self.root[1:], self.api.get("/tree?children").json["children"])
         self.assertEqual(self.api.delete(self.tree).outcome, (409, "not_empty"))
+
+    def test_a_whole_number_may_have_a_decimal_point(self):
+        self.api.put(self.tree).ok()
+        add = {"op": "add", "path": self.root}
+        self.assertEqual(self.api.txn({**add, "amount": 5.0}).json["results"][0]["value"], "5")
+        for amount in (5.5, 2.0 ** 53):
+            self.assertEqual(self.api.txn({**add, "amount": amount}).status, 400)
 
     def test_txn(self):
         root = self.root

@@ -78,36 +78,37 @@ class Semantics(ApiCase):
             self.assertIn("\r\nDate: ", self.exchange(request))
 
     def test_conditional_reads_and_partial_writes(self):
-        self.api.put(self.tree, b"data").ok()
-        for tags, status in (('"0"', 304), ('"7", W/"0"', 304), ("*", 304), ('"10"', 200)):
+        etag = self.api.put(self.tree, b"data").ok().headers["ETag"]
+        for tags, status in ((etag, 304), (f'"7", W/{etag}', 304), ("*", 304), ('"0"', 200)):
             found = self.api.get(self.tree, {"If-None-Match": tags})
             self.assertEqual((found.status, found.headers["ETag"], found.body),
-                             (status, '"0"', b"data" if status == 200 else b""))
-        for tags, status in (('"1"', 412), ('W/"0"', 412), ('"7", "0"', 200), ("*", 200)):
+                             (status, etag, b"data" if status == 200 else b""))
+        for tags, status in (('"1"', 412), (f"W/{etag}", 412), (f'"7", {etag}', 200), ('"0"', 200),
+                             ("*", 200)):
             self.assertEqual(self.api.get(self.tree, {"If-Match": tags}).status, status, tags)
         self.assertEqual(self.api.put(self.tree, b"x", {"Content-Range": "bytes 0-0/4"}).outcome,
                          (400, "bad_request"))
         self.assertEqual(self.api.get(self.tree).body, b"data")
 
-    def test_a_poller_sees_a_recreated_znode(self):
-        api, cached = self.api, {"If-None-Match": '"0"'}
-        api.put(self.tree).ok()
-        api.put(f"{self.tree}/steady").ok()
-        for names in (["leader"], ["n-0000000001"], ["parent", "parent/leader"]):
-            routes = [f"{self.tree}/{name}" for name in names]
-            for route in routes:
-                api.put(route, b"old").ok()
-            for route in reversed(routes):
-                api.delete(route).ok()
-            for route in routes:
-                api.put(route, b"new").ok()
-            found = api.get(routes[-1], cached)
-            self.assertEqual((found.status, found.headers["ETag"], found.body),
-                             (200, '"0"', b"new"))
-            pinned = f"{routes[-1]}?czxid={found.headers['Troupe-Czxid']}"
-            self.assertEqual(api.get(pinned, cached).status, 304)
-            self.assertEqual(api.get(routes[-1], {"If-None-Match": "*"}).status, 304)
-        self.assertEqual(api.get(f"{self.tree}/steady", cached).status, 304)
+    def test_the_etag_of_a_deleted_znode_matches_nothing(self):
+        api, tree = self.api, self.tree
+        etag = api.put(tree, b"old").ok().headers["ETag"]
+        stale, stale_acl = {"If-Match": etag}, {"If-Match": api.get(tree + "?acl").headers["ETag"]}
+        api.delete(tree, stale).ok()
+        self.assertEqual(api.put(tree, b"lost", stale).outcome, (412, "no_node"))
+        api.put(tree, b"new").ok()
+        acl = {"acl": [{"scheme": "world", "id": "anyone", "permissions": "r"}]}
+        for refused in (api.put(tree, b"lost", stale), api.put(tree + "?acl", acl, stale_acl),
+                        api.delete(tree, stale), api.get(tree, stale)):
+            self.assertEqual(refused.outcome, (412, "bad_version"))
+        found = api.get(tree, {"If-None-Match": etag})
+        self.assertEqual((found.status, found.body), (200, b"new"))
+        pinned = f"{tree}?czxid={found.headers['Troupe-Czxid']}"
+        self.assertEqual(api.get(pinned, {"If-None-Match": '"0"'}).status, 304)
+        self.assertEqual(api.put(pinned, b"lost", stale).status, 412)
+        for malformed in ('"1.x"', '"x.1"', '"1.1.x"', '"1.1.1.1"', '""'):
+            self.assertEqual(api.put(tree, b"lost", {"If-Match": malformed}).status, 400)
+        api.put(pinned, b"kept", {"If-Match": found.headers["ETag"]}).ok()
 
     def test_the_czxid_tells_a_recreated_znode_apart(self):
         api, tree, first = self.api, self.tree, {"If-Match": '"0"'}
@@ -129,7 +130,7 @@ class Semantics(ApiCase):
         self.assertEqual([(result["op"], result.get("branch")) for result in results["results"]],
                          [("check", None), ("choose", "otherwise")])
         self.assertEqual(api.get(tree).body, b"new")
-        self.assertEqual(api.put(f"{tree}?czxid={new}", b"kept", first).headers["ETag"], '"1"')
+        self.assertEqual(api.put(f"{tree}?czxid={new}", b"kept", first).status, 200)
         self.assertEqual(api.delete(f"{tree}?czxid={new}").status, 204)
 
     def test_the_czxid_of_a_lock_is_no_fencing_token(self):

@@ -60,7 +60,9 @@ template <class Integer>
 std::optional<Integer> integer_of(const json& value) {
   if (value.is_string()) return parse_number<Integer>(value.get_ref<const std::string&>());
   if (value.is_number_integer()) return parse_number<Integer>(value.dump());
-  return std::nullopt;
+  const auto whole = value.is_number() ? json_whole_number(value.get<double>()) : std::nullopt;
+  if (!whole || !std::in_range<Integer>(*whole)) return std::nullopt;
+  return static_cast<Integer>(*whole);
 }
 
 }  // namespace

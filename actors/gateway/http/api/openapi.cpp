@@ -275,7 +275,7 @@ constexpr openapi_parameter openapi_parameters[] = {
      "Starts a recursive watch with the subtree's znodes, unless the watch resumes."},
     {"czxid", "query", "string", "The czxid (creation zxid) that the znode must have."},
     {"If-Match", "header", "string",
-     "The ETag that the znode must have for a write or a GET of data, or *."},
+     "The ETag or the version that the znode must have for a write or a GET of data, or *."},
     {"If-None-Match", "header", "string",
      "With *, a PUT only creates. A GET of data gets status 304 if the znode's ETag is listed."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},

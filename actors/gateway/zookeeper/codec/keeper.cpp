@@ -9,11 +9,18 @@ namespace {
 /// A choice is many times larger than its request, in memory and in the message to the leader.
 constexpr std::size_t max_keeper_choices = 100'000;
 
-get_children_op decode_filtered_list(jute_reader& in) {
+bool is_keeper_list(opcode type) {
+  return type == opcode::filtered_list || type == opcode::detailed_list;
+}
+
+get_children_op decode_keeper_list(opcode type, jute_reader& in) {
   get_children_op list{in.string(), in.boolean()};
   const auto filter = in.byte();
   if (filter > static_cast<std::uint8_t>(child_filter::ephemeral)) in.fail();
   list.filter = static_cast<child_filter>(filter);
+  if (type != opcode::detailed_list) return list;
+  if (in.boolean()) list.details |= get_children_op::with_stats;
+  if (in.boolean()) list.details |= get_children_op::with_data;
   return list;
 }
 
@@ -22,8 +29,8 @@ std::optional<operation> decode_keeper_reads(jute_reader& in) {
   multi_read_op reads;
   result_types types;
   while (const auto type = next_multi_type(in)) {
-    if (*type == opcode::filtered_list)
-      reads.items.emplace_back(decode_filtered_list(in));
+    if (is_keeper_list(*type))
+      reads.items.emplace_back(decode_keeper_list(*type, in));
     else if (*type == opcode::exists)
       reads.items.emplace_back(exists_op{in.string(), in.boolean()});
     else if (*type == opcode::get_data)
@@ -50,6 +57,8 @@ public:
       script_.steps.push_back({create_if_absent_op{std::move(node)}});
     } else if (type == opcode::remove_recursive) {
       remove_recursive({in.string(), static_cast<std::uint32_t>(in.int32())});
+    } else if (type == opcode::check_stat) {
+      check_stat(in);
     } else if (auto item = decode_multi_item(type, in)) {
       layout_.push_back({item->second});
       std::visit([this](auto& plain) { script_.steps.push_back({std::move(plain)}); }, item->first);
@@ -80,6 +89,35 @@ private:
     const script_step readable{check_op{check.path}};
     if_present(opcode::check_not_exists, check.path,
                {choose_op{{script_step{check}}, {absent}, {readable}}}, 2);
+  }
+
+  /// A field of -1 is not compared. A script can compare only the czxid and the version, which is
+  /// all that ClickHouse's transactions ask for, so any other field fails the request.
+  void check_stat(jute_reader& in) {
+    const check_op check{in.string(), in.int32()};
+    const auto czxid = in.int64();
+    const auto unsupported = [&in](std::int64_t field) {
+      if (field != -1) in.fail();
+    };
+    for (int field = 0; field < 3; ++field)  // mzxid, ctime, mtime
+      unsupported(in.int64());
+    const auto version = in.int32();
+    unsupported(in.int32());  // cversion
+    unsupported(in.int32());  // aversion
+    unsupported(in.int64());  // ephemeralOwner
+    unsupported(in.int32());  // dataLength
+    unsupported(in.int32());  // numChildren
+    unsupported(in.int64());  // pzxid
+
+    const auto first = script_.steps.size();
+    script_.steps.push_back({check});
+    if (version != any_version) script_.steps.push_back({check_op{check.path, version}});
+    if (czxid != -1) {
+      const zxid created{static_cast<std::uint64_t>(czxid)};
+      script_.steps.push_back({guard_op{check.path, created, true}});
+    }
+    const auto further = static_cast<std::uint8_t>(script_.steps.size() - first - 1);
+    layout_.push_back({opcode::check_stat, further});
   }
 
   /// No subtree fits a limit of 0, which `delete_tree_op` would refuse as an argument.
@@ -117,15 +155,15 @@ error_code keeper_error(opcode type, error_code error) {
 
 read_result keeper_flags() {
   read_result flags;
-  flags.data = blob{std::string_view{"\xf8"}};  // The first flag is the most significant bit.
-  flags.stat.data_length = 1;
+  flags.data = blob{std::string_view{"\xfa\x20"}};  // The first flag is the most significant bit.
+  flags.stat.data_length = 2;
   return flags;
 }
 
 std::optional<operation> decode_keeper_operation(opcode op, jute_reader& in) {
   if (op == opcode::multi_read) return decode_keeper_reads(in);
-  if (op == opcode::filtered_list) {
-    auto list = decode_filtered_list(in);
+  if (is_keeper_list(op)) {
+    auto list = decode_keeper_list(op, in);
     if (!in.ok()) return std::nullopt;
     return operation{read_op{std::move(list)}, {}};
   }

@@ -13,7 +13,8 @@ namespace troupe::zk {
 /// The gateway answers a getData of this path itself. The tree has no such znode.
 inline constexpr std::string_view keeper_flags_path = "/keeper/feature_flags";
 
-/// The answer: FILTERED_LIST, MULTI_READ, CHECK_NOT_EXISTS, CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE.
+/// The answer: FILTERED_LIST, MULTI_READ, CHECK_NOT_EXISTS, CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE,
+/// CHECK_STAT and LIST_WITH_STAT_AND_DATA.
 read_result keeper_flags();
 
 /// Like `decode_operation`, with the extensions. A write that uses one becomes a script.

@@ -42,10 +42,12 @@ enum class opcode : std::int32_t {
   check_not_exists = 501,
   create_if_not_exists = 502,
   remove_recursive = 503,
+  check_stat = 504,
+  detailed_list = 506,
 };
 
 constexpr bool is_keeper_extension(opcode op) noexcept {
-  return op >= opcode::filtered_list && op <= opcode::remove_recursive;
+  return (op >= opcode::filtered_list && op <= opcode::check_stat) || op == opcode::detailed_list;
 }
 
 /// Type of an error result inside a multi, and of the header that ends a multi.

@@ -1,6 +1,7 @@
 #include "actors/gateway/zookeeper/codec/replies.hpp"
 
 #include <algorithm>
+#include <span>
 
 namespace troupe::zk {
 namespace {
@@ -31,6 +32,19 @@ void strings(jute_writer& to, const read_result& result, names_gaps* gaps) {
 
 void data(jute_writer& to, const blob& value) {
   value.is_null() ? to.null_buffer() : to.buffer(value.view());
+}
+
+/// Writes the children's Stats, and then their data. A list that was not requested is empty.
+void children_details(jute_writer& to, const read_result& result) {
+  const auto requested = [&](std::uint8_t detail) {
+    const auto count = (result.number & detail) != 0 ? result.items.size() : 0;
+    to.int32(static_cast<std::int32_t>(count));
+    return std::span{result.items}.first(count);
+  };
+  for (const auto& child : requested(get_children_op::with_stats))
+    to.stat(child.stat);
+  for (const auto& child : requested(get_children_op::with_data))
+    to.buffer(child.data.view());
 }
 
 void write_body(jute_writer& to, opcode op, const write_result& result) {
@@ -73,6 +87,11 @@ void read_body(jute_writer& to, opcode op, const read_result& result, names_gaps
   case opcode::filtered_list:
     strings(to, result, gaps);
     to.stat(result.stat);
+    break;
+  case opcode::detailed_list:
+    strings(to, result, gaps);
+    to.stat(result.stat);
+    children_details(to, result);
     break;
   case opcode::get_children:
   case opcode::get_ephemerals:

@@ -47,6 +47,8 @@ constexpr std::pair<opcode, std::string_view> tags[] = {
     {opcode::check_not_exists, "CHEC"},
     {opcode::create_if_not_exists, "CREA"},
     {opcode::remove_recursive, "DELE"},
+    {opcode::check_stat, "CHEC"},
+    {opcode::detailed_list, "GETC"},
 };
 
 std::vector<std::string> decode_strings(jute_reader& in) {

@@ -39,7 +39,7 @@ using result_types = std::vector<opcode>;
 /// The script steps of one operation of a write. Only Keeper's extensions make scripts.
 struct script_part {
   opcode type{};
-  /// If not zero, the operation is a choice, which so many results follow if the znode exists.
+  /// The number of results that follow the operation's first one if the znode exists.
   std::uint8_t results_if_present = 0;
   std::string path = {};  ///< Of createIfNotExists, whose result may lack it.
 };

@@ -179,7 +179,8 @@ bool connection::is_listing(const slot& reply) noexcept {
   if (reply.probe) return false;
   return reply.op == opcode::get_children || reply.op == opcode::get_children2 ||
          reply.op == opcode::get_ephemerals || reply.op == opcode::multi_read ||
-         reply.op == opcode::get_acl || reply.op == opcode::filtered_list;
+         reply.op == opcode::get_acl || reply.op == opcode::filtered_list ||
+         reply.op == opcode::detailed_list;
 }
 
 void connection::expect(slot&& reply) {
@@ -253,7 +254,8 @@ void connection::read_done(std::uint64_t sequence, zxid at, const read_result& r
   } else {
     encode_read(output_.end(), to, reply.more ? reply.more->items : no_items, result);
   }
-  if (reply.keeper && reply.op == opcode::multi_read) multi_read_bytes_ = output_.size();
+  if (reply.keeper && (reply.op == opcode::multi_read || reply.op == opcode::detailed_list))
+    multi_read_bytes_ = output_.size();
   expected_reply_bytes_ =
       std::max(output_.size() + static_cast<std::size_t>(output_.missing()) - output_before,
                expected_reply_bytes_ - expected_reply_bytes_ / 8);

@@ -50,7 +50,7 @@ public:
   [[nodiscard]] std::uint64_t of(std::int32_t type) const noexcept { return counts_[index(type)]; }
 
 private:
-  /// Known types are from -11 to 503, so each has a place of its own.
+  /// Known types are from -11 to 506, so each has a place of its own.
   static constexpr std::size_t places = 1024;
   static std::size_t index(std::int32_t type) noexcept {
     return static_cast<std::uint32_t>(type) % places;

@@ -26,7 +26,10 @@ constexpr std::size_t max_filtered_children = 250'000;
 constexpr std::uint32_t most_sessions = 1000;
 
 std::uint64_t size_of(const read_result& one) {
-  return one.data.size() + one.names.bytes().size() + one.names_to_come;
+  std::uint64_t bytes = one.data.size() + one.names.bytes().size() + one.names_to_come;
+  for (const auto& child : one.items)
+    bytes += child.data.size();
+  return bytes;
 }
 
 read_result failed(error_code error) {
@@ -49,9 +52,6 @@ public:
     auto result = data_at(op.path);
     if (result.error == error_code::ok && op.watch && !watch(op.path, watch_data))
       result = watch_refusal();
-    if (op.asks_if_first && result.error == error_code::ok &&
-        !state_.deleted().may_contain(op.path, *state_.find(op.path), state_.nodes()))
-      result.number = 1;
     return result;
   }
 
@@ -258,7 +258,7 @@ private:
     if (!which) return failed(error_code::no_node);
     const auto& nodes = state_.nodes();
     if (nodes.name_bytes(*which) > most_list_bytes) return failed(error_code::system_error);
-    if (op.filter != child_filter::all) [[unlikely]]
+    if (op.filter != child_filter::all || op.details != 0) [[unlikely]]
       return filtered_children(op, *which, watches);
     // A list that is opened sends its chunks, so the refusal must come first.
     if (watches && !watch(path, watch_child)) return watch_refusal();
@@ -285,15 +285,26 @@ private:
     if (filtered_ > max_filtered_children) return failed(error_code::system_error);
     auto result = described(op.path, parent);
     const node* const hidden = hidden_child(op.path);
+    std::size_t data_bytes = 0;
     for (const node* child = nodes.first_child(parent); child; child = nodes.next_sibling(*child)) {
       if (child == hidden) continue;
       const auto& entry = state_.acl_of(*child);
       if ((entry.anyone_may & permission_read) == 0 &&
           !access_.passes_acl(*entry.list, permission_read, asker_.who, permissions_))
         return failed(error_code::no_auth);
-      if ((child->kind() == node_kind::ephemeral) == (op.filter == child_filter::ephemeral))
-        result.names.push_back(child->name());
+      if (op.filter != child_filter::all &&
+          (child->kind() == node_kind::ephemeral) != (op.filter == child_filter::ephemeral))
+        continue;
+      result.names.push_back(child->name());
+      if (op.details == 0) continue;
+      const auto path = nodes.path_of(*child);
+      result.items.push_back(
+          (op.details & get_children_op::with_data) != 0 ? data_at(path) : described(path, *child));
+      if (result.items.back().error != error_code::ok) return failed(result.items.back().error);
+      data_bytes += result.items.back().data.size();
+      if (data_bytes > most_multi_read_bytes) return failed(error_code::system_error);
     }
+    result.number = op.details;
     if (watches && !watch(op.path, watch_child)) return watch_refusal();
     return result;
   }

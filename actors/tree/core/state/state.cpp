@@ -48,7 +48,6 @@ void state::clear() {
   TROUPE_CHECK(!walk_, "no subtree is being measured when the tree is cleared");
   snapshot_mark_ = unfinished_snapshots_ = 0;
   order_.clear();
-  deleted_.add_all();
   nodes_.clear();
   acls_.clear();
   sessions_.clear();
@@ -154,7 +153,6 @@ state::fault state::apply(const change::delete_node& c, zxid at, acl_pointer& li
   if (listings_) listings_->about_to_change(*which, true);
   if (walk_) walk_->about_to_change(*which, true);
   dismiss(*which, c.path);
-  deleted_.add(c.path);
   if (is_access_record(c.path, *which)) access_.set_record(c.path, std::nullopt);
   if (!quotas_.empty()) quotas_.adjust(c.path, *which, {-1, -std::ssize(nodes_.data(*which))});
   if (const auto& entry = acl_of(*which); (entry.anyone_may & permission_read) == 0)

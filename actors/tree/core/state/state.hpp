@@ -15,7 +15,6 @@
 #include "actors/tree/core/policy/authorizer.hpp"
 #include "actors/tree/core/state/acl_table.hpp"
 #include "actors/tree/core/state/child_order.hpp"
-#include "actors/tree/core/state/deleted_paths.hpp"
 #include "actors/tree/core/state/level_record.hpp"
 #include "actors/tree/core/state/mount_table.hpp"
 #include "actors/tree/core/state/node_store.hpp"
@@ -98,7 +97,6 @@ public:
   [[nodiscard]] const node_store& nodes() const noexcept { return nodes_; }
   /// A cache, which readers of the state may fill.
   [[nodiscard]] child_order& order() const noexcept { return order_; }
-  [[nodiscard]] const deleted_paths& deleted() const noexcept { return deleted_; }
   /// Containers and TTL nodes, in no order.
   [[nodiscard]] const auto& reapable() const noexcept { return reapable_; }
   /// The paths of the znodes that have a recipe's closed child `.sdk`.
@@ -167,7 +165,6 @@ private:
   change_observer* walk_ = nullptr;        ///< A `subtree_walk`, if any; sees only what vanishes.
   std::uint8_t snapshot_mark_ = 0;         ///< of new nodes: number of the last snapshot, mod 256
   std::uint8_t unfinished_snapshots_ = 0;  ///< since the last that came to its end
-  deleted_paths deleted_;
 };
 
 }  // namespace troupe::tree

@@ -285,9 +285,6 @@ struct exists_op {
 struct get_data_op {
   std::string path;
   bool watch = false;
-  /// The result's `number` is 1 if the server knows that no earlier znode has had this path. The
-  /// native protocol cannot carry it.
-  bool asks_if_first = false;
 };
 struct get_acl_op {
   std::string path;
@@ -299,6 +296,10 @@ struct get_children_op {
   bool watch = false;
   /// A filter needs `read` on every child. The native protocol cannot carry it.
   child_filter filter = child_filter::all;
+  static constexpr std::uint8_t with_stats = 1, with_data = 2;
+  /// If not zero, the result's `items` describe the children, and its `number` repeats these bits.
+  /// They have the same requirements as a filter.
+  std::uint8_t details = 0;
 };
 struct get_all_children_number_op {
   std::string path;

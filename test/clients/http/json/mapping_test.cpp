@@ -205,6 +205,10 @@ TEST_CASE("a repeated key is refused, and the error names its place") {
 TEST_CASE("JSON parameters may have a byte order mark, and numbers of any length") {
   CHECK(echoed("\xef\xbb\xbf{\"count\":2}")["count"] == 2);
   CHECK(echoed(R"({"real":100000000000000000000})")["real"] == 1e20);
+  CHECK(echoed(R"({"count":5.0})")["count"] == 5);
+  CHECK(echoed(R"({"count":1e3})")["count"] == 1000);
+  CHECK(error_for(R"({"small":128.0})").code == "invalid_value");
+  CHECK(error_for(R"({"token":9007199254740993.0})").code == "invalid_value");
   CHECK(echoed(R"({"token":18446744073709551615})")["token"] == "18446744073709551615");
   CHECK(error_for(R"({"token":18446744073709551616})").code == "invalid_value");
   CHECK(echoed(R"({"text":"a\u0000b\ud83d\ude00"})")["text"] ==

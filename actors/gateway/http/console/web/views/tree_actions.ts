@@ -53,19 +53,18 @@ export function createChild(parent: string): Promise<boolean> {
 export async function editData(path: string): Promise<void> {
   const { bytes, headers } = await request(treeRoute(path));
   // A proxy that compresses the data marks the tag as weak.
-  const version = headers.get("ETag")?.replace(/^W\//, "") ?? "";
-  // A znode that was deleted and created again can have its old version.
-  const sameNode = `${treeRoute(path)}?czxid=${headers.get("Troupe-Czxid")}`;
+  const etag = headers.get("ETag")?.replace(/^W\//, "") ?? "";
+  const version = etag.split(/[".]/)[2];
   // A text area would drop carriage returns.
   const text = bytes.includes(13) ? undefined : asText(bytes);
   await ui.form({ title: "Edit data", body: mono(path), action: "Save" }, [{
     name: "data", kind: "multiline", value: text ?? toHex(bytes),
     label: text === undefined ? "Data, in hexadecimal" : "Data",
-    help: `Saving fails unless the znode still has version ${version.replace(/\D/g, "")}.`,
+    help: `Saving fails unless the znode still has version ${version}.`,
   }], async ({ data }) => {
     const body = text === undefined ? fromHex(data) : new TextEncoder().encode(data);
     try {
-      await request(sameNode, { method: "PUT", body, headers: { "If-Match": version } });
+      await request(treeRoute(path), { method: "PUT", body, headers: { "If-Match": etag } });
     } catch (error) {
       if (!isError(error, "bad_version")) throw error;
       throw new Error("another client has changed this znode, so nothing was saved. " +
