@@ -206,7 +206,7 @@ void session_state_machine::set_watches_again() {
   if (watches_.empty()) return;
   for (auto& part : in_parts(watches_.again(watches_seen_), most_watch_bytes)) {
     auto batch = std::make_shared<flight>();
-    batch->batch.push_back({read_op{std::move(part)}, {}});
+    batch->batch.push_back({read_op{std::move(part)}, freshness::local()});
     batch->to.push_back(fulfiller{});
     batch->restores = true;
     ++restorations_;

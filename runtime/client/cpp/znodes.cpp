@@ -7,9 +7,9 @@ namespace troupe {
 namespace {
 
 create_op to_op(const znodes::create& request) {
-  const auto ttl_ms = request.kind == node_kind::ttl || request.ttl.count() != 0
-                          ? request.ttl.count()
-                          : create_op{}.ttl_ms;
+  // For another kind, the server refuses a TTL of 0, and takes a negative one for none.
+  const std::int64_t unwanted_ttl = request.ttl.count() != 0 ? 0 : create_op{}.ttl_ms;
+  const auto ttl_ms = request.kind == node_kind::ttl ? request.ttl.count() : unwanted_ttl;
   return {request.path, blob{request.data}, request.acl, request.kind, request.sequential, ttl_ms};
 }
 set_data_op to_op(const znodes::set& request) {

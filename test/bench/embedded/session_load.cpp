@@ -99,7 +99,8 @@ int run_bench(const std::vector<std::string>& arguments) {
 
   const std::string data(128, 'x');
   if (call == "get")
-    run_load(system, servers, znodes::get{.path = "/bench"}, load);
+    run_load(system, servers,
+             znodes::get{.path = "/bench", .freshness = troupe::client::freshness::local()}, load);
   else if (call == "set")
     run_load(system, servers, znodes::set{.path = "/bench", .data = data}, load);
   else if (call == "put")

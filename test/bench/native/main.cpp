@@ -47,9 +47,10 @@ public:
 
 private:
   kj::Promise<void> go_on() {
+    const auto local = client::freshness::local();
     client::operation next = troupe::read_op{troupe::get_data_op{path_}};
     if (writes_) next = troupe::write_op{troupe::set_data_op{path_, data_}};
-    return session_.submit(std::move(next)).then([this](client::answer&& got) {
+    return session_.submit(std::move(next), local).then([this](client::answer&& got) {
       ++(got.ok() ? done_ : failed_);
       return go_on();
     });

@@ -25,8 +25,14 @@ TEST_CASE("session actor: answers tree requests, with typed errors") {
   CHECK(actor.expect(znodes::create{.path = "/a/b", .data = "one", .parents = true}).path ==
         "/a/b");
   CHECK(actor.expect(znodes::set{.path = "/a/b", .data = "two"}).stat.version == 1);
-  const auto fresh = client::freshness::linearizable();
-  CHECK(actor.expect(znodes::get{.path = "/a/b", .freshness = fresh}).data == "two");
+  const auto local = client::freshness::local();
+  CHECK(actor.expect(znodes::get{.path = "/a/b", .freshness = local}).data == "two");
+  CHECK(actor.expect(znodes::get{.path = "/a/b"}).data == "two");
+  for (const auto& invalid : {
+           znodes::create{.path = "/t", .ttl = milliseconds{1000}},
+           znodes::create{.path = "/t", .ttl = milliseconds{-1000}},
+       })
+    CHECK(actor.expect_error(invalid).is(fault::bad_arguments));
   CHECK(actor.expect(znodes::children{.path = "/a"}).names == std::vector<std::string>{"b"});
   CHECK_FALSE(actor.expect(znodes::exists{.path = "/none"}).stat);
 

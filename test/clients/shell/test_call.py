@@ -3,10 +3,11 @@
 
 import json
 import os
+import signal
 import subprocess
 import unittest
 
-from support import servers
+from support import servers, wire
 from support.case import main
 from support.commands import DEADLINE_S, CommandCase
 from support.ensemble import Ensemble
@@ -22,9 +23,12 @@ class Shell:
         case.addCleanup(self._process.communicate, timeout=DEADLINE_S)
         case.addCleanup(self._process.kill)
 
-    def send(self, recipe, method, **params):
-        self._process.stdin.write(f"call {recipe} {method} '{json.dumps(params)}'\n")
+    def send_line(self, line):
+        self._process.stdin.write(line + "\n")
         self._process.stdin.flush()
+
+    def send(self, recipe, method, **params):
+        self.send_line(f"call {recipe} {method} '{json.dumps(params)}'")
 
     def receive(self):
         """Returns the results, or the error message."""
@@ -160,6 +164,28 @@ class Scheduler(CommandCase):
         self.assertIn("NOAUTH", self.troupe(*task, "task=fetch", code=3).stderr)
         listed = self.json("call", "tasks", "list_runs", "state=failed")["runs"]
         self.assertEqual([one["run"] for one in listed], ["k-1"])
+
+
+class LaggingFollower(unittest.TestCase):
+
+    def test_a_read_sees_a_write_through_another_member(self):
+        ensemble = Ensemble()
+        self.addCleanup(ensemble.remove)
+        leader = ensemble.start_all()
+        follower = leader % 3 + 1
+        writer = wire.Wire.open(ensemble.address(leader))
+        self.addCleanup(writer.close)
+        writer.ok(wire.create("/value", b"first"))
+        reader = Shell(self, f"127.0.0.1:{ensemble.native_ports[follower]}")
+        for value in "abc":
+            reader.send_line("get /value")
+            reader.receive()
+            ensemble.send(follower, signal.SIGSTOP)
+            for data in (*[b"x" * 500_000] * 10, value.encode()):
+                writer.ok(wire.set_data("/value", data))
+            reader.send_line("get /value")
+            ensemble.send(follower, signal.SIGCONT)
+            self.assertEqual(reader.receive()["data"][:10], value)
 
 
 class LeaderChange(unittest.TestCase):

@@ -1,5 +1,7 @@
 #include "runtime/client/cpp/codec/requests.hpp"
 
+#include <algorithm>
+#include <cstdint>
 #include <string_view>
 #include <variant>
 
@@ -285,6 +287,7 @@ void encode(builder into, const operation& what, const freshness& how_new,
             std::uint64_t request_id) {
   std::visit(encoder{into}, what);
   into.setRequestId(request_id);
+  if (std::holds_alternative<write_op>(what)) return;
   auto fresh = into.getFreshness();
   switch (how_new.what) {
   case freshness::kind::local:
@@ -296,7 +299,8 @@ void encode(builder into, const operation& what, const freshness& how_new,
     fresh.setLinearizable();
     break;
   case freshness::kind::max_lag:
-    fresh.setMaxLagMs(static_cast<std::uint32_t>(how_new.lag.count()));
+    fresh.setMaxLagMs(
+        static_cast<std::uint32_t>(std::clamp<std::int64_t>(how_new.lag.count(), 0, UINT32_MAX)));
     break;
   }
 }
