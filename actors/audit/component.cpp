@@ -47,7 +47,8 @@ sdk::declarations declare_audit(const sdk::option_values& values, server_id /*se
           .conflicts = {
               {writes_file,
                {"path", "both components write and rotate the same file, which can lose lines",
-                "give each its own path"}}}};
+                "give each its own path"},
+               sdk::severity::error}}};
 }
 
 }  // namespace

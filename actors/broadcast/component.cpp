@@ -66,11 +66,6 @@ sdk::declarations declare_zab(const sdk::option_values& options, server_id /*sel
                       "docs/extend/core-roles.md describes"},
                      role::peer::reconfig_trait});
   }
-  std::vector<sdk::option_warning> warnings;
-  if (options.duration("ping_interval") > options.duration("sync_limit") / 4) {
-    warnings.push_back({{"ping_interval", "the leader pings every quarter of sync_limit instead",
-                         "make ping_interval at most a quarter of sync_limit"}});
-  }
   return {.roles = std::move(roles),
           .conflicts = {{sdk::trait::volatile_storage,
                          {{},
@@ -78,8 +73,7 @@ sdk::declarations declare_zab(const sdk::option_values& options, server_id /*sel
                           "the ensemble stops or loses its data when a majority restarts",
                           "use a durable storage component, such as storage.wal, unless the "
                           "data may be lost"}}},
-          .exclusive_wires = {{"tree"}, {"storage"}, {"election"}, {"peer"}},
-          .warnings = std::move(warnings)};
+          .exclusive_wires = {{"tree"}, {"storage"}, {"election"}, {"peer"}}};
 }
 
 }  // namespace

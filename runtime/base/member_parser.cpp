@@ -114,8 +114,10 @@ member_entry server_field(std::string_view value, limit_report& limits) {
   if (!rest.empty() || !(role.empty() || entry.observer || role == "participant"))
     throw invalid_entry{"the role must be participant or observer; a client port needs a semicolon "
                         "before it, as in db-1:2888:3888:participant;2181"};
-  if (const auto client = trim_blanks(value); !client.empty())
+  if (const auto client = take_field(value, ";"); !client.empty())
     entry.client_address = client_address_field(client, limits);
+  // ZooKeeper 3.10 has a second address, for TLS. Troupe checks it, but does not publish it.
+  if (const auto secure = trim_blanks(value); !secure.empty()) client_address_field(secure, limits);
   return entry;
 }
 

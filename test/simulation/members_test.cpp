@@ -37,6 +37,14 @@ TEST_CASE("members: a typed list reads like the stored one") {
   CHECK_FALSE(is_quorum_of(typed->voters(), {1, 3}));
 }
 
+TEST_CASE("members: the TLS port of ZooKeeper 3.10 is checked, and not published") {
+  const auto list = parse_members("server.1=a:2888:3888;2181;2281,server.2=b:2888:3888;;b:2281");
+  REQUIRE(list);
+  CHECK(list->lines() == "server.1=a:2888:3888:participant;0.0.0.0:2181\n"
+                         "server.2=b:2888:3888:participant\n");
+  CHECK_FALSE(parse_members("server.1=a:2888:3888;2181;2281;2381"));
+}
+
 TEST_CASE("members: a changed list is rejected with its entry, or reads back unchanged") {
   prng random{1};
   const std::string alphabet = "0123456789.:;,=[]|\n abserv";

@@ -116,6 +116,11 @@ sdk::component_type gateway_type() {
   type.check = [](const sdk::option_values& values) {
     auto problems = check_access_options(values);
     sdk::tls_options::check(values, problems);
+    for (const std::string name : {"all_commands", "commands_for_any_host"}) {
+      if (values.boolean(name) && !values.boolean("admin_routes"))
+        problems.push_back({name, name + " has no effect without admin_routes",
+                            "set admin_routes to true, or remove " + name});
+    }
     if (!values.has("public_url")) return problems;
     if (const auto url = public_url::parse(values.text("public_url")); !url) {
       problems.push_back({"public_url", "this is not a valid http:// or https:// base URL",

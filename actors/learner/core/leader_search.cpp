@@ -21,7 +21,10 @@ std::optional<zookeeper_member> parse_server_line(std::string_view line) {
   member.id = *id;
   line.remove_prefix(equals + 1);
   const auto semicolon = line.find(';');
-  if (semicolon != std::string_view::npos) member.client_address = line.substr(semicolon + 1);
+  if (semicolon != std::string_view::npos) {
+    const auto clients = line.substr(semicolon + 1);
+    member.client_address = clients.substr(0, clients.find(';'));  // The rest is the TLS port.
+  }
   line = line.substr(0, semicolon);
   member.is_observer = line.ends_with(":observer");
   const auto colon = line.find(':', line.starts_with('[') ? line.find(']') : 0);

@@ -159,7 +159,13 @@ private:
     if (const auto* allow = node.find("zookeeper_allow_missing_log")) {
       read_boolean(allow->value, "node.zookeeper_allow_missing_log",
                    file_.zookeeper_allow_missing_log);
+      if (file_.zookeeper_allow_missing_log && node.find("zookeeper_data_dir") == nullptr) {
+        errors_.error(allow->key.where,
+                      "node.zookeeper_allow_missing_log needs node.zookeeper_data_dir",
+                      "add zookeeper_data_dir, or remove this option");
+      }
     }
+    file_.zookeeper_has_data = !file_.zookeeper_data_dir.empty();
     if (const auto* has_data = node.find("zookeeper_has_data"))
       read_boolean(has_data->value, "node.zookeeper_has_data", file_.zookeeper_has_data);
   }

@@ -76,7 +76,18 @@ void tls_options::check(const option_values& values, std::vector<option_problem>
                         "set tls to required, optional or off"});
     return;
   }
+  for (const std::string name : {"tls_client_certificates", "tls_identity", "tls_cipher_suites"}) {
+    if (values.has("tls") || !values.has(name)) continue;
+    if (name == "tls_cipher_suites" && values.list(name).empty()) continue;
+    problems.push_back({name, formatted("{} has no effect without the option tls", name),
+                        "set tls to required, optional or off"});
+  }
   if (options.mode == tls_mode::off) return;
+  if (values.has("tls_identity") && options.client_certificates == tls::client_certificates::none) {
+    problems.push_back({"tls_identity", "tls_identity has no effect without client certificates",
+                        "set tls_ca and do not set tls_client_certificates to none, or remove "
+                        "tls_identity"});
+  }
   for (const auto& [name, member] : tls_file_options) {
     if (values.has(name) && values.text(name).empty())
       problems.push_back(

@@ -261,9 +261,9 @@ history_verdict judge_empty_member(const evidence::ensemble& found) {
           "this server expects data, but neither it nor any reachable member has any, and the "
           "ensemble would serve an empty tree. Start the other members, mount the missing disks, "
           "or change node.data_dir or dataLogDir back. If the data is lost, restore a backup. To "
-          "begin with an empty tree, remove the option node.zookeeper_has_data on every member "
-          "(after a migration, also the file troupe-imported in ZooKeeper's dataDir), and restart "
-          "them"};
+          "begin with an empty tree, set node.zookeeper_has_data to false on every member "
+          "(after a migration, also remove the file troupe-imported in ZooKeeper's dataDir), and "
+          "restart them"};
 }
 
 /// A founder also counts a member of an ensemble that has gone away since it answered, because that

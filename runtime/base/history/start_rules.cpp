@@ -52,8 +52,8 @@ history_verdict missing_data(const evidence::migration& found) {
   }
   return {history_action::refuse, "missing_data",
           finding + ", so the server would serve an empty tree. Nothing was changed. Mount the "
-                    "disk, correct the paths, or restore a backup. To start empty, remove that "
-                    "option"};
+                    "disk, correct the paths, or restore a backup. To start empty, set that "
+                    "option to false"};
 }
 
 history_verdict zookeeper_has_run(const evidence::migration& found) {

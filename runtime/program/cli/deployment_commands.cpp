@@ -116,7 +116,7 @@ void add_default_settings(deployment_request& request, const std::vector<std::st
   }
 }
 
-/// For a file that is no deployment: returns the exit code if the request has `--set` or `--plugin-path`.
+/// For a file that is no deployment: returns the exit code for `--set` or `--plugin-path`.
 std::optional<int> refuse_settings(const deployment_request& request, std::ostream& err) {
   if (request.settings.empty() && request.plugin_path.empty()) return std::nullopt;
   err << "troupe: " << (request.settings.empty() ? "--plugin-path" : "--set")
@@ -131,7 +131,7 @@ int check_teams_file(const std::string& path, const std::string& text, standalon
     at.err << file.errors.text();
     return exit_usage;
   }
-  at.show.record(formatted(R"({{"statements":{}}})", file.statements.size()),
+  at.show.record(R"({"statements":)" + std::to_string(file.statements.size()) + '}',
                  harmless(path) + ": ok as a file of teams; `troupe auth apply --dry-run` also "
                                   "checks its names and paths against a server\n");
   return exit_ok;

@@ -176,8 +176,9 @@ schema_json node_schema() {
            .by_default(false),
        option_spec::boolean("zookeeper_has_data",
                             "Declares that ZooKeeper has data, so that the server does not serve "
-                            "an empty tree if that data is missing.")
-           .by_default(false)});
+                            "an empty tree if that data is missing. If left out: true with "
+                            "zookeeper_data_dir, and otherwise false.")
+           .not_required()});
 }
 
 schema_json runtime_schema() {

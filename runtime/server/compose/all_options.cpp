@@ -30,7 +30,7 @@ node:
   # zookeeper_data_dir: /var/lib/zookeeper    # ZooKeeper's dataDir, imported at the first start
   # zookeeper_log_dir: /srv/zookeeper-log     # ZooKeeper's dataLogDir, if it has one
   # zookeeper_allow_missing_log: false        # true imports without a log, and can lose writes
-  # zookeeper_has_data: false                 # true refuses to serve an empty tree
+  # zookeeper_has_data: true                  # false starts empty if there is nothing to import
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256

@@ -3,12 +3,13 @@
 
 import json
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
 from support.access import closed_ensemble, closed_server
 from support.case import main
-from support.servers import SUPER_DIGEST, wait_until
+from support.servers import SUPER_DIGEST, troupe_program, wait_until
 
 EXIT_USAGE, EXIT_REFUSED = 2, 3
 TEAMS = """\
@@ -130,6 +131,8 @@ class Applying(FileCase):
         _, self.access = self.enterContext(
             closed_server({"tree.enforce_quota": "false"}, enable=False))
         warnings = self.apply(TEAMS + "roles: { typo: { read: /troupe/queue/a } }").stderr
+        self.assertNotIn("enforce_quota", warnings)
+        warnings += self.apply("quotas: { /app: { hard_bytes: 1MiB } }").stderr
         for text in ("auth enable", "enforce_quota", "no recipe is mounted at /troupe/queue/a"):
             self.assertIn(text, warnings)
 
@@ -139,6 +142,15 @@ class Reading(FileCase):
     @classmethod
     def setUpClass(cls):
         _, cls.access = cls.enterClassContext(closed_server())
+
+    def test_check_takes_the_file_for_what_it_is(self):
+        def check(text):
+            return subprocess.run([troupe_program(), "check", self.write(text)], timeout=60,
+                                  capture_output=True, text=True, check=False)
+        valid, invalid = check(TEAMS), check(TEAMS + "  web: { quotas: 1MiB }")
+        self.assertEqual((valid.returncode, invalid.returncode), (0, EXIT_USAGE))
+        self.assertIn("ok as a file of teams", valid.stdout)
+        self.assertIn('mean "quota"?', invalid.stderr)
 
     def test_an_invalid_file_changes_nothing(self):
         before = self.export()

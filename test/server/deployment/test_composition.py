@@ -117,10 +117,10 @@ class SharedState(CompositionCase):
             "scratch": "tree.znode, wires: { storage: memory }",
             "alone": "broadcast.local, wires: { storage: memory, tree: scratch }"})
 
-    def test_shared_links_and_audit_files_get_a_warning(self):
+    def test_shared_links_get_a_warning_and_shared_audit_files_an_error(self):
         self.expect("warning", "second", 'both use "peers"', **ENSEMBLE,
                     native=RECIPE_HOST["native"], second=RECIPE_HOST["native"])
-        self.expect("warning", "second", "the same file", first="audit.file", second="audit.file")
+        self.expect("error", "second", "the same file", first="audit.file", second="audit.file")
         self.expect_nothing(first="audit.file", second="audit.file, path: other.log")
 
 

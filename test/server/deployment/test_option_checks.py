@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`troupe check` on public_url and webhook_secret_file."""
+"""`troupe check` on single options, and on options that lack their partner."""
 
 import base64
 import pathlib
@@ -12,15 +12,37 @@ from support.case import main
 
 KEY = base64.b64encode(b"secret" * 4).decode()
 
+WITHOUT_PARTNER = {
+    "node.zookeeper_log_dir=/srv/log": "needs node.zookeeper_data_dir",
+    "node.zookeeper_allow_missing_log=true": "needs node.zookeeper_data_dir",
+    "native.tls_ca=ca.pem": "without the option tls",
+    "native.tls_client_certificates=required": "without the option tls",
+    "http.tls_identity=uri": "without the option tls",
+    "clients.tls_cipher_suites=TLS_AES_256_GCM_SHA384": "without the option tls",
+    "http.tls=required http.tls_certificate=a.pem http.tls_identity=uri": "without client cert",
+    "clients.sasl_principal=zookeeper/a": "without sasl_keytab",
+    "clients.sasl_auth_to_local=RULE:[1:$1]": "without sasl_keytab",
+    "clients.sasl_remove_host=true": "without sasl_keytab",
+    "clients.sasl_remove_realm=true": "without sasl_keytab",
+    "http.admin_routes=false http.all_commands=true": "without admin_routes",
+    "http.admin_routes=false http.commands_for_any_host=true": "without admin_routes",
+}
+
 
 class OptionChecks(unittest.TestCase):
 
     def check(self, setting, code):
+        settings = [f"--set={word}" for word in setting.split()]
         done = subprocess.run(
-            [servers.troupe_program(), "check", servers.troupe_config("single.yaml"), "--set",
-             setting], capture_output=True, text=True, timeout=60, check=False)
+            [servers.troupe_program(), "check", servers.troupe_config("single.yaml"), *settings],
+            capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stderr
+
+    def test_an_option_without_its_partner_is_refused(self):
+        for settings, text in WITHOUT_PARTNER.items():
+            with self.subTest(settings):
+                self.assertIn(text, self.check(settings, 2))
 
     def test_public_url(self):
         self.check("http.public_url=https://example.com:8443/troupe/", 0)

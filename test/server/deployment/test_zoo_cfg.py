@@ -183,7 +183,7 @@ class Running(ZooCfgCase):
             client.set_acls("/private", private)
             self.assertEqual(client.get_acls("/private")[0], private)
             client.get("/zookeeper/config")
-            self.assertIn("acls_not_enforced", server.log_path.read_text())
+            self.assertIn("ACLs restrict no client", server.log_path.read_text())
             client.stop()
         with Member(file, port, "--set", "tree.skip_acl=false"):
             client = self.client(port)
@@ -227,13 +227,14 @@ class Translation(ZooCfgCase):
         components = self.convert(self.write(STANDALONE + "dataLogDir=/srv/${x} log/\n"))
         self.assertEqual(self.deployment["node"], {
             "id": 1, "data_dir": "/srv/$${x} log/troupe", "zookeeper_log_dir": "/srv/$${x} log",
-            "zookeeper_data_dir": f"{self.home}/conf/data"})
+            "zookeeper_data_dir": f"{self.home}/conf/data", "zookeeper_has_data": False})
         self.assertEqual(components["sessions"]["timeout"], {"min": "6s", "max": "1m"})
         self.assertEqual(components["clients"]["four_letter_words"], ["srvr"])
         self.assertEqual(components["clients"]["max_connections_per_address"], 60)
         single = yaml.safe_load(pathlib.Path(servers.troupe_config("single.yaml")).read_text())
         self.assertEqual(sorted(self.deployment["plugins"]), sorted(single["plugins"]))
         self.assertIs(components["tree"].pop("enforce_quota"), False)
+        self.assertEqual(components["tree"].pop("container_never_used"), "5m")
         self.assertRegex(components["clients"]["listen"], r"^(0\.0\.0\.0|\[::\]):2181$")
         for name in single["components"].keys() - {"sessions", "clients"}:
             self.assertEqual(components[name], single["components"][name])

@@ -55,6 +55,37 @@ class Security(ZooCfgCase):
             with self.subTest(line):
                 self.assert_refused(self.write(f"{text}{line}\n"), "zoo.cfg:6:1: ")
 
+    def test_the_stores_of_one_direction(self):
+        text = f"secureClientPort=2281\n{self.stores('ssl')}"
+        for_clients = self.home / "clients.pem"
+        for_clients.write_bytes(pathlib.Path(self.authority.pem).read_bytes())
+        clients = self.convert(self.write(
+            f"{text}ssl.server.trustStore.location={for_clients}\n"
+            "ssl.client.keyStore.location=/none\n"))["clients"]
+        self.assertEqual(clients["tls_ca"], str(for_clients))
+        self.assertNotIn("trustStore", self.warnings)
+        self.convert(self.write(
+            f"{ENSEMBLE}server.1=127.0.0.1:2888:3888\nserver.2=zk2:2888:3888\nsslQuorum=true\n"
+            f"{self.stores('ssl.quorum')}ssl.quorum.client.keyStore.location=/none\n", 1))
+        self.assertIn("in both directions", self.warnings)
+
+    def test_the_https_port_of_the_metrics(self):
+        text = (f"{STANDALONE}{self.stores('metricsProvider.ssl')}metricsProvider.httpsPort=7443\n"
+                "metricsProvider.className=org.apache.zookeeper.metrics.prometheus."
+                "PrometheusMetricsProvider\n")
+        for more, expected in (
+                ("", {"metrics": ("7443", "required", "required")}),
+                ("metricsProvider.httpPort=7443\nmetricsProvider.ssl.need.client.auth=false\n",
+                 {"metrics": ("7443", "optional", "optional")}),
+                ("metricsProvider.httpPort=7000\n",
+                 {"metrics": ("7000", None, None),
+                  "secure_metrics": ("7443", "required", "required")})):
+            gateways = {
+                name: (port["listen"][-4:], port.get("tls"), port.get("tls_client_certificates"))
+                for name, port in self.convert(self.write(text + more)).items()
+                if name.endswith("metrics")}
+            self.assertEqual(gateways, expected)
+
     def test_a_jks_store_needs_troupe_migrate(self):
         text = f"secureClientPort=2281\n{self.stores('ssl')}"
         store = self.keytool_store("trust.p12", "JKS")

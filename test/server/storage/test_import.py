@@ -26,6 +26,7 @@ from support.zookeeper_files import (CONTAINER, LOG_HEADER, TTL, History, log_en
 SEED = int(os.environ.get("CONFORMANCE_SEED", "20261122"))
 ROUNDS = int(os.environ.get("CONFORMANCE_ROUNDS", "1"))
 FROZEN = servers.ROOT / "test" / "frozen" / "import"
+EMPTY = {"node.zookeeper_has_data": "false"}
 
 
 def busy_history(version=(3, 8), epoch=0, seed=SEED):
@@ -66,6 +67,10 @@ class Offline(ImportCase):
                                  (hex(history.zxid), str(len(history.sessions)),
                                   "verified" if version >= (3, 6) else "not verified"))
                 self.assertEqual(self.served_tree(), history.tree())
+
+    def test_the_option_id_names_the_server(self):
+        busy_history((3, 9), seed=SEED).save(self.source)
+        self.assertEqual(self.imported("--id", 9)["server"], "9")
 
     def test_a_log_of_3_4_needs_no_snapshot_if_it_is_complete(self):
         history = History((3, 4), seed=SEED)
@@ -303,7 +308,8 @@ class FirstStart(ImportCase):
         shutil.rmtree(folder)
         self.assertIn("would serve an empty tree", self.start_error())
         (self.source / "troupe-imported").unlink()
-        self.assertEqual(list(self.served_tree({"node.zookeeper_data_dir": self.source})), ["/"])
+        self.assertEqual(list(self.served_tree({"node.zookeeper_data_dir": self.source, **EMPTY})),
+                         ["/"])
 
     def test_a_forgotten_log_directory_does_not_bring_an_old_snapshot_back(self):
         history = History()
@@ -328,7 +334,7 @@ class FirstStart(ImportCase):
 
     def test_an_added_log_directory_does_not_hide_the_data(self):
         moved, self.target = self.target, self.source / "troupe"
-        with self.importing_server() as server:
+        with self.importing_server(EMPTY) as server:
             wire.Wire.open(server.address).call(wire.create("/kept"))
         previous, self.target = self.target, moved
         self.assertIn(f"holds no data, but {previous} does", self.start_error())
@@ -356,8 +362,12 @@ class FirstStart(ImportCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn("was imported before", done.stderr)
 
-    def test_an_empty_start_is_a_warning(self):
-        with self.importing_server() as server:
+    def test_a_mistyped_directory_is_refused_unless_an_empty_start_is_stated(self):
+        busy_history().save(self.source)
+        mistyped = {"node.zookeeper_data_dir": f"{self.source}s"}
+        with self.assertRaisesRegex(servers.ServerError, f"none in {self.source}s/version-2"):
+            self.server(mistyped).start()
+        with self.server({**mistyped, **EMPTY}) as server:
             self.assertRegex(server.log_tail(200), "warning import_warning .*starts empty")
 
     def test_an_interrupted_import_is_repeated_and_never_served(self):

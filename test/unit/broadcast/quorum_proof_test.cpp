@@ -2,7 +2,6 @@
 
 #include <chrono>
 
-#include "actors/broadcast/component.hpp"
 #include "test/unit/broadcast/leading_fixture.hpp"
 
 namespace troupe::broadcast::zab::proofs {
@@ -49,7 +48,7 @@ TEST_CASE_METHOD(leading_fixture, "quorum proof: a learner that lags far gets no
   CHECK(pings.proof().hosts().front().server == quick.id);
 }
 
-TEST_CASE_METHOD(leading_fixture, "quorum proof: a long ping_interval is shortened, with a warning",
+TEST_CASE_METHOD(leading_fixture, "quorum proof: a long ping_interval is shortened",
                  "[zab_parts]") {
   fixed.sync_limit = 2s;
   fixed.ping_interval = 1500ms;
@@ -59,12 +58,6 @@ TEST_CASE_METHOD(leading_fixture, "quorum proof: a long ping_interval is shorten
     pings.tick();
   }
   CHECK(sent<ping>(2).size() >= 4);
-
-  const auto type = zab_type();
-  auto options = sdk::option_values::defaults_of(type.options);
-  CHECK(type.declare(options, {1}).warnings.empty());
-  options.set("ping_interval", fixed.ping_interval);
-  CHECK(type.declare(options, {1}).warnings.size() == 1);
 }
 
 }  // namespace troupe::broadcast::zab::proofs

@@ -69,10 +69,15 @@ void check_sasl_options(const sdk::option_values& values,
     if (values.has(name) && values.text(name).empty())
       problems.push_back({name, name + " is empty", "give it a value, or remove the option"});
   }
-  if (values.has("sasl_principal") && !values.has("sasl_keytab")) {
-    problems.push_back({"sasl_principal", "sasl_principal has no effect without sasl_keytab",
+  const auto needs_keytab = [&](const std::string& name, bool is_set) {
+    if (!is_set || values.has("sasl_keytab")) return;
+    problems.push_back({name, name + " has no effect without sasl_keytab",
                         "set sasl_keytab to the file that holds the principal's keys"});
-  }
+  };
+  needs_keytab("sasl_principal", values.has("sasl_principal"));
+  needs_keytab("sasl_auth_to_local", values.text("sasl_auth_to_local") != "DEFAULT");
+  needs_keytab("sasl_remove_host", values.boolean("sasl_remove_host"));
+  needs_keytab("sasl_remove_realm", values.boolean("sasl_remove_realm"));
   if (const auto rules = principal_rules::parse(values.text("sasl_auth_to_local")); !rules) {
     problems.push_back({"sasl_auth_to_local", rules.error().message,
                         "write rules such as RULE:[2:$1@$0](.*@EXAMPLE.COM)s/@.*// and DEFAULT, "

@@ -21,6 +21,9 @@ using config::located_text;
 using config::located_value;
 using value_shape = located_value::shape;
 
+constexpr config::yaml_limits policy_yaml_limits{.max_bytes = max_policy_file_bytes,
+                                                 .max_values = 100'000};
+
 /// A team also gets one znode for about the memory of one.
 constexpr std::int64_t team_bytes_per_node = 256;
 
@@ -314,6 +317,14 @@ void policy_file::add_problem(std::size_t index, std::string message, std::strin
   errors.error(places[index], std::move(message), std::move(hint));
 }
 
+bool is_policy_file(const std::string& text) {
+  config::report ignored;
+  const auto root = config::read_yaml(ignored.add_source({"", text}), ignored, policy_yaml_limits);
+  const auto has = [&](const char* key) { return root->find(key) != nullptr; };
+  return root && root->is_mapping() && !has("troupe") && !has("components") &&
+         (has("teams") || has("users") || has("roles") || has("quotas"));
+}
+
 policy_file read_policy_file(const std::string& name, std::string text) {
   policy_file file;
   const auto source = file.errors.add_source({name, std::move(text)});
@@ -321,8 +332,7 @@ policy_file read_policy_file(const std::string& name, std::string text) {
   for (const auto line : split(file.errors.source_at(source).text, "\n"))
     refuse_token(line, {source, ++number, 1}, file.errors);
   if (!file.errors.empty()) return file;
-  constexpr config::yaml_limits limits{.max_bytes = max_policy_file_bytes, .max_values = 100'000};
-  if (auto root = config::read_yaml(source, file.errors, limits))
+  if (auto root = config::read_yaml(source, file.errors, policy_yaml_limits))
     policy_reader{file}.read(*std::move(root));
   return file;
 }

@@ -23,6 +23,9 @@ struct policy_file {
   void add_problem(std::size_t index, std::string message, std::string hint);
 };
 
+/// Whether the text has a section of such a file, and none of a deployment file.
+bool is_policy_file(const std::string& text);
+
 policy_file read_policy_file(const std::string& name, std::string text);
 
 /// Returns a file that has exactly these statements.

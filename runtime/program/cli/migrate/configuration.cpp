@@ -48,7 +48,7 @@ translate_into(const std::string& directory, const configuration_input& input,
   if (!translated) return std::nullopt;
   add_administrator(translated->deployment, input.login);
   auto& node = translated->deployment.find("node")->value;
-  zoo_cfg::put(node, "zookeeper_has_data", zoo_cfg::scalar("true", node.where));
+  node.find("zookeeper_has_data")->value.text = "true";
   auto& data_dir = node.find("data_dir")->value.text;
   const auto& zookeeper_dir = node.find("zookeeper_data_dir")->value.text;
   const auto* const log_dir = node.find("zookeeper_log_dir");

@@ -261,6 +261,18 @@ private:
     return options;
   }
 
+  void add_metrics_gateway(const std::string& name, const located<std::int64_t>& port,
+                           std::string_view tls) {
+    auto gateway = http_gateway(listen_value(endpoint_of("metricsProvider.httpHost", port)));
+    if (!tls.empty()) {
+      put(gateway, "tls", scalar(tls, port.where));
+      put_all(gateway, tls_file_options(from_, "metricsProvider.ssl.", port.where, stores_));
+    }
+    // ZooKeeper serves only metrics on this port.
+    put(gateway, "admin_routes", scalar("false", port.where));
+    put(components_, name, std::move(gateway));
+  }
+
   void add_prometheus_port() {
     const auto* provider = from_.find("metricsProvider.className");
     if (provider == nullptr || provider->value.ends_with(".DefaultMetricsProvider")) return;
@@ -270,12 +282,17 @@ private:
                              "PrometheusMetricsProvider, so name that class or remove this line");
       return;
     }
-    const auto port = from_.number("metricsProvider.httpPort", 0, max_port)
-                          .value_or(located<std::int64_t>{7000, provider->where});
-    auto gateway = http_gateway(listen_value(endpoint_of("metricsProvider.httpHost", port)));
-    // ZooKeeper serves only metrics on this port.
-    put(gateway, "admin_routes", scalar("false", provider->where));
-    put(components_, "metrics", std::move(gateway));
+    auto plain = from_.number("metricsProvider.httpPort", -1, max_port);
+    auto secure = from_.number("metricsProvider.httpsPort", -1, max_port);
+    if (plain && plain->value == -1) plain.reset();
+    if (secure && secure->value == -1) secure.reset();
+    if (!plain && !secure) plain = located<std::int64_t>{7000, provider->where};
+    if (plain && secure && plain->value == secure->value) {
+      add_metrics_gateway("metrics", *secure, "optional");
+    } else {
+      if (plain) add_metrics_gateway("metrics", *plain, "");
+      if (secure) add_metrics_gateway(plain ? "secure_metrics" : "metrics", *secure, "required");
+    }
     from_.report().warning(provider->where, "/metrics has Troupe's metric names; scrape "
                                             "/metrics/zookeeper for ZooKeeper's");
   }

@@ -14,8 +14,11 @@
 namespace troupe::cli::zoo_cfg {
 namespace {
 
+constexpr std::string_view quorum_tls_prefix = "ssl.quorum.";
+
 /// A key store or a trust store.
 struct store {
+  std::string key;  ///< Such as `ssl.keyStore`.
   located<std::string> path;
   std::string bytes;
   std::optional<located<std::string>> password;
@@ -29,9 +32,8 @@ std::string java_store_type(const store& file) {
 }
 
 /// In a migration, replaces a Java store by the PKCS#12 file that it will be converted to.
-/// @param key such as `ssl.keyStore`.
-void convert_java_store(settings& from, const std::string& key, store& file,
-                        const std::string& target_password, std::vector<store_conversion>& stores) {
+void convert_java_store(settings& from, store& file, const std::string& target_password,
+                        std::vector<store_conversion>& stores) {
   const auto type = java_store_type(file);
   if (type.empty()) return;
   file.bytes.clear();
@@ -41,9 +43,9 @@ void convert_java_store(settings& from, const std::string& key, store& file,
                         "run `troupe migrate ZOO_CFG --out DIR`, which converts it with keytool");
   } else if (target_password.empty()) {
     from.report().error(file.path.where, formatted("a {} key store needs a password", type),
-                        formatted("set {}.password", key));
+                        formatted("set {}.password", file.key));
   } else {
-    const auto target = from.host().absolute(*directory + '/' + key + ".p12");
+    const auto target = from.host().absolute(*directory + '/' + file.key + ".p12");
     stores.push_back({file.path.value, type, file.password ? file.password->value : "", target,
                       target_password});
     file.path.value = target;
@@ -62,7 +64,7 @@ std::optional<store> read_store(settings& from, const std::string& key) {
     if (!bytes) from.report().error(file.where, bytes.error().message);
     return bytes ? *bytes : std::string{};
   };
-  store file{*path, read(*path), {}, {}};
+  store file{key, *path, read(*path), {}, {}};
   if (password_path) {
     file.password = {tls::decode_password(read(*password_path)), password_path->where};
     file.password_file = password_path->value;
@@ -70,6 +72,19 @@ std::optional<store> read_store(settings& from, const std::string& key) {
     file.password = {password->value, password->where};
   }
   return file;
+}
+
+/// Prefers the store that ZooKeeper 3.10 can have for one direction of a connection.
+/// @param direction `client.`, `server.` or empty.
+/// @param kind `keyStore` or `trustStore`.
+std::optional<store> read_store_for(settings& from, const std::string& prefix,
+                                    const char* direction, const char* kind) {
+  const auto own = prefix + direction + kind;
+  const auto* location = from.find(own + ".location");
+  if (location == nullptr || location->value.empty()) return read_store(from, prefix + kind);
+  // The shared store then serves only the other direction.
+  if (own != prefix + kind) from.with_prefix(prefix + kind + '.');
+  return read_store(from, own);
 }
 
 std::string to_pem(const tls::certificate_bundle& bundle) {
@@ -93,9 +108,9 @@ std::string trust_store_path(settings& from, const std::string& prefix, const st
   const auto bundle = tls::decode_certificates(trusted.bytes, password_of(trusted));
   if (bundle) return from.host().add_secret_file(prefix + "ca.pem", to_pem(*bundle));
   from.report().error(trusted.path.where, "the trust store " + bundle.error().message,
-                      formatted("its password, if any, comes from {}trustStore.password, or from "
-                                "the file that {}trustStore.passwordPath names",
-                                prefix, prefix));
+                      formatted("its password, if any, comes from {}.password, or from the file "
+                                "that {}.passwordPath names",
+                                trusted.key, trusted.key));
   return trusted.path.value;
 }
 
@@ -115,7 +130,7 @@ void check_tls_policy(settings& from, const std::string& prefix) {
     report.error(client_names->where,
                  "Troupe does not compare a client's certificate with its host",
                  "remove this setting, and restrict clients with x509 ACLs");
-  } else if (prefix != "ssl." && host_names && !host_names->value) {
+  } else if (prefix == quorum_tls_prefix && host_names && !host_names->value) {
     report.warning(host_names->where, "Troupe always verifies the host names of members, so each "
                                       "certificate must be valid for the host in its server line");
   }
@@ -165,18 +180,23 @@ void add_cipher_suites(settings& from, const std::string& prefix, located_value&
 }
 
 /// Gives both stores the key store's password, because Troupe has one password for both.
-void convert_java_stores(settings& from, const std::string& prefix, store& keys,
-                         std::optional<store>& trusted, std::vector<store_conversion>& stores) {
-  convert_java_store(from, prefix + "keyStore", keys, keys.password ? keys.password->value : "",
-                     stores);
+void convert_java_stores(settings& from, store& keys, std::optional<store>& trusted,
+                         std::vector<store_conversion>& stores) {
+  convert_java_store(from, keys, keys.password ? keys.password->value : "", stores);
   if (!trusted || java_store_type(*trusted).empty()) return;
   // keytool needs a password, although a trust store holds no secret.
   if (!keys.password) keys.password = {"changeit", trusted->path.where};
-  convert_java_store(from, prefix + "trustStore", *trusted, keys.password->value, stores);
+  convert_java_store(from, *trusted, keys.password->value, stores);
 }
 
 located<std::string> client_certificate_policy(settings& from, const std::string& prefix,
                                                place needed_by) {
+  if (prefix == "metricsProvider.ssl.") {
+    const auto needs = from.boolean(prefix + "need.client.auth");
+    const auto wants = from.boolean(prefix + "want.client.auth");
+    if (!needs || needs->value) return {"required", needed_by};
+    return {!wants || wants->value ? "optional" : "none", needs->where};
+  }
   const auto* setting = from.find(prefix + "clientAuth");
   if (setting == nullptr) return {"required", needed_by};
   const auto value = lower_case(setting->value);
@@ -203,15 +223,17 @@ located_value tls_file_options(settings& from, const std::string& prefix, place 
   auto options = mapping(needed_by);
   check_tls_policy(from, prefix);
   add_cipher_suites(from, prefix, options);
-  auto keys = read_store(from, prefix + "keyStore");
-  auto trusted = read_store(from, prefix + "trustStore");
+  // A trial only opens connections to the members, and a client port only accepts them.
+  const bool only_connects = prefix == quorum_tls_prefix && from.options().is_trial;
+  auto keys = read_store_for(from, prefix, only_connects ? "client." : "", "keyStore");
+  auto trusted = read_store_for(from, prefix, prefix == "ssl." ? "server." : "", "trustStore");
   const auto policy = client_certificate_policy(from, prefix, needed_by);
   if (!keys) {
     from.report().error(needed_by, formatted("TLS needs {}keyStore.location", prefix),
                         "set it in zoo.cfg, or pass ZooKeeper's -D flags in SERVER_JVMFLAGS");
     return options;
   }
-  convert_java_stores(from, prefix, *keys, trusted, stores);
+  convert_java_stores(from, *keys, trusted, stores);
   put(options, "tls_certificate", scalar(keys->path.value, keys->path.where));
   if (const auto& password = keys->password) {
     const auto file = keys->password_file.empty()
@@ -222,7 +244,7 @@ located_value tls_file_options(settings& from, const std::string& prefix, place 
   if (trusted) {
     put(options, "tls_ca",
         scalar(trust_store_path(from, prefix, *keys, *trusted), trusted->path.where));
-  } else if (policy.value != "none" || prefix != "ssl.") {
+  } else if (policy.value != "none" || prefix == quorum_tls_prefix) {
     from.report().error(
         needed_by, formatted("verifying certificates needs {}trustStore.location", prefix),
         "Troupe never trusts the system's certificate authorities; name a trust store");

@@ -45,6 +45,8 @@ located_value node_section(settings& from, const located<std::string>& data_dir,
   put(node, "data_dir", scalar(data_dir_for(parent.value, from.host()), parent.where));
   put(node, "zookeeper_data_dir", scalar(data_dir.value, data_dir.where));
   if (log_dir) put(node, "zookeeper_log_dir", scalar(log_dir->value, log_dir->where));
+  // ZooKeeper starts with an empty tree in an empty dataDir.
+  put(node, "zookeeper_has_data", scalar("false", data_dir.where));
   return node;
 }
 
@@ -89,7 +91,9 @@ located_value tree_component(settings& from) {
   add_duration(from, "znode.container.checkIntervalMs", tree, "reap_interval");
   if (const auto rate = from.number("znode.container.maxPerMinute", 1, max_setting))
     put(tree, "reap_max_per_minute", scalar(rate->value, rate->where));
-  add_duration(from, "znode.container.maxNeverUsedIntervalMs", tree, "container_never_used");
+  const auto never_used = from.number("znode.container.maxNeverUsedIntervalMs", 0, max_setting)
+                              .value_or(located_number{300 * second_ms, from.whole_file()});
+  put(tree, "container_never_used", duration_scalar(never_used.value, never_used.where));
   return tree;
 }
 
@@ -282,9 +286,10 @@ zookeeper_resources resources_of(settings& from, const membership& members,
     for (const auto& client : {line.value.client, line.value.secure_client})
       if (client) used.ports.insert(client->port);
   }
-  for (const auto* key : {"clientPort", "secureClientPort", "observerMasterPort",
-                          "admin.serverPort", "metricsProvider.httpPort"})
-    if (const auto port = from.number(key, 0, 65535))
+  for (const auto* key :
+       {"clientPort", "secureClientPort", "observerMasterPort", "admin.serverPort",
+        "metricsProvider.httpPort", "metricsProvider.httpsPort"})
+    if (const auto port = from.number(key, -1, 65535))
       used.ports.insert(static_cast<int>(port->value));
   const auto has_admin_server = from.boolean("admin.enableServer");
   if (from.find("admin.serverPort") == nullptr && (!has_admin_server || has_admin_server->value))

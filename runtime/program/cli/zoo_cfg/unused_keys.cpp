@@ -21,7 +21,8 @@ struct ignorable_keys {
 };
 
 constexpr const char* client_keys = "client.secure clientCnxnSocket sasl.client sasl.client.* "
-                                    "sasl.clientconfig request.timeout disableAutoWatchReset";
+                                    "sasl.clientconfig request.timeout disableAutoWatchReset "
+                                    "ssl.client.keyStore.* shuffleDnsResponse hostProvider.*";
 
 constexpr ignorable_keys ignorable[] = {
     {"forceSync syncEnabled observer.syncEnabled", "Troupe syncs every write to disk"},
@@ -38,6 +39,10 @@ constexpr ignorable_keys ignorable[] = {
     {"ssl.allowReverseDnsLookup", "Troupe does not compare a client's certificate with its host"},
     {"ssl.quorum.allowReverseDnsLookup",
      "Troupe compares a member's certificate only with the host in its server line"},
+    {"ssl.quorum.client.keyStore.* ssl.quorum.server.trustStore.*",
+     "a member uses ssl.quorum.keyStore and ssl.quorum.trustStore in both directions"},
+    {"multiRead.maxOps multiRead.maxResponseBytes",
+     "Troupe limits the reply of a multiRead to 64 MiB, whatever the number of its operations"},
     {"ssl.sslProvider ssl.quorum.sslProvider", "Troupe always uses OpenSSL"},
     {"admin.ssl.protocol admin.ssl.enabledProtocols admin.ssl.ciphersuites",
      "the AdminServer has no TLS without admin.forceHttps or admin.portUnification"},
@@ -54,9 +59,12 @@ constexpr ignorable_keys ignorable[] = {
      "quorum.auth.enableSasl quorum.auth.serverRequireSasl quorum.auth.learnerRequireSasl "
      "group.* weight.*",
      "it applies only to an ensemble, and there are too few valid server lines for one"},
-    {"clientPortAddress secureClientPortAddress metricsProvider.httpPort metricsProvider.httpHost",
+    {"clientPortAddress secureClientPortAddress metricsProvider.httpPort metricsProvider.httpHost "
+     "metricsProvider.httpsPort",
      "the setting that it belongs to (clientPort, secureClientPort or metricsProvider.className) "
      "opens no port"},
+    {"metricsProvider.ssl.need.client.auth metricsProvider.ssl.want.client.auth",
+     "the metrics port has no TLS without metricsProvider.httpsPort"},
     {"quorum.auth.learner.saslLoginContext quorum.auth.server.saslLoginContext "
      "quorum.auth.kerberos.servicePrincipal security.auth_to_local java.security.krb5.conf "
      "kerberos.removeHostFromPrincipal kerberos.removeRealmFromPrincipal "
@@ -80,7 +88,8 @@ constexpr ignorable_keys ignorable[] = {
      "maxConcurrentSnapSyncs maxConcurrentDiffSyncs outstandingHandshake.limit throttledOpWaitTime "
      "forward_learner_requests_to_commit_processor_disabled maxTimeToWaitForEpoch "
      "jute.maxbuffer.extrasize metricsProvider.numWorkerThreads metricsProvider.maxQueueSize "
-     "metricsProvider.workerShutdownTimeoutMs",
+     "metricsProvider.workerShutdownTimeoutMs metricsProvider.httpVersion "
+     "metricsProvider.prometheusMetricsSummaryRotateIntervalSeconds kerberos.shutdownTimeoutMs",
      "it is specific to ZooKeeper's implementation"},
 };
 
@@ -92,7 +101,9 @@ constexpr const char* keys_without_default =
 constexpr const char* tls_suffixes =
     "keyStore.location keyStore.password keyStore.passwordPath keyStore.type trustStore.location "
     "trustStore.password trustStore.passwordPath trustStore.type protocol enabledProtocols "
-    "ciphersuites clientAuth crl ocsp hostnameVerification clientHostnameVerification";
+    "ciphersuites clientAuth crl ocsp hostnameVerification clientHostnameVerification "
+    "server.trustStore.location server.trustStore.password server.trustStore.passwordPath "
+    "server.trustStore.type";
 
 bool matches_any(std::string_view key, std::string_view patterns) {
   return std::ranges::any_of(split(patterns, " "), [&](std::string_view pattern) {
