@@ -16,7 +16,8 @@ option(TROUPE_FUZZ "Build the fuzz targets (clang only; use the preset fuzz)" OF
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
 option(TROUPE_PCH "Use precompiled headers; OFF finds missing includes" ON)
 option(TROUPE_UNITY "Compile each module as one translation unit, to build faster" ON)
-option(TROUPE_QUICK_BUILD "Optimise only the path of a request, to build faster" OFF)
+option(TROUPE_QUICK_BUILD "Optimise less, to build faster" OFF)
+set(TROUPE_QUICK_LEVEL g CACHE STRING "A quick build's -O level for the path of a request: g or 1")
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for everything, such as address,undefined")
 set(TROUPE_TEST_OBJECTS "" CACHE PATH "A finished build whose compiled tests this build links")
 

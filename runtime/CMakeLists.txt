@@ -115,7 +115,7 @@ set(directory_sources backup_file.cpp directory_owner.cpp history_swap.cpp machi
                       restore_source.cpp revocations.cpp stored_history.cpp stored_tree.cpp)
 list(TRANSFORM directory_sources PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/server/offline/")
 # troupe_add_plugin sets the property that the template reads.
-set(names_source "${CMAKE_CURRENT_BINARY_DIR}/generated/default_names.c++")
+set(names_source "${CMAKE_CURRENT_BINARY_DIR}/generated/default_names.cpp")
 file(GENERATE OUTPUT "${names_source}" INPUT server/plugin/default_names.cpp.in)
 add_library(troupe_startup OBJECT ${sources} ${directory_sources} "${names_source}")
 add_custom_target(troupe_sdk_abi DEPENDS "${sdk_abi_header}")
@@ -171,20 +171,20 @@ set(allocator_source "${CMAKE_CURRENT_SOURCE_DIR}/program/cli/allocator.cpp")
 list(REMOVE_ITEM sources ${program_sources} ${allocator_source} ${zoo_cfg_sources}
      ${directory_sources})
 # `troupe migrate` adapts the package's unit.
-set(unit_source "${CMAKE_CURRENT_BINARY_DIR}/generated/packaged_unit.c++")
+set(unit_source "${CMAKE_CURRENT_BINARY_DIR}/generated/packaged_unit.cpp")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
                                        tooling/packaging/troupe-zookeeper.service)
 file(READ tooling/packaging/troupe-zookeeper.service packaged_unit)
 configure_file(program/cli/migrate/packaged_unit.cpp.in "${unit_source}" @ONLY)
 # `troupe completion` and `troupe help --format man` print these files.
-set(help_source "${CMAKE_CURRENT_BINARY_DIR}/generated/help_files.c++")
+set(help_source "${CMAKE_CURRENT_BINARY_DIR}/generated/help_files.cpp")
 foreach(name completion.bash completion.zsh frame.man)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS program/cli/help/${name})
   file(READ program/cli/help/${name} help_file_${name})
 endforeach()
 configure_file(program/cli/help/help_files.cpp.in "${help_source}" @ONLY)
 # `troupe init` writes these files for each member.
-set(member_source "${CMAKE_CURRENT_BINARY_DIR}/generated/member_files.c++")
+set(member_source "${CMAKE_CURRENT_BINARY_DIR}/generated/member_files.cpp")
 troupe_read_deployment(program/cli/security/member.yaml member_file_member.yaml)
 foreach(path program/cli/security/install.sh tooling/packaging/troupe.service)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${path})

@@ -273,7 +273,12 @@ function(_troupe_add_schemas target scope)
     # Such a source compiles in less time than a precompiled header costs.
     set_source_files_properties("${stem}.c++" PROPERTIES LANGUAGE CXX COMPILE_OPTIONS -w
                                                          SKIP_PRECOMPILE_HEADERS ON)
-    target_sources(${target} PRIVATE "${stem}.c++" "${stem}.h")
+    target_sources(${target} PRIVATE "${stem}.h")
+    # A plugin takes the code for Troupe's own schemas from the client library.
+    if(NOT target MATCHES "^plugin_.*_code$"
+       OR NOT schema MATCHES "/troupe/schemas/(coordination|recipe)\\.capnp$")
+      target_sources(${target} PRIVATE "${stem}.c++")
+    endif()
     list(APPEND headers "${stem}.h")
     # Headers of imported schemas are included by their bare names.
     target_include_directories(${target} SYSTEM ${scope} "${folder}" "${folder}/schemas")

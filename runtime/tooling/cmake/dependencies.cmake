@@ -38,13 +38,11 @@ find_program(ESBUILD_EXECUTABLE esbuild) # It bundles the web console.
 _troupe_require(server ESBUILD_EXECUTABLE esbuild esbuild)
 _troupe_require_module(server ISAL libisal libisal-dev)
 _troupe_require_module(server XXHASH libxxhash libxxhash-dev)
-if(XXHASH_VERSION VERSION_GREATER_EQUAL 0.8.2)
-  # With -Og, GCC cannot inline the functions that xxHash marks as always_inline.
+# With -Og, GCC cannot inline the functions that xxHash marks as always_inline.
+if(TROUPE_QUICK_BUILD OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+  add_compile_definitions(XXH_NO_INLINE_HINTS=1)
+elseif(XXHASH_VERSION VERSION_GREATER_EQUAL 0.8.2)
   list(APPEND TROUPE_TEST_OPTIONS -DXXH_NO_INLINE_HINTS=1)
-  if(TROUPE_QUICK_BUILD)
-    list(APPEND TROUPE_COLD_CODE_OPTIONS -DXXH_NO_INLINE_HINTS=1)
-  endif()
-  add_compile_definitions($<$<CONFIG:Debug>:XXH_NO_INLINE_HINTS=1>)
 endif()
 _troupe_require_module(server URING liburing>=2.3 liburing-dev)
 # Only the headers: a server loads these libraries if it has SASL users or a keytab.

@@ -12,7 +12,6 @@
 #include <bit>
 #include <charconv>
 #include <chrono>
-#include <cmath>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -22,8 +21,6 @@
 #include <format>
 #include <fstream>
 #include <functional>
-#include <future>
-#include <iomanip>
 #include <list>
 #include <map>
 #include <memory>
@@ -53,7 +50,6 @@
 #include <caf/actor_system_config.hpp>
 #include <caf/behavior.hpp>
 #include <caf/event_based_actor.hpp>
-#include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_actor.hpp>
 #include <caf/typed_behavior.hpp>

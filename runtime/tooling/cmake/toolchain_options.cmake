@@ -24,8 +24,7 @@ if(PROJECT_IS_TOP_LEVEL)
   # -g1 keeps function names and lines in backtraces at a fraction of the build's size.
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
   if(TROUPE_QUICK_BUILD)
-    # This level compiles a quarter faster.
-    set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g0 -DNDEBUG")
+    set(CMAKE_CXX_FLAGS_RELEASE "-O${TROUPE_QUICK_LEVEL} -g0 -DNDEBUG")
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     # Debian 12's valgrind, which counts the benchmark's instructions, cannot read clang's DWARF 5.
     string(APPEND CMAKE_CXX_FLAGS_RELEASE " -fdebug-default-version=4")
@@ -98,6 +97,9 @@ endif()
 set(TROUPE_UNOPTIMISED $<$<CONFIG:Release>:-O0> $<$<CONFIG:Release>:-g0>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(TROUPE_UNOPTIMISED $<$<CONFIG:Release>:-Og> $<$<CONFIG:Release>:-g0>)
+  if(CMAKE_CXX_FLAGS_RELEASE MATCHES "^-Og -g0") # All code then shares one precompiled header.
+    set(TROUPE_UNOPTIMISED "")
+  endif()
 endif()
 
 # Sanitizers watch the program and the plugins. The sources of their tests compile twice as fast

@@ -1,9 +1,13 @@
 # Compiles each module as one translation unit. Most of the compiler's time goes into templates of
 # the standard library, which it then instantiates and optimises once for each module.
 
-# The first match in a source's path is its module. A target's other sources are one more module.
-set(TROUPE_MODULE_PATTERN
-    "^(actors/gateway|actors|runtime/(program|server|testing)|runtime|test/unit)/[^/]+/")
+# A target is one module, except that each of these lists of folders is a module of its own. The
+# lists keep modules below the size of the scheduler, which bounds a parallel build's time and memory.
+set(TROUPE_MODULES
+    "replication=actors/(audit|broadcast|election|learner|peer|session)"
+    "data=actors/(storage|tree)"
+    "gateways=actors/gateway/(http|sessions|zookeeper)"
+    "native_gateways=actors/gateway/(local|rpc)")
 # With more edited sources than this, compiling the whole module is quicker.
 set(TROUPE_MAX_EDITED_SOURCES 6)
 
@@ -68,6 +72,22 @@ function(_troupe_module_units variable unit sources edited)
   set(${variable} ${sources} ${alone} PARENT_SCOPE)
 endfunction()
 
+# Sets VARIABLE to the module of the source at PATH, which is relative to the project.
+function(_troupe_module_of variable path)
+  set(module module)
+  foreach(entry IN LISTS TROUPE_MODULES)
+    string(REGEX MATCH "^([^=]+)=(.+)" entry "${entry}")
+    set(name "${CMAKE_MATCH_1}")
+    if(path MATCHES "^${CMAKE_MATCH_2}/")
+      set(module ${name})
+    endif()
+  endforeach()
+  if(path MATCHES "^test/unit/([^/]+)/")
+    set(module ${CMAKE_MATCH_1})
+  endif()
+  set(${variable} ${module} PARENT_SCOPE)
+endfunction()
+
 function(_troupe_group_sources target edited)
   get_target_property(folder ${target} SOURCE_DIR)
   get_target_property(sources ${target} SOURCES)
@@ -83,8 +103,7 @@ function(_troupe_group_sources target edited)
       continue()
     endif()
     cmake_path(RELATIVE_PATH path BASE_DIRECTORY "${PROJECT_SOURCE_DIR}" OUTPUT_VARIABLE relative)
-    string(REGEX MATCH "${TROUPE_MODULE_PATTERN}" module "${relative}")
-    string(MAKE_C_IDENTIFIER "${module}module" module)
+    _troupe_module_of(module "${relative}")
     list(APPEND modules ${module})
     list(APPEND sources_of_${module} "${path}")
   endforeach()

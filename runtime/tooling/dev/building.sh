@@ -23,6 +23,8 @@ configure() {
   # A first build is a quick one. Commands that ship or measure the program turn that off for good.
   if [[ $preset == release && ! -f $root/build/release/CMakeCache.txt ]]; then
     set -- -DTROUPE_QUICK_BUILD=ON "$@"
+    # CI runs every simulation, which gains more from -O1 than the compiler loses.
+    [[ ${CI:-false} == false ]] || set -- -DTROUPE_QUICK_LEVEL=1 "$@"
   fi
   mkdir -p "$root/build"
   if ! (cd "$root" && cmake --preset "$preset" "$@") >"$log" 2>&1; then

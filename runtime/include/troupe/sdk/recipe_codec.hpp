@@ -20,7 +20,6 @@
 #include <kj/io.h>
 
 #include <troupe/base/blob.hpp>
-#include <troupe/base/text.hpp>
 #include <troupe/sdk/recipe.hpp>
 
 namespace troupe::sdk {
@@ -44,32 +43,6 @@ using type_of_call = capnp::FromReader<decltype(std::declval<typename Params::Re
 template <class Params>
 concept has_options = (capnp::typeId<type_of_call<Params>>() == 0xf47c283ccc8e8c4b);
 
-/// A word of a message.
-inline std::int64_t number_at(const kj::byte* at) {
-  std::uint64_t number = 0;
-  for (unsigned i = 0; i < sizeof number; ++i)
-    number |= std::uint64_t{at[i]} << (8 * i);
-  return static_cast<std::int64_t>(number);
-}
-
-/// Who makes a call again for its client, at the next leader, has one more word behind the message:
-/// for how many milliseconds the client waits already. So much less may the call wait now.
-inline void shorten_wait(kj::ArrayPtr<capnp::word> words, const capnp::word* end,
-                         capnp::AnyStruct::Reader options) {
-  constexpr std::size_t timeout = sizeof(capnp::word);  // where `timeoutMs` is
-  const auto fields = options.getDataSection();
-  if (end == words.end() || fields.size() < timeout + sizeof(capnp::word)) return;
-  const auto wanted = number_at(fields.begin() + timeout);
-  if (wanted <= 0) return;  // not at all, or for ever
-  // The call must stay one that waits: a lock takes any other retry for a holder's renewal.
-  const auto left =
-      std::max(wanted - number_at(reinterpret_cast<const kj::byte*>(end)), std::int64_t{1});
-  auto all = words.asBytes();
-  auto* const into = all.begin() + (fields.begin() - all.begin()) + timeout;
-  for (unsigned i = 0; i < sizeof left; ++i)
-    into[i] = static_cast<kj::byte>(left >> (8 * i));
-}
-
 /// The whole words of a blob, without a copy.
 inline kj::ArrayPtr<const capnp::word> words_of(const blob& message) {
   const auto bytes = message.view();
@@ -77,14 +50,28 @@ inline kj::ArrayPtr<const capnp::word> words_of(const blob& message) {
 }
 
 /// Writes a flat message straight into a blob.
-inline blob flat_blob(capnp::MessageBuilder& message) {
-  const auto segments = message.getSegmentsForOutput();
-  const auto size = capnp::computeSerializedSizeInWords(segments) * sizeof(capnp::word);
-  return blob::filled(size, [&](std::span<char> bytes) {
-    kj::ArrayOutputStream output{kj::arrayPtr(bytes.data(), bytes.size()).asBytes()};
-    capnp::writeMessage(output, segments);
-  });
-}
+blob flat_blob(capnp::MessageBuilder& message);
+
+/// Reads a call's parameters. It is no template, so that each method does not compile it again.
+class params_message {
+public:
+  params_message(blob message, bool has_call_options);
+  ~params_message() noexcept(false);
+
+  [[nodiscard]] capnp::AnyPointer::Reader root();
+  /// Returns whether a new leader repeats the call. `shorten_wait` then applies.
+  [[nodiscard]] bool is_repeated() const noexcept { return copy_.size() > 0; }
+  /// Subtracts the time that the client has already waited from the timeout in `options`.
+  void shorten_wait(capnp::AnyStruct::Reader options);
+
+private:
+  blob held_;
+  kj::Array<capnp::word> copy_;  ///< Only a repeated call needs a copy that can be changed.
+  capnp::FlatArrayMessageReader reader_;
+};
+
+/// @throws bad_call with the description of `error`.
+[[noreturn]] void reject_params(const kj::Exception& error);
 
 }  // namespace detail
 
@@ -93,28 +80,15 @@ inline blob flat_blob(capnp::MessageBuilder& message) {
 /// leader is what is left of it.
 template <class Params, class F>
 auto read_params(const blob& message, F&& f) {
-  const blob held = message;  // NOLINT(performance-unnecessary-copy-initialization): outlives `f`.
-  auto words = detail::words_of(held);
   try {
-    // Only a repeated call has a word behind its message, and needs a copy that can be changed.
-    kj::Array<capnp::word> copy;
-    if (detail::has_options<Params> && capnp::expectedSizeInWordsFromPrefix(words) < words.size()) {
-      copy = kj::heapArray<capnp::word>(words.size());
-      std::memcpy(copy.asBytes().begin(), words.begin(), copy.asBytes().size());
-      words = copy.asPtr();
-    }
-    capnp::ReaderOptions limits;
-    // A pointer may be followed several times, but not without end.
-    limits.traversalLimitInWords = 8 * words.size() + 1024;
-    capnp::FlatArrayMessageReader reader{words, limits};
+    detail::params_message params{message, detail::has_options<Params>};
+    const auto root = params.root().getAs<Params>();
     if constexpr (detail::has_options<Params>) {
-      if (copy.size() > 0)
-        detail::shorten_wait(copy, reader.getEnd(), reader.getRoot<Params>().getCall());
+      if (params.is_repeated()) params.shorten_wait(root.getCall());
     }
-    return f(reader.getRoot<Params>());
+    return f(root);
   } catch (const kj::Exception& wrong) {
-    throw bad_call(formatted("the parameters cannot be read: {}; check how the client encodes them",
-                             wrong.getDescription().cStr()));
+    detail::reject_params(wrong);
   }
 }
 
