@@ -119,7 +119,7 @@ if(TARGET plugin_scheduler)
                             test_a_machine_reads_the_grant_after_a_suspend)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long
                       NEEDS cpp_driver
-                      SPLIT integration HungHandlers LargeResults Outages MixedWorkers SecondJobs)
+                      SPLIT integration HungHandlers LargeResults Outages MixedWorkers)
   troupe_process_test(clients:abandon_checker libraries/test_abandon_checker.py 30)
 
   add_executable(cpp_driver libraries/drivers/cpp/main.cpp libraries/drivers/cpp/work.cpp)

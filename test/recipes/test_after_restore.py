@@ -166,6 +166,10 @@ class AfterRestore(CommandCase):
             self.restore()
             for method, name in (("add", "orders"), ("reserve", "orders"), ("add", "missing")):
                 self.assertEqual(self.api.call("sync", method, name=name).outcome[1], "fenced")
+            with troupe.connect(f"127.0.0.1:{HTTP_PORT}") as client:
+                session = client.session
+                self.assertRaises(troupe.Fenced, client.sync.counter("orders").reserve, 5)
+                self.assertIs(client.session, session)
             wait_until(lambda: self.finding("sync_counters_held"), "the finding", poll_s=0.2)
             self.troupe("counter", "set", "orders", "50")
             self.assertEqual(self.troupe("counter", "reserve", "orders", "5").stdout, "51 55\n")

@@ -142,9 +142,7 @@ class FanIn(ShellCase):
         def handle(task: troupe.Task) -> object:
             if task.name != "handler":
                 return task.item.rjust(60_000) + b"\n"
-            with self.assertLogs("troupe") as logs:
-                self.assertEqual(task.result_of("part"), b"")
-            self.assertIn("is fanned out", "".join(logs.output))
+            self.assertRaisesRegex(troupe.NoResult, "is fanned out", task.result_of, "part")
             self.assertEqual(task.results_of("part~1"), [task.result_of("part~1")])
             return sum(map(int, task.results_of("part")))
 

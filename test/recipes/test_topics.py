@@ -206,7 +206,8 @@ class Commands(TopicCase):
 class Python(TopicCase):
 
     def test_publish_and_read(self):
-        self.assertEqual(self.topic.publish_many([BINARY, "é", b""], dedup_ids="abc"), [0, 1, 2])
+        self.assertEqual(self.topic.publish_many([BINARY, "é", b""], dedup_ids=list("abc")),
+                         [0, 1, 2])
         self.assertEqual(self.topic.publish("again", dedup_id="b"), 1)
         page = self.topic.read(count=2)
         self.assertEqual((data_of(page.messages), page.next_offset), ([BINARY, "é".encode()], 2))
@@ -340,7 +341,7 @@ class Restart(TopicCase):
 
     def test_metrics_and_a_restart(self):
         self.topic.configure(max_messages=3)
-        self.topic.publish_many(["a", "a", "b", "c", "d"], dedup_ids="aabcd")
+        self.topic.publish_many(["a", "a", "b", "c", "d"], dedup_ids=list("aabcd"))
         self.topic.seek("g", 2, create=True)
         self.assertEqual([self.metric("topic_events_total", event=event)
                           for event in ("published", "duplicate", "trimmed")], [4, 1, 1])
@@ -350,7 +351,7 @@ class Restart(TopicCase):
             self.assertEqual(data_of(first(records, 1)), [b"c"])
             self.server.kill9()
             self.server.start()
-            self.assertEqual(self.topic.publish_many(["d", "e"], dedup_ids="de"), [3, 4])
+            self.assertEqual(self.topic.publish_many(["d", "e"], dedup_ids=["d", "e"]), [3, 4])
             self.assertEqual(data_of(first(records, 2)), [b"d", b"e"])
 
 

@@ -88,7 +88,8 @@ class Actions(TriggerCase):
         self.client.recipe("tasks").define_job(job={"name": self.name, "tasks": [{"name": "a"}]})
         self.define(job=self.name)
         parameters = Inbox()
-        worker = self.client.worker()(lambda task: parameters(json.loads(task.parameters())))
+        worker = self.client.worker(jobs=["*"])(
+            lambda task: parameters(json.loads(task.parameters())))
         self.addCleanup(Worker(worker.run).finish)
         self.addCleanup(worker.stop)
         paths = self.create("a", "b")

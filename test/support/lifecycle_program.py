@@ -52,7 +52,7 @@ def service():
 
 
 def worker(client, name):
-    client.worker(labels=[name])(lambda task: work(task.payload)).run()
+    client.worker(jobs=["*"], labels=[name])(lambda task: work(task.payload)).run()
 
 
 def queue_consumer(client, name):
@@ -157,7 +157,8 @@ def drain_on_sigterm(stop):
 
 
 async def aio_worker(client, name):
-    helper = client.worker(labels=[name])(lambda task: asyncio.to_thread(work, task.payload))
+    helper = client.worker(jobs=["*"], labels=[name])(
+        lambda task: asyncio.to_thread(work, task.payload))
     drain_on_sigterm(helper.stop)
     await helper.run()
 

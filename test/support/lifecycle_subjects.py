@@ -77,7 +77,7 @@ class TaskLog(Subject):
         tasks.define_job(job={"name": self.name, "worker_grace_ms": 600_000,
                               "tasks": [{"name": "only", "labels": [self.name]}]})
         tasks.start_run(job=self.name, key="1")
-        worker = self.client.worker(labels=[self.name])(write_offers)
+        worker = self.client.worker(jobs=["*"], labels=[self.name])(write_offers)
         cleanup.callback(Worker(worker.run).finish)
         cleanup.callback(self.offers.put, None)
         cleanup.callback(worker.stop)

@@ -1,5 +1,7 @@
 """PUT places an order, and GET shows it. A real shop takes the tenant from the user's login."""
 
+import contextlib
+
 import troupe
 from django import forms
 from django.core.exceptions import ValidationError
@@ -27,7 +29,8 @@ class OrderView(View):
         except (UnicodeDecodeError, ValidationError) as error:
             return JsonResponse({"error": str(error)}, status=400)
 
-        with transaction.atomic():
+        # KeyTaken means that an operator has cancelled the order's run, which then stays so.
+        with contextlib.suppress(troupe.KeyTaken), transaction.atomic():
             order, is_new = Order.objects.get_or_create(tenant=tenant, number=number,
                                                         defaults={"item": item})
             # Before the commit, a worker would not find the order. A repeated request also gets

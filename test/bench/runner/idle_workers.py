@@ -19,7 +19,7 @@ POLL_PERIOD_S = 25
 WORKERS = """
 import sys, threading, troupe
 for _ in range(int(sys.argv[2])):
-    worker = troupe.connect(sys.argv[1]).worker()(lambda task: None)
+    worker = troupe.connect(sys.argv[1]).worker(jobs=["*"])(lambda task: None)
     threading.Thread(target=worker.run, daemon=True).start()
 sys.stdin.read()
 """

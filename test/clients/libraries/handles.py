@@ -65,9 +65,6 @@ class Job:
             return reason in error["message"]
         wait_until(names_reason, f"a timeout that says {reason!r}")
 
-    def has_warned(self, key: str, text: str) -> bool:
-        return f"run k-{key} of job {self.name} {text}" in self.log_tail()
-
     def fails(self, op: str, key: str, code: str, pattern: str = ".", **fields: Any) -> None:
         error = self.send(op, key, **fields).next("error")
         self.case.assertEqual(error["code"], code, error)

@@ -54,7 +54,6 @@ class Assignments(ProxiedCase):
                 for fraction in (0.2, 0.8):
                     source.write_text(str(fraction))
                     await_load(round(fraction))
-                self.assertEqual(driver.log_tail().count("on the scale of tasks"), 1)
             source.write_text("7")
             await_load(7)
             source.unlink()

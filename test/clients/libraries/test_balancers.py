@@ -68,10 +68,9 @@ class Balancers(ProxiedCase):
             self.assertEqual(set(picks(balancer, 200, strategy="least_loaded")), set("ab"))
             self.assertEqual(picks(balancer, 1, strategy="least_loaded", exclude=["a", "b"]),
                              {"c": 1})
-            if driver.language in ("go", "java"):
-                for invalid in ({"strategy": "hash"}, {"key": "k"}, {"canary_percent": 5}):
-                    self.assertIn("needs",
-                                  balancer.send("pick", picks=[invalid]).next("error")["message"])
+            for invalid in ({"strategy": "hash"}, {"key": "k"}, {"canary_percent": 5}):
+                self.assertIn("needs",
+                              balancer.send("pick", picks=[invalid]).next("error")["message"])
             balancer.stop()
 
         for instance, weight, load in (("a", 5, 10), ("b", 1, 1), ("c", 1, 3)):

@@ -42,14 +42,14 @@ class BulkStarts(HandleCase):
     def test_the_runs_keep_their_order_and_each_key_starts_one(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO, max_active=1, backlog=10, paused=True)
-            job.start("earlier", "b")
+            job.start("b ü", "b")
             keys = ["z", "b", 'order "📦"', "z", "a"]
-            runs = [{"key": key, "data": f"{index} ü"} for index, key in enumerate(keys)]
+            runs = [{"key": key, "data": f"{key} ü"} for key in keys]
             self.assertEqual(job.driver.send("start_many", job=job.name, runs=runs).result(),
                              [[key, index not in (1, 3)] for index, key in enumerate(keys)])
             job.resume()
             order = ["b", "z", keys[2], "a"]
-            self.assertEqual([job.result(key) for key in order], ["earlier", "0 ü", "2 ü", "4 ü"])
+            self.assertEqual([job.result(key) for key in order], [f"{key} ü" for key in order])
             ends = [job.summary(key)["ended_ms"] for key in order]
             self.assertEqual(ends, sorted(ends))
             self.assertEqual(send_many(job, []).result(), [])
@@ -75,12 +75,22 @@ class BulkStarts(HandleCase):
     def test_empty_parameters(self) -> None:
         def scenario(job: Job) -> None:
             job.define(ECHO, parameters="all")
-            send_many(job, ["a", "b"], data="", allow_empty=True).result()
-            self.assertFalse(job.has_warned("a", "has the job's default"))
-            runs = [{"key": key, "data": data} for key, data in zip("cde", ("one", "", ""))]
+            runs = [{"key": key, "data": data} for key, data in zip("abc", ("", "one", ""))]
             job.driver.send("start_many", job=job.name, runs=runs).result()
-            self.assertEqual([job.result(key) for key in "abcde"], ["", "", "one", "all", "all"])
-            wait_until(lambda: job.has_warned("d", "has the job's default"), "the warning")
+            self.assertEqual([job.result(key) for key in "abc"], ["", "one", ""])
+        self.play(scenario)
+
+    def test_a_taken_key_in_the_middle_of_a_list(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, paused=True)
+            keys = numbered(5)
+            job.start("other", keys[3])
+            error = send_many(job, keys).next("error")
+            self.assertEqual((error["code"], error["started"], error["in_doubt"]),
+                             ("key_taken", keys[:3], []))
+            if job.language != "cpp":
+                self.assertEqual(error["key"], keys[3])
+            self.assertEqual(unfinished(job), 4)
         self.play(scenario)
 
     def test_a_full_backlog_in_the_middle_of_a_list(self) -> None:
@@ -167,7 +177,7 @@ class BulkStarts(HandleCase):
         def scenario(job: Job) -> None:
             proxy, keys = proxies[job.language], numbered(20)
             job.define(ECHO, paused=True)
-            job.start(key=keys[3])
+            job.start(keys[3], keys[3])
             proxy.cut_before = b"k-n0"
             self.assertEqual(send_many(job, keys + keys[:1]).result(),
                              [[key, key != keys[3]] for key in keys] + [[keys[0], False]])

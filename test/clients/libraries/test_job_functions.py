@@ -63,7 +63,7 @@ class JobFunctions(HandleCase):
             unserved = other.start("1")
             define(job)
             self.assertEqual([job.send("is_new", "order:17", data=data, tenant="acme").result()
-                              for data in ('{"parcel": 7}', "8")], [True, False])
+                              for data in ['{"parcel": 7}'] * 2], [True, False])
             worker = job.work(json=has_json)
             task = worker.next("task")
             self.assertEqual((task["data"], task["key"], task["tenant"]),

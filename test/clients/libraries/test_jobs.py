@@ -25,10 +25,23 @@ class JobHandles(HandleCase):
             job.fails("start", "", "no_node", job.name, data="")
             job.define(ECHO, parameters="default")
             job.fails("start", "a" * 257, job.invalid, "key", data="")
-            self.assertEqual([job.start(data, "k-7") for data in ("größe", "other")], ["k-7"] * 2)
-            keys = ["k-7", job.start("random"), job.start()]
+            self.assertEqual([job.start("größe", "k-7") for _ in range(2)], ["k-7"] * 2)
+            keys = ["k-7", job.start("random"), job.start(use_default=True)]
             self.assertEqual(list(map(job.result, keys)), ["größe", "random", "default"])
             self.assertCountEqual(job.runs(), [f"k-{key}" for key in keys])
+        self.play(scenario)
+
+    def test_a_key_refuses_other_parameters(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, parameters="default")
+            job.start("Lima", "order:17")
+            for other in ("Oslo", ""):
+                error = job.send("start", "order:17", data=other).next("error")
+                self.assertEqual(error["code"], "key_taken")
+                if job.language != "cpp":
+                    self.assertEqual(error["key"], "order:17")
+            self.assertFalse(job.send("is_new", "order:17", data="", use_default=True).result())
+            self.assertEqual(job.result("order:17"), "Lima")
         self.play(scenario)
 
     def test_final_and_named_tasks(self) -> None:
@@ -101,19 +114,24 @@ class JobHandles(HandleCase):
             job.define({"name": "list", "shards": 2, "command": "seq $((TROUPE_ITEM * 20000))"})
             items = job.start()
             self.assertEqual(len(job.result(whole)), 65536)
-            self.assertEqual(len(job.result(cut)), 65536)
-            self.assertTrue(job.has_warned(cut, "is cut: the command wrote 70002 bytes"))
-            self.assertEqual([job.send("is_cut", key).result() for key in (whole, cut, items)],
-                             [[False], [True], [False, True]])
-            self.assertTrue(job.has_warned(items, "is cut"))
-            self.assertFalse(job.has_warned(whole, "is cut"))
+            job.fails("result", cut, "incomplete_result", "the command wrote 70002 bytes")
+            job.fails("results", items, "incomplete_result", "list~1")
+            self.assertEqual(job.send("wait", cut).result(), "succeeded")
             if job.language in ("java", "cpp"):
                 return
             self.assertEqual(job.send("json", whole).result(), [7])
-            job.fails("json", cut, "no_result", "is cut: the command wrote 70002 bytes")
+            job.fails("json", cut, "incomplete_result", "the command wrote 70002 bytes")
             job.fails("json", items, "no_result", "is fanned out")
             job.define(ECHO)
             job.fails("json", job.start("text"), "no_result", "task echo .* is not JSON")
+        self.play(scenario)
+
+    def test_a_cut_result_leaves_the_other_tasks_readable(self) -> None:
+        def scenario(job: Job) -> None:
+            job.define(ECHO, {"name": "long", "command": "seq 100000"})
+            key = job.start("whole")
+            job.fails("result", key, "no_result", "2 final tasks")
+            self.assertEqual(job.result(key, task="echo"), "whole")
         self.play(scenario)
 
     def test_the_error_names_a_lost_worker(self) -> None:
@@ -122,7 +140,8 @@ class JobHandles(HandleCase):
             key = job.start()
             session = self.access.api(member=self.ensemble.running[0]).session(60_000)
             worker = f"doomed-{job.language}"
-            session.call("tasks", "register", worker=worker, labels=[job.name]).ok()
+            session.call("tasks", "register", worker=worker, jobs=[job.name],
+                         labels=[job.name]).ok()
             [task] = wait_until(lambda: session.call(
                 "tasks", "poll", worker=worker).ok().json["assignments"], "the assignment")
             report = {name: task[name] for name in ("name", "attempt", "fence")}
@@ -211,17 +230,9 @@ class JobHandles(HandleCase):
 
     def test_empty_parameters(self) -> None:
         def scenario(job: Job) -> None:
-            job.define(ECHO)
-            quiet = [job.start("")]
             job.define(ECHO, parameters="all")
-            quiet += [job.start(use_default=True), job.start("", allow_empty=True),
-                      job.start("one", allow_empty=True)]
-            replaced = job.start("")
-            self.assertEqual(list(map(job.result, [*quiet, replaced])),
-                             ["", "all", "", "one", "all"])
-            self.assertEqual([key for key in (*quiet, replaced)
-                              if job.has_warned(key, "has the job's default parameters")],
-                             [replaced])
+            keys = [job.start(use_default=True), job.start(""), job.start("one")]
+            self.assertEqual(list(map(job.result, keys)), ["all", "", "one"])
         self.play(scenario)
 
     def test_a_fan_out_that_was_marked_before_it_had_items(self) -> None:

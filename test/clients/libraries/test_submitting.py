@@ -25,7 +25,7 @@ class SubmittedWork(HandleCase):
                      for key in ("order:17", "größe/../📦 a@b.c", "a\n", "a" * 65, "ü" * 128)}
             names["a" * 64] = "k-" + "a" * 64
             for key, name in names.items():
-                self.assertEqual([job.start(data, key) for data in (name, "other")], [key] * 2)
+                self.assertEqual([job.start(name, key) for _ in range(2)], [key] * 2)
                 self.assertEqual((job.send("name", key).result(), job.result(key)), (name, name))
             self.assertCountEqual(job.runs(), names.values())
             job.fails("start", "ü" * 129, job.invalid, "key", data="")
@@ -94,12 +94,9 @@ class SubmittedWork(HandleCase):
             job.define(ECHO)
             job.result(job.start(key="done"))
             job.start("old", "moved", delay_ms=HOUR_MS)
-            for key in ("done", "moved"):
-                job.start("again", key)
-            self.assertFalse(any(job.has_warned(key, "was cancelled") for key in ("done", "moved")))
+            self.assertFalse(job.send("is_new", "moved", data="old").result())
             job.send("cancel", "moved").result()
-            self.assertFalse(job.send("is_new", "moved", data="new", delay_ms=1).result())
-            wait_until(lambda: job.has_warned("moved", "was cancelled"), "the warning")
+            job.fails("start", "moved", "key_taken", "was cancelled", data="old")
             for key in ("done", "moved"):
                 job.send("delete", key).result()
                 job.fails("delete", key, "no_node")

@@ -81,12 +81,10 @@ class ExampleCase(CommandCase):
         return process
 
     def start_example(self, language: str, takes_all_jobs: bool) -> subprocess.Popen[bytes]:
-        """With `takes_all_jobs`, the worker has the label `shout` in place of that job."""
-        marker, jobs, labels = {"python": ("@client.worker(", "jobs=", "labels="),
-                                "go": ("client.Work(", "Jobs:", "Labels:"),
-                                "java": ("client.worker(", ".jobs(", ".labels(")}[language]
-        source = replaced(example(f"docs/use/{language}.md", marker), jobs,
-                          labels if takes_all_jobs else jobs)
+        marker = {"python": "@client.worker(", "go": "client.Work(", "java": "client.worker("}
+        source = example(f"docs/use/{language}.md", marker[language])
+        if takes_all_jobs:
+            source = replaced(source, '"shout"', '"*"')
         address = f"127.0.0.1:{self.http_port}"
         if language == "python":
             return self.start(language, sys.executable, "-B", "-c",
@@ -140,22 +138,6 @@ class ExampleCase(CommandCase):
         self.assertEqual({attempt["worker"] for attempt in self.attempts("shout")}, handlers)
         self.assertEqual([attempt["number"] for attempt in self.attempts("etl")], [1, 1])
 
-    def check_labelled_commands(self) -> None:
-        self.define("sent", {"name": "up", "labels": "shout", "payload": "hello",
-                             "command": "touch unused", "shards": SLOTS * len(LANGUAGES)})
-        self.run_job("sent")
-        self.assertEqual(self.result("sent", "up~0"), "HELLO")
-        self.assertFalse((self.home / "unused").exists())
-        self.check_notes("sent", "the task's command is not run")
-
-    def check_notes(self, job: str, note: str) -> None:
-        """Waits until each library has logged the note, and has left it in an attempt."""
-        wait_until(lambda: len({attempt["worker"] for attempt in self.attempts(job)
-                                if note in attempt.get("note", "")}) == len(LANGUAGES),
-                   note, DEADLINE_S, poll_s=0.1)
-        for language in LANGUAGES:
-            self.assertIn(note, (self.home / f"{language}.log").read_text())
-
 
 class ExampleWorkers(ExampleCase):
 
@@ -167,7 +149,6 @@ class UnrestrictedWorkers(ExampleCase):
 
     def test_each_task_has_its_effect(self) -> None:
         self.check_examples(takes_all_jobs=True)
-        self.check_labelled_commands()
 
 
 if __name__ == "__main__":

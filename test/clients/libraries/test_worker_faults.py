@@ -246,24 +246,6 @@ class PoolCalls(SingleServerCase):
         self.assertEqual(used & {"poll", "describe_task"}, {"poll"})
 
 
-class SecondJobs(SingleServerCase):
-
-    def test_a_worker_without_jobs_warns_once(self) -> None:
-        def scenario(client: Client) -> None:
-            client.open().result()
-            worker = client.work()
-            for key, (suffix, warnings) in enumerate((("a", 0), ("a", 0), ("b", 1), ("c", 1))):
-                job = Job(self.api, f"{client.job.name}-{suffix}", client.job.effects)
-                job.define({"labels": [client.job.name]})
-                job.start(str(key))
-                worker.next("task")
-                worker.finish()
-                job.await_state(str(key), "succeeded")
-                self.assertEqual(client.log_tail().count("all jobs on purpose"), warnings)
-
-        self.play(scenario)
-
-
 class LargeResults(SingleServerCase):
 
     def test_a_large_result_fails_its_task_once(self) -> None:

@@ -23,6 +23,15 @@ class Workers(ScenarioCase):
     def define(self, job, *tasks):
         self.cluster.call("tasks", "define_job", job={"name": job, "tasks": tasks})
 
+    def await_masked_result(self, client, run):
+        def summary():
+            return self.cluster.call("tasks", "describe_run", job=client.name, run=run)["summary"]
+
+        wait_until(lambda: summary()["state"] == "succeeded", "the run's success")
+        reply = self.cluster.api.call("tasks", "describe_task", job=client.name, run=run,
+                                      task="only")
+        self.assertEqual(reply.outcome, (409, "incomplete_result"))
+
     def test_log(self):
         self.play(self.log)
 
@@ -95,20 +104,23 @@ class Workers(ScenarioCase):
 
         self.play(scenario)
 
-    def test_the_log_warns_of_a_masked_upstream_result(self):
+    def test_a_handler_cannot_read_a_masked_result(self):
+        """`only` does not depend on `up`, so the masking does not fail `up` itself."""
         def scenario(client):
             client.connect_securely().result()
             worker = client.work(secrets_dir=self.secrets_dir(NAME="app"))
-            labels = {"labels": [client.name]}
-            self.define(client.name, {"name": "up", "secrets": ["NAME"], **labels},
-                        {"name": "only", "depends_on": ["up"], "payload": "read up", **labels})
-            for result, read in (("as app", "as ***"), ("as ***", "as ***")):
-                run = client.start_run()
-                worker.next("task")
-                worker.finish(result)
-                self.assertEqual(client.outcome(run), (1, read))
-                warning = "warning: the result of task up has ***"
-                self.assertEqual(warning in client.task_log(run, 1), result != read)
+            keys = {"labels": [client.name], "max_attempts": 1}
+            self.define(client.name, {"name": "up", "secrets": ["NAME"], "priority": 9, **keys},
+                        {"name": "only", "payload": "read up", **keys})
+            run = client.start_run()
+            worker.next("task")
+            worker.finish("as ***")
+            self.assertEqual(client.outcome(run), (1, "as ***"))
+            run = client.start_run()
+            worker.next("task")
+            worker.finish("as app")
+            wait_until(lambda: client.task(run)["state"] == "dead", "the failure")
+            self.assertIn("secret", client.task(run)["error"])
 
         self.play(scenario)
 
@@ -140,7 +152,7 @@ class Workers(ScenarioCase):
         wait_until(lambda: client.task_log(run, 1) == "one ", "the log up to a possible secret")
         worker.log(f"{PASSWORD[4:]}-42 two {PASSWORD[:4]}")
         worker.finish(f"<{PASSWORD}>")
-        self.assertEqual(client.outcome(run), (1, "<***>"))
+        self.await_masked_result(client, run)
         note = "masked a secret in the result"
         self.assertEqual(client.task_log(run, 1), f"one *** two {PASSWORD[:4]}\n[troupe: {note}]\n")
         self.assertIn(f'note="{note}"',
@@ -164,7 +176,7 @@ class Workers(ScenarioCase):
             worker.next("task")
             worker.log(f"<{PASSWORD}> <first\n\tsecond> <first second>")
             worker.finish(f"<{PASSWORD}>")
-            self.assertEqual(client.outcome(run), (1, "<***>"))
+            self.await_masked_result(client, run)
             self.assertEqual(client.task_log(run, 1).splitlines()[0], "<***> <***> <***>")
 
         self.play(scenario)
@@ -183,26 +195,26 @@ class Workers(ScenarioCase):
             worker.next("task")
             worker.log("".join(f"> {line}\n" for line in [*hidden, "BCIEIJ+DYvh6", *trivial]))
             worker.finish(f"<{hidden[0]}>")
-            self.assertEqual(client.outcome(run), (1, "<***>"))
+            self.await_masked_result(client, run)
             expected = "".join(f"> {line}\n" for line in ["***"] * (len(hidden) + 1) + trivial)
             self.assertEqual(client.task_log(run, 1)[:len(expected)], expected)
 
         self.play(scenario)
 
-    def test_a_command_without_labels_waits_for_a_shell_worker(self):
+    def test_a_command_waits_for_a_shell_worker(self):
         def scenario(client):
             client.connect_securely().result()
-            worker = client.work()
-            self.cluster.call("tasks", "define_job", job={"name": client.name, "tasks": [
-                {"name": "shell", "command": "true", "priority": 9},
-                {"name": "only", "command": "true", "labels": [client.name]}]})
+            worker, labels = client.work(), {"labels": [client.name]}
+            self.define(client.name, {"name": "shell", "command": "true", "priority": 9},
+                        {"name": "labelled", "command": "true", "priority": 9, **labels},
+                        {"name": "only", **labels})
             run = client.start_run()
             worker.next("task")
             worker.finish("handled")
             self.assertEqual(client.outcome(run), (1, "handled"))
             text = self.cluster.call("tasks", "describe_run", job=client.name, run=run)["text"]
-            self.assertRegex(text, "task shell READY .* attempts=0")
-            self.assertIn("the task's command is not run", text)
+            for name in ("shell", "labelled"):
+                self.assertRegex(text, f"task {name} READY .* attempts=0")
             self.cluster.call("tasks", "control", action="cancel_run", job=client.name, run=run)
 
         self.play(scenario)
@@ -212,13 +224,13 @@ class Workers(ScenarioCase):
 
     def masked_data(self, client):
         """The driver returns the result of the task `list` also as an item."""
-        def outcome(name, result, **keys):
+        def outcome(name, result):
             def ended_task():
                 task = self.cluster.call("tasks", "describe_task", job=client.name, run=run,
                                          task=name)
                 return task["state"] in ("succeeded", "dead") and task
 
-            self.cluster.call("tasks", "define_job", job={"name": client.name, **keys, "tasks": [
+            self.cluster.call("tasks", "define_job", job={"name": client.name, "tasks": [
                 {"name": name, "labels": [client.name], "secrets": ["PASSWORD"]},
                 {"name": "each", "labels": ["none"], "depends_on": [name], "for_each": name}]})
             run = client.start_run()
@@ -229,10 +241,9 @@ class Workers(ScenarioCase):
 
         client.connect_securely().result()
         worker = client.work(secrets_dir=self.secrets_dir(PASSWORD=PASSWORD))
-        self.assertEqual(outcome("a", f"a***b {PASSWORD}\n"), "a***b ***\n")
-        for result in (f"a/{PASSWORD}", f"{PASSWORD}.tmp", f"a\n {PASSWORD}\r\nb"):
+        self.assertEqual(outcome("a", "a***b\n"), "a***b\n")
+        for result in (f"a/{PASSWORD}", f"as {PASSWORD}\n", f"a\n {PASSWORD}\r\nb"):
             self.assertEqual(outcome("a", result), "the result")
-        self.assertEqual(outcome("a", f"as {PASSWORD}", strict_secrets=True), "the result")
         self.assertEqual(outcome("list", f"as {PASSWORD}"), "an item")
 
     def test_missing_secret(self):

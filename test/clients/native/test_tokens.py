@@ -241,7 +241,7 @@ class Python(TokenCase):
         client, lost = self.connect(token=self.token), threading.Event()
         watch = self.enterContext(client.watch("/troupe/absent"))
         loops = [Worker(client.queue("idle").consume, print), Worker(next, watch),
-                 Worker(client.worker()(print).run)]
+                 Worker(client.worker(jobs=["*"])(print).run)]
         with self.assertRaises(troupe.LockLost), client.lock("python", on_lost=lost.set):
             self.revoke()
             self.assertTrue(lost.wait(DEADLINE_S))

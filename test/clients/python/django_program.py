@@ -4,13 +4,14 @@ usage: django_program.py HOST:PORT FUNCTION [pool]
 """
 
 import asyncio
+import concurrent.futures
 import contextlib
 import gc
 import os
 import sys
 import threading
 import unittest
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import django
@@ -50,9 +51,17 @@ def drop_own_connection() -> None:
     query("SELECT pg_terminate_backend(pg_backend_pid())")
 
 
+def serve(worker: troupe.Worker, use: Callable[[], Any]) -> Any:
+    """Runs the worker in this thread until `use` has returned in another."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        result = pool.submit(use)
+        result.add_done_callback(lambda _: worker.stop())
+        worker.run()
+    return result.result()
+
+
 def without_settings() -> None:
-    job.worker()(lambda _task: "done")
-    assert job.start().result() == b"done"
+    assert serve(job.worker()(lambda _task: "done"), job.start().result) == b"done"
 
 
 def bare_atomic() -> None:
@@ -78,7 +87,8 @@ def threads() -> None:
         assert task.json()
 
     configure()
-    assert [job.start(succeeds).wait() for succeeds in (1, 0)] == ["succeeded", "failed"]
+    states = serve(work, lambda: [job.start(succeeds).wait() for succeeds in (1, 0)])
+    assert states == ["succeeded", "failed"]
     work(troupe.testing.task(1))
     assert [bool(each.closed) for each in opened] == [True, True, False]
 
@@ -99,6 +109,67 @@ def consumers() -> None:
     assert [bool(each.closed) for each in opened] == [True, False]
 
 
+class Orders:
+    """A handler that loses its connection once, and may catch that error."""
+
+    def __init__(self, first: str, stop: Any) -> None:
+        self.queue = client.queue(f"{job_name}-{first}")
+        self.queue.put_many([first, "next", "last"])
+        self.backends: list[int] = []
+        self._stop = stop
+
+    def handle(self, data: bytes) -> None:
+        if data == b"raise":
+            drop_own_connection()
+        elif data == b"catch":
+            with contextlib.suppress(django.db.Error):
+                drop_own_connection()
+        else:
+            if data == b"last":
+                self._stop.set()
+            self.backends.append(backend())
+
+    def check(self) -> None:
+        """The later messages have succeeded at once, on one connection."""
+        assert len(self.backends) == 2 and len(set(self.backends)) == 1, self.backends
+
+
+def serial_consumers() -> None:
+    configure()
+    for first in ("raise", "catch"):
+        stop = threading.Event()
+        orders = Orders(first, stop)
+        orders.queue.consume(lambda message: orders.handle(message.data), retry_delay=3600,
+                             stop=stop)
+        orders.check()
+
+
+def topic_consumers() -> None:
+    configure()
+    client.topic(job_name).publish_many(["a", "b"])
+    with client.topic(job_name).consumer("orders") as records:
+        next(records)
+        with contextlib.suppress(django.db.Error):
+            drop_own_connection()
+        next(records)
+        backend()
+
+
+def asyncio_consumers() -> None:
+    async def consume(first: str) -> None:
+        stop = asyncio.Event()
+        orders = Orders(first, stop)
+        async with troupe.aio.connect(address) as own:
+            await own.queue(orders.queue.name).consume(
+                lambda message: sync_to_async(orders.handle)(message.data), retry_delay=3600,
+                stop=stop)
+        orders.check()
+
+    configure()
+    for first in ("raise", "catch"):
+        asyncio.run(consume(first))
+
+
 def processes() -> None:
     """The worker forks within a transaction, which the child must neither use nor end."""
     @job.worker(processes=True)
@@ -109,13 +180,16 @@ def processes() -> None:
             transaction.atomic().__enter__()
         return backend()
 
-    configure()
-    with transaction.atomic():
-        own = query("SELECT txid_current()")
-        assert job.start().json() != backend()
+    def use() -> None:
+        assert job.start().json() != parent
         for key, state in (("drop", "failed"), ("leak", "succeeded")):
             assert job.start(key=key).wait() == state
-            assert job.start().json() != backend()
+            assert job.start().json() != parent
+
+    configure()
+    with transaction.atomic():
+        own, parent = query("SELECT txid_current()"), backend()
+        serve(work, use)
         assert query("SELECT txid_current()") == own
 
 
@@ -130,11 +204,14 @@ async def event_loop(uses_processes: bool) -> None:
 
         configure()
         parent = await sync_to_async(backend)()
+        worker = asyncio.create_task(work.run())
         first = await (await async_job.start()).json()
         assert (first != parent) == uses_processes
         for key, is_kept in (("fail", True), ("drop", False)):
             assert await (await async_job.start(key=key)).wait() == "failed"
             assert (await (await async_job.start()).json() == first) == is_kept
+        work.stop()
+        await worker
 
 
 def asyncio_tasks() -> None:

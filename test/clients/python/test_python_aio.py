@@ -380,10 +380,10 @@ class Workers(AioCase):
 
     async def start(self, function, overlap="allow", **task):
         self.tasks = self.client.recipe("tasks")
-        self.worker = asyncio.create_task(self.slow.worker(labels=[self.name])(function).run())
+        self.worker = asyncio.create_task(self.slow.worker(jobs=[self.name])(function).run())
         self.addCleanup(self.worker.cancel)
         await self.tasks.define_job(job={"name": self.name, "worker_grace_ms": 1, "tasks": [
-            {"name": "only", "labels": [self.name], "backoff_ms": 1, **task}], "overlap": overlap})
+            {"name": "only", "backoff_ms": 1, **task}], "overlap": overlap})
         self.run_name = (await self.tasks.start_run(job=self.name, key="1"))["run"]
 
     async def wait_for_state(self, state):
@@ -439,7 +439,7 @@ class Workers(AioCase):
         ended = await self.start_endless_task()
         await self.cancel(self.worker)
         await soon(ended.wait())
-        successor = asyncio.create_task(self.client.worker(labels=[self.name])(work).run())
+        successor = asyncio.create_task(self.client.worker(jobs=[self.name])(work).run())
         self.addCleanup(successor.cancel)
         self.assertEqual((await self.wait_for_state("succeeded"))["result"], "again")
 

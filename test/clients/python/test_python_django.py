@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What Python's workers do with Django's connections. django_program.py has the checks."""
+"""Django's connections in workers and consumers. django_program.py has the checks."""
 
 import importlib.util
 import pathlib
@@ -41,6 +41,11 @@ class Django(PythonCase):
 
     def test_a_consumer_closes_the_connections_of_its_own_threads(self) -> None:
         self.execute("consumers")
+
+    def test_a_consumer_replaces_only_a_broken_connection(self) -> None:
+        for program in ("serial_consumers", "asyncio_consumers", "topic_consumers"):
+            with self.subTest(program):
+                self.execute(program)
 
     def test_a_child_has_a_working_connection_for_each_task(self) -> None:
         self.execute("processes")

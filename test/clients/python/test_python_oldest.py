@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The tests of both Python clients pass on Python 3.10, which micromamba takes from conda-forge."""
+"""The Python clients work on Python 3.10 and on free-threaded Python, both from conda-forge."""
 
 import pathlib
 import shutil
@@ -15,17 +15,24 @@ SUITES = ("install", "client", "aio", "aio_http", "applications", "fork", "helpe
 
 
 @unittest.skipUnless(shutil.which("micromamba"), "micromamba is not installed")
-class OldestPython(unittest.TestCase):
+class OtherPythons(unittest.TestCase):
 
     def execute(self, *command: str | pathlib.Path) -> None:
         done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def test_the_suites_pass(self) -> None:
+    def install(self, *packages: str) -> pathlib.Path:
         prefix = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "python"
         self.execute("micromamba", "create", "--quiet", "--yes", "--prefix", prefix,
-                     "--override-channels", "--channel", "conda-forge", "python=3.10", "pip",
-                     "pytest", "setuptools", "wheel")
+                     "--override-channels", "--channel", "conda-forge", *packages)
+        return prefix
+
+    def test_the_workers_suite_passes_with_free_threading(self) -> None:
+        prefix = self.install("python-freethreading")
+        self.execute(prefix / "bin/python", "-B", FOLDER / "test_python_worker.py")
+
+    def test_the_suites_pass_on_the_oldest_release(self) -> None:
+        prefix = self.install("python=3.10", "pip", "pytest", "setuptools", "wheel")
         for suite in SUITES:
             with self.subTest(suite):
                 self.execute(prefix / "bin/python", "-B", FOLDER / "on_python_3_10.py",

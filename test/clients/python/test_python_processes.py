@@ -273,16 +273,16 @@ class Arguments(PythonCase):  # type: ignore[misc]
             pass
 
         with self.assertRaisesRegex(TypeError, "use troupe.aio"):
-            self.client.worker(processes=True)(coroutine)
+            self.client.worker(jobs=["*"], processes=True)(coroutine)
         with self.assertRaisesRegex(TypeError, "`slots` sets their number"):
-            self.client.worker(processes=4)(print)
+            self.client.worker(jobs=["*"], processes=4)(print)
         with self.assertRaisesRegex(ValueError, "needs processes=True"):
-            self.client.worker(max_tasks_per_child=10)(print)
+            self.client.worker(jobs=["*"], max_tasks_per_child=10)(print)
         with self.assertRaisesRegex(ValueError, "1 or more, or None, not 0"):
-            self.client.worker(processes=True, max_tasks_per_child=0)(print)
+            self.client.worker(jobs=["*"], processes=True, max_tasks_per_child=0)(print)
         with unittest.mock.patch.object(os, "fork"), self.assertRaisesRegex(ValueError, "os.fork"):
             del os.fork  # As on Windows.
-            self.client.worker(processes=True)(print)
+            self.client.worker(jobs=["*"], processes=True)(print)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""When the worker of `Job.worker` starts and stops, in whole programs."""
+"""The workers of `Job.worker`, in whole programs."""
 
 import pathlib
 import subprocess
@@ -14,13 +14,18 @@ from support.secure import environment
 PROLOGUE = """\
 import asyncio, os, sys, threading, troupe, troupe.aio
 client = troupe.connect(sys.argv[1])
+
+def served(worker, run):
+    threading.Thread(target=lambda: (run.wait(), worker.stop())).start()
+    worker.run()
+    return run
 """
 WORKER = """
 job = client.job(sys.argv[2]).define()
 
 @job.worker()
 def work(task):
-    return later(task.json())
+    return "done"
 """
 
 
@@ -30,12 +35,9 @@ class Scripts(PythonCase):
         super().setUp()
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def write(self, name: str, *parts: str) -> None:
-        (self.folder / name).write_text(PROLOGUE + "".join(map(textwrap.dedent, parts)))
-
     def execute(self, *parts: str) -> tuple[str, str]:
         """Returns the script's output and its errors. It must leave no worker behind."""
-        self.write("script.py", *parts)
+        (self.folder / "script.py").write_text(PROLOGUE + "".join(map(textwrap.dedent, parts)))
         done = subprocess.run(
             [sys.executable, "-B", "script.py", self.url, self._testMethodName[:60]], text=True,
             cwd=self.folder, env=environment({"PYTHONPATH": str(PACKAGE)}), capture_output=True,
@@ -44,26 +46,17 @@ class Scripts(PythonCase):
         self.assertEqual(self.client.recipe("tasks").list_workers()["workers"], [])
         return done.stdout, done.stderr
 
-    def test_a_script_executes_the_run_that_it_waits_for(self) -> None:
-        self.assertEqual(self.execute("""
-            deliver = client.job("deliver").define(timeout=300, max_attempts=5)
+    def test_a_script_that_waits_executes_no_run(self) -> None:
+        other = self.client.job(self._testMethodName).define().start()
+        self.assertEqual(self.execute(WORKER, """
+            try:
+                job.start(1).wait(timeout=0.5)
+            except troupe.RunTimeout as error:
+                print("waits for a worker" in str(error), work.__name__)
+            """), ("True work\n", ""))
+        self.assertEqual(other.status().state, "active")
 
-            @deliver.worker(slots=8, processes=True)
-            def drive(task):
-                parcel = task.json()
-                if closed(parcel):
-                    raise troupe.RetryLater(0.01)
-                return {"driver": "north"}
-
-            def closed(parcel):
-                return not os.path.exists("open") and open("open", "w")
-
-            run = deliver.start({"parcel": 7}, key="order:17", tenant="acme", delay=0.01)
-            print(run.is_new, run.status().state)
-            print(run.json(timeout=30))
-            """), ("True active\n{'driver': 'north'}\n", ""))
-
-    def test_an_asyncio_script_does_so_too(self) -> None:
+    def test_an_asyncio_script_runs_its_worker_beside_its_wait(self) -> None:
         self.assertEqual(self.execute("""
             async def main():
                 async with troupe.aio.connect(sys.argv[1]) as client:
@@ -75,106 +68,15 @@ class Scripts(PythonCase):
 
                     run = await job.start([7], key="order:17", tenant="acme", delay=0.01)
                     print(run.is_new, (await run.status()).state)
+                    worker = asyncio.create_task(drive.run())
                     print(await run.json(timeout=30))
+                    drive.stop()
+                    await worker
 
             asyncio.run(main())
             """), ("True active\n{'driver': [7]}\n", ""))
 
-    def test_no_task_starts_before_the_script_is_ready(self) -> None:
-        self.assertEqual(self.execute(WORKER, """
-            run = job.start(1)
-            print(client.recipe("tasks").list_workers()["workers"], work.__name__)
-            later = lambda number: number + 1
-            print(run.json())
-            later = lambda number: work.stop() or number + 2
-            run = job.start(1)
-            """, """
-            threading.Thread(target=run.wait).start()
-            work.run()
-            print(run.json())
-            """), ("[] work\n2\n3\n", ""))
-
-    def test_run_serves_the_runs_that_the_background_worker_waits_for(self) -> None:
-        for processes in (False, True):
-            with self.subTest(processes=processes):
-                self.assertEqual(self.execute(f"""
-                    job = client.job("nested-{processes}".lower()).define(max_attempts=1)
-
-                    @job.worker(slots=2, processes={processes})
-                    def work(task):
-                        if task.key == "child":
-                            return 7
-                        # A worker that starts is also listed as draining for a moment.
-                        (old,) = client.recipe("tasks").list_workers()["workers"]
-                        task.progress("began")
-                        while not any(each["draining"] and each["worker"] == old["worker"]
-                                      for each in client.recipe("tasks").list_workers()["workers"]):
-                            task.cancelled.wait(0.05)
-                        return job.start(key="child").json(timeout={DEADLINE_S})
-
-                    parent = job.start(key="parent")
-                    threading.Thread(target=lambda: (parent.wait(), work.stop())).start()
-                    while not parent.status().progress:
-                        threading.Event().wait(0.05)
-                    work.run()
-                    print(parent.json())
-                    """), ("7\n", ""))
-
-    def test_the_exit_does_not_wait_for_a_function_that_has_outlived_its_timeout(self) -> None:
-        self.client.recipe("tasks").define_job(job={
-            "name": "hang", "cancel_grace_ms": 3_600_000,
-            "tasks": [{"name": "main", "timeout_ms": 100}]})
-        output, errors = self.execute("""
-            began = threading.Event()
-
-            @client.job("hang").worker()
-            def work(task):
-                began.set()
-                threading.Event().wait()
-
-            run = client.job("hang").start()
-            while not began.is_set():
-                try:
-                    run.wait(timeout=0.1)
-                except troupe.RunTimeout:
-                    pass
-            print("end")
-            """)
-        self.assertEqual(output, "end\n")
-        self.assertRegex(errors, r"no longer waits for task hang\.\S+\.main")
-
-    def test_common_mistakes_name_the_right_form(self) -> None:
-        output, errors = self.execute(WORKER, """
-            import time
-            later = lambda _: "done"
-
-            async def coroutine(task):
-                pass
-
-            for mistake in (lambda: job.worker()(coroutine), lambda: job.start(delay=time.time()),
-                            lambda: troupe.RetryLater(-1), lambda: job.start(1).json()):
-                try:
-                    print("accepted:", mistake())
-                except (TypeError, ValueError, troupe.Error) as error:
-                    print(error)
-            """)
-        self.assertRegex(output, r"^.*use troupe.aio.*\n.* seconds .*`at=.*\n.*not -1.*\n"
-                                 r".*a str .*`result\(\).decode\(\)`.*\n$")
-        self.assertEqual(errors, "")
-
-    def test_the_first_run_of_another_program_is_reported(self) -> None:
-        job = self.client.job(self._testMethodName).define()
-        for key in ("first", "second"):
-            job.start(0, key=key)
-        output, errors = self.execute(WORKER, """
-            later = lambda number: number + 1
-            print(job.start(1).json())
-            """)
-        self.assertEqual(output, "2\n")
-        self.assertRegex(errors, r"^this script executes run k-(first|second) of job \S+, which it "
-                                 r"has not started.*\n$")
-
-    def test_a_run_that_the_scripts_own_task_starts_is_not_reported(self) -> None:
+    def test_a_task_waits_for_a_run_of_its_own_worker(self) -> None:
         for processes in (False, True):
             with self.subTest(processes=processes):
                 self.assertEqual(self.execute(f"""
@@ -184,8 +86,27 @@ class Scripts(PythonCase):
                     def work(task):
                         return 7 if task.key == "child" else job.start(key="child").json()
 
-                    print(job.start(key="parent").json(timeout={DEADLINE_S}))
+                    print(served(work, job.start(key="parent")).json())
                     """), ("7\n", ""))
+
+    def test_common_mistakes_name_the_right_form(self) -> None:
+        output, errors = self.execute(WORKER, """
+            import time
+
+            async def coroutine(task):
+                pass
+
+            for mistake in (lambda: job.worker()(coroutine), lambda: job.start(delay=time.time()),
+                            lambda: troupe.RetryLater(-1),
+                            lambda: served(work, job.start()).json()):
+                try:
+                    print("accepted:", mistake())
+                except (TypeError, ValueError, troupe.Error) as error:
+                    print(error)
+            """)
+        self.assertRegex(output, r"^.*use troupe.aio.*\n.* seconds .*`at=.*\n.*not -1.*\n"
+                                 r".*a str .*`result\(\).decode\(\)`.*\n$")
+        self.assertEqual(errors, "")
 
     def test_a_child_logs_through_the_workers_queue_handlers(self) -> None:
         for make_queue in ("queue.SimpleQueue", "multiprocessing.Queue"):
@@ -205,7 +126,7 @@ class Scripts(PythonCase):
                     def work(task):
                         logger.warning("order %d", 7, extra=dict(user="ann", lock=threading.Lock()))
 
-                    job.start().result(timeout={DEADLINE_S})
+                    served(work, job.start()).result()
                     listener.stop()
                     """), ("started for all\norder 7 for ann\n", ""))
 
@@ -226,9 +147,11 @@ class Scripts(PythonCase):
                 @job.worker(processes=True)
                 def work(task):
                     results.put(absolute(task.json()))
+                    work.stop()
 
                 print(results.get(timeout={DEADLINE_S}))
-                job.start(-2).result(timeout={DEADLINE_S})
+                job.start(-2)
+                work.run()
                 print(results.get(timeout={DEADLINE_S}))
             """))
         self.assertEqual(self.execute("""
@@ -241,25 +164,10 @@ class Scripts(PythonCase):
             job = client.job(sys.argv[2]).define()
             work = job.worker(processes=True)(lambda task: 1)
             sys.platform = "darwin"
-            print(job.start().json())
+            print(served(work, job.start()).json())
             """)
         self.assertEqual(output, "1\n")
         self.assertRegex(errors, "^processes=True forks without exec.*on macOS.*\n$")
-
-    def test_an_imported_worker_never_starts(self) -> None:
-        self.write("module.py", WORKER)
-        self.assertEqual(self.execute("""
-            import module
-            try:
-                module.job.start(1).wait(timeout=0.5)
-            except troupe.RunTimeout as error:
-                print("waits for a worker" in str(error))
-            """), ("True\n", ""))
-
-    def test_a_worker_that_never_runs_is_reported(self) -> None:
-        self.assertEqual(self.execute(WORKER),
-                         ("", "the worker work has never run; call work.run() to execute tasks\n"))
-        self.assertEqual(self.execute(WORKER, "job.start(1)"), ("", ""))
 
 
 if __name__ == "__main__":

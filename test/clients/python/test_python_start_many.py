@@ -83,6 +83,15 @@ class StartMany(PythonCase):
                           ["0", "1"], []))
         self.assertIsInstance(caught.exception.started[0], troupe.Run)
 
+    def test_the_error_of_a_taken_key_has_its_run(self) -> None:
+        self.job.start("Lima", key="order:17")
+        for start in (lambda: self.job.start("Oslo", key="order:17"),
+                      lambda: self.job.start_many(["Oslo"], key=lambda _: "order:17")):
+            with self.assertRaises(troupe.KeyTaken) as caught:
+                start()
+            self.assertEqual(caught.exception.run.status().state, "active")
+            self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).run, "order:17")
+
     def check_interruption(self, error: Any, log: list[str]) -> None:
         self.assertEqual((error.started, error.in_doubt[0].key), ([], "0"))
         self.assertIn("start_many was interrupted; 0 of 3 runs", log[0])

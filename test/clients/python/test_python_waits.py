@@ -184,7 +184,7 @@ class Starts(JobCase):
         region = enum.Enum("region", {"NORTH": "north"}, type=str)
         for key, text in ((42, "42"), (uuid.UUID(int=7), str(uuid.UUID(int=7))),
                           (region["NORTH"], "north"), ("a@b.c", "a@b.c")):
-            first, second = self.job.start(key=key, tenant=key), self.job.start("new", key=text)
+            first, second = self.job.start(key=key, tenant=key), self.job.start(key=text)
             self.assertEqual((first.is_new, second.is_new, first.name), (True, False, second.name))
             summary = self.summary(self.job.run(key))
             self.assertEqual((summary["key"], summary["tenant"]), (text, text))

@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """The Python package's scheduler workers against one server."""
 
+import concurrent.futures
+import contextvars
 import datetime
 import decimal
 import gc
@@ -65,12 +67,12 @@ class PythonWorker(PythonCase):
         """Runs a job named like the test, on a worker that gets only this job's tasks."""
         self.job = self.id().rpartition(".")[2].replace("_", "-")[:40]
         self.tasks = self.client.recipe("tasks")
-        self.worker = self.client.worker(labels=[self.job], slots=slots)(function)
+        self.worker = self.client.worker(jobs=[self.job], slots=slots)(function)
         self.thread = Worker(self.worker.run)
         self.addCleanup(self.thread.finish)
         self.addCleanup(self.worker.stop)
         self.tasks.define_job(job={"name": self.job, **job, "tasks": [
-            {"labels": [self.job], "backoff_ms": 1, **task} for task in tasks]})
+            {"backoff_ms": 1, **task} for task in tasks]})
         self.run_name = self.tasks.start_run(job=self.job, key="1", parameters=parameters)["run"]
 
     def outcome(self):
@@ -97,6 +99,21 @@ class PythonWorker(PythonCase):
         self.assertEqual(self.outcome(), "succeeded")
         self.assertEqual([self.task(f"size~{item}")["result"] for item in (0, 1)],
                          ["listed 3", "listed 5"])
+
+    def test_a_command_never_reaches_the_function(self):
+        """A leader of the previous release can assign one. The patch imitates its replies."""
+        registration, calls = troupe._core.worker_registration.Registration, []
+        call_in = registration.call_in
+
+        async def with_command(*arguments, **fields):
+            reply = await call_in(*arguments, **fields)
+            for each in (reply, *reply.get("assignments", ())):
+                (each.get("details") or each)["command"] = "true"
+            return reply
+        self.enterContext(unittest.mock.patch.object(registration, "call_in", with_command))
+        self.start(calls.append, [{"name": "only", "max_attempts": 1}])
+        self.assertEqual((self.outcome(), calls), ("failed", []))
+        self.assertIn("only `troupe worker --shell` runs", self.task("only")["error"])
 
     def test_a_run_of_the_own_job_waits_only_on_request(self):
         def work(task):
@@ -270,6 +287,25 @@ class PythonWorker(PythonCase):
         self.assertRegex(log_of("a"),
                          r"(?s)^I am a\ndisk full\nbytes\nTraceback.*in work.*OSError: no luck\n$")
         self.assertIs(sys.stdout, stdout)
+
+    def test_a_shared_pool_logs_for_no_other_task(self):
+        """In free-threaded Python, the pool's thread starts with the context of the task `a`."""
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        started, printed = threading.Event(), threading.Event()
+
+        def work(task):
+            if task.name == "b":
+                started.wait(DEADLINE_S)
+            pool.submit(print, "shared", task.name).result()
+            pool.submit(contextvars.copy_context().run, print, "passed", task.name).result()
+            (started if task.name == "a" else printed).set()
+            printed.wait(DEADLINE_S)
+            return pool.submit(troupe._core.own_job.current_task).result() is None
+        self.start(work, [{"name": name} for name in "ab"], slots=2)
+        self.assertEqual(self.outcome(), "succeeded")
+        for name in "ab":
+            log = self.tasks.read_log(job=self.job, run=self.run_name, task=name)["text"]
+            self.assertEqual((log, self.task(name)["result"]), (f"passed {name}\n", "true"))
 
     def test_heartbeats_outlast_their_timeout_until_the_run_is_cancelled(self):
         started = queue.Queue()

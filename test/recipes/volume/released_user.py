@@ -24,7 +24,7 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     runs = {key: job.start(key, key=key, priority=number % 10)
             for number, key in enumerate([*map(str, range(36)), "order:17"])}
     broken, unwanted, tomorrow = job.start("broken"), job.start("unwanted"), job.run("tomorrow")
-    job.start("the key has its run", key="35")
+    job.start("35", key="35")
 
     summary = tasks.describe_run(job="deliver", run=runs["35"].name)["summary"]
     check.assertEqual(summary["state"], "active")
@@ -60,8 +60,7 @@ def define_and_retry_later(client: troupe.Client, pool: concurrent.futures.Execu
             raise troupe.RetryLater(0)
         return {"city": task.json()["city"], "tenant": task.tenant}
 
-    run, same = (job.start({"city": city}, key="order:17", tenant="acme")
-                 for city in ("Lima", "Oslo"))
+    run, same = (job.start({"city": "Lima"}, key="order:17", tenant="acme") for _ in range(2))
     check.assertEqual((run.is_new, same.is_new), (True, False))
     serving = pool.submit(price.run)
     try:

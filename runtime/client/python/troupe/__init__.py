@@ -11,32 +11,32 @@ import typing as _typing
 
 from . import _hints, _lazy
 from ._client import Client, Recipe, connect
-from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, JobFull, LockLost, LockTimeout,
-                      MaxOutageExceeded, NoAuth, NodeExists, NoNode, NoResult, OutcomeUnknown,
-                      Quarantined, RunCancelled, RunFailed, RunTimeout, SessionExpired, Stopped,
-                      TaskCancelled, TlsError, Unavailable)
+from ._errors import (AuthFailed, BadVersion, Closed, Error, Fenced, IncompleteResult, JobFull,
+                      KeyTaken, LockLost, LockTimeout, MaxOutageExceeded, NoAuth, NodeExists,
+                      NoNode, NoResult, OutcomeUnknown, Quarantined, RunCancelled, RunFailed,
+                      RunTimeout, SessionExpired, Stopped, TaskCancelled, TlsError, Unavailable)
 from ._session import Session
 from ._values import Event, Stat, Znode
 
 __all__ = [
-    "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken",
-    "Client", "Closed", "Config", "ConfigStatus", "ConfigValue",
-    "Consumer", "Counter", "DeadLetter", "DoubleBarrier", "Error", "Event", "Fenced", "Group",
-    "GroupStats", "HeldLock", "Instance", "Job", "JobFull", "Latch", "Lock", "LockLost",
-    "LockTimeout", "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessagesMissed",
-    "Mirror", "MirroredZnode", "NoAuth", "NoNode", "NoResult", "NodeExists", "OutcomeUnknown",
-    "Page", "PermanentError", "Quarantined", "Queue", "QueueStats", "RateLimit", "Recipe", "Record",
-    "RetryLater", "Revision", "Run", "RunCancelled", "RunFailed", "RunStatus", "RunTimeout",
-    "Service", "Session", "SessionExpired", "Stat", "Stopped", "Sync", "Task", "TaskCancelled",
-    "Term", "TlsError", "Topic", "TopicStats", "Trigger", "Triggers", "Unavailable", "View",
-    "Watch", "Worker", "Znode", "connect",
+    "Assignment", "AuthFailed", "BadVersion", "Balancer", "Barrier", "BarrierBroken", "Client",
+    "Closed", "Config", "ConfigStatus", "ConfigValue", "Consumer", "Counter", "DeadLetter",
+    "DoubleBarrier", "Error", "Event", "Fenced", "Group", "GroupStats", "HeldLock",
+    "IncompleteResult", "Instance", "Job", "JobFull", "KeyTaken", "Latch", "Lock", "LockLost",
+    "LockTimeout", "MaxOutageExceeded", "MemberStatus", "Membership", "Message", "MessageId",
+    "MessageIds", "MessagesMissed", "Mirror", "MirroredZnode", "NoAuth", "NoNode", "NoResult",
+    "NodeExists", "Offset", "Offsets", "OutcomeUnknown", "Page", "PermanentError", "Quarantined",
+    "Queue", "QueueStats", "RateLimit", "Recipe", "Record", "RetryLater", "Revision", "Run",
+    "RunCancelled", "RunFailed", "RunStatus", "RunTimeout", "Service", "Session", "SessionExpired",
+    "Stat", "Stopped", "Sync", "Task", "TaskCancelled", "Term", "TlsError", "Topic", "TopicStats",
+    "Trigger", "Triggers", "Unavailable", "View", "Watch", "Worker", "Znode", "connect",
 ]
 
 # The other names are imported at their first use. Both lists must have the same names.
 _LAZY_NAMES = {
     "._config": "Config ConfigStatus ConfigValue Revision",
     "._core.mirror": "Mirror",
-    "._core.queues": "QueueStats",
+    "._core.queues": "MessageId MessageIds QueueStats",
     "._core.runs": "RunStatus",
     "._core.services": "Balancer",
     "._core.subtree": "MirroredZnode",
@@ -49,7 +49,7 @@ _LAZY_NAMES = {
     "._services": "Service",
     "._sync": "Barrier BarrierBroken Counter DoubleBarrier Latch RateLimit Sync",
     "._task_errors": "PermanentError RetryLater",
-    "._topics": "Consumer GroupStats MessagesMissed Page Record Topic TopicStats",
+    "._topics": "Consumer GroupStats MessagesMissed Offset Offsets Page Record Topic TopicStats",
     "._triggers": "DeadLetter Trigger Triggers",
     "._watch": "Watch",
     "._worker": "Task Worker",
@@ -60,7 +60,7 @@ if _typing.TYPE_CHECKING:
     from . import testing as testing  # noqa: F401
     from ._config import Config, ConfigStatus, ConfigValue, Revision
     from ._core.mirror import Mirror
-    from ._core.queues import QueueStats
+    from ._core.queues import MessageId, MessageIds, QueueStats
     from ._core.runs import RunStatus
     from ._core.services import Balancer
     from ._core.subtree import MirroredZnode
@@ -73,7 +73,8 @@ if _typing.TYPE_CHECKING:
     from ._services import Service
     from ._sync import Barrier, BarrierBroken, Counter, DoubleBarrier, Latch, RateLimit, Sync
     from ._task_errors import PermanentError, RetryLater
-    from ._topics import Consumer, GroupStats, MessagesMissed, Page, Record, Topic, TopicStats
+    from ._topics import (Consumer, GroupStats, MessagesMissed, Offset, Offsets, Page, Record,
+                          Topic, TopicStats)
     from ._triggers import DeadLetter, Trigger, Triggers
     from ._watch import Watch
     from ._worker import Task, Worker

@@ -93,10 +93,7 @@ class Client:
 
     def close(self) -> None:
         """Ends all sessions with their locks and ephemeral znodes, and all watches and helpers."""
-        try:
-            run(self._core._finish_standbys())
-        finally:
-            run(self._sessions.core.close())
+        run(self._sessions.core.close())
 
     @property
     def session(self) -> Session:
@@ -188,8 +185,8 @@ class Client:
                ) -> Callable[[Callable[["troupe.Task"], Any]], "troupe.Worker"]:
         """Returns a decorator that makes a function a worker of the scheduler named `recipe`.
 
-        With `jobs`, the worker takes only those jobs. A name may end in `*`. Only a worker with
-        a `secrets_dir` takes tasks that have secrets.
+        `jobs` is required, and names the jobs that the function executes. A name may end in `*`.
+        Only a worker with a `secrets_dir` takes tasks that have secrets.
 
         `name_prefix` begins the worker's unique name; by default the host, or a team's name.
 

@@ -6,10 +6,11 @@ import threading
 from collections.abc import Generator, Mapping, Sequence
 
 from ._calls import Calls
-from ._core.calls import POLL_S, milliseconds
+from ._core.arguments import check_positive
+from ._core.calls import POLL_S, given, milliseconds
 from ._core.components import Component
 from ._core.runner import is_set
-from ._errors import Error, NoAuth, NoNode, Stopped
+from ._errors import Error, NoNode, Stopped
 from ._log import log
 from ._runner import Runner
 from ._session import Sessions
@@ -92,6 +93,7 @@ class Config:
 
     def get(self, key: str, revision: int | None = None) -> ConfigValue:
         """Returns the current value, or that of a revision."""
+        check_positive("revision", revision, "pass None for the current value")
         return _value_from(self._call("get", key=key, revision=revision))
 
     def values(self, prefix: str = "") -> dict[str, bytes]:
@@ -129,8 +131,7 @@ class Config:
 
     def set_schema(self, key: str, schema: str | None) -> None:
         """Requires the key's values to match a JSON Schema, given as text. None removes it."""
-        for warning in self._call("set_schema", key=key, schema=schema)["warnings"]:
-            log.warning("the schema of %s: %s", key, warning)
+        self._call("set_schema", key=key, schema=schema)
 
     def stage(self, key: str, data: bytes | str, *, percent: int = 0, label: str = "",
               message: str = "", expect: int | None = None) -> int:
@@ -140,28 +141,27 @@ class Config:
 
     def retarget(self, key: str, *, percent: int | None = None, label: str | None = None,
                  revision: int | None = None) -> None:
-        """Replaces the rollout's target. `revision`, if given, must be the staged one.
+        """Changes the rollout's target. `revision`, if given, must be the staged one.
 
-        Leaving out a `percent` or `label` that the rollout has removes it, with a warning.
+        None keeps the `percent` or the `label`, and 0 or "" removes it.
         """
-        before: Json = {}
-        if percent is None or label is None:
-            with contextlib.suppress(NoAuth):  # The caller may have only the right to write.
-                before = self._call("status", key=key)
-        self._call("retarget", key=key, percent=percent, label=label, revision=revision)
-        for name, given in (("percent", percent), ("label", label)):
-            if given is None and before.get(name):
-                log.warning("retarget has removed the %s %r from the rollout of %s, so its "
-                            "subscribers lose the staged value; pass both percent and label",
-                            name, before[name], key)
+        self._change_rollout("retarget", key, revision, percent=percent, label=label)
 
-    def promote(self, key: str, revision: int | None = None) -> None:
-        """Makes the staged revision current. `revision`, if given, must be the staged one."""
-        self._call("promote", key=key, revision=revision)
+    def promote(self, key: str, revision: int | None = None, *, force: bool = False) -> None:
+        """Makes the staged revision current. `revision`, if given, must be the staged one.
+
+        Without `force`, it fails while a subscriber has got that revision and not applied it.
+        """
+        self._change_rollout("promote", key, revision, force=force or None)
 
     def abort(self, key: str, revision: int | None = None) -> None:
         """Withdraws the staged revision. `revision`, if given, must be the staged one."""
-        self._call("abort", key=key, revision=revision)
+        self._change_rollout("abort", key, revision)
+
+    def _change_rollout(self, method: str, key: str, revision: int | None,
+                        **parameters: object) -> None:
+        check_positive("revision", revision, "pass None for whichever revision is staged")
+        self._call(method, key=key, **given(revision=revision, **parameters))
 
     def status(self, key: str) -> ConfigStatus:
         """Returns the key's rollout, and what each subscriber has applied."""

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from ._core.port import Port
-from ._event_loop import running_loop
 from ._fork import Origin
 from ._log import log
 
@@ -69,17 +68,40 @@ def _logging_errors(subject: str) -> Iterator[None]:
         log.warning("cannot close the connection to Django's %s: %s", subject, error)
 
 
-def drop_broken_connections(port: Port) -> None:
-    """Follows a failed task on an event loop. The loop's tasks share one thread for their queries,
-    and that thread's connections, so a working connection stays open."""
-    def close() -> None:
-        for alias, database in _databases():
-            with _logging_errors(f"database {alias}"):
-                if database.errors_occurred and database.connection and not database.is_usable():
+def drop_broken_connections() -> None:
+    """Closes this thread's broken connections, which Django would otherwise use for ever."""
+    for alias, database in _databases():
+        with _logging_errors(f"database {alias}"):
+            if database.errors_occurred and database.connection:
+                if database.is_usable():
+                    database.errors_occurred = False
+                else:
                     database.close()
 
-    if _handler() is not None and running_loop() is not None:
-        port.spawn(sys.modules["asgiref.sync"].sync_to_async(close)(), "troupe-django")
+
+@contextlib.contextmanager
+def dropping_broken_connections(port: Port) -> Iterator[None]:
+    """Surrounds a handler that shares its connections, so a working connection stays open.
+
+    The handler may catch the database's error, so a return needs the check too. The tasks of an
+    event loop share one other thread for their queries.
+    """
+    def check() -> None:
+        if origin.is_inherited or _handler() is None:  # The block may have forked.
+            return
+        if port.has_event_loop:
+            drop = sys.modules["asgiref.sync"].sync_to_async(drop_broken_connections)
+            port.spawn(drop(), "troupe-django")
+        else:
+            drop_broken_connections()
+
+    origin = Origin()
+    try:
+        yield
+    except Exception:  # After a cancellation, the event loop may be ending.
+        check()
+        raise
+    check()
 
 
 def forget_inherited_connections() -> None:

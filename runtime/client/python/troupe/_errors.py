@@ -26,6 +26,8 @@ class Error(Exception):
         state = {name: [getattr(run, "key", run) for run in value]
                  if name in ("started", "in_doubt") else value
                  for name, value in vars(self).items()}
+        if "run" in state:
+            state["run"] = getattr(state["run"], "key", state["run"])
         return type(self), self.args, state
 
 
@@ -118,7 +120,8 @@ class LockLost(Error):
 
 
 class Fenced(Error):
-    """A lock's token, a message's receipt or a topic consumer's token is stale."""
+    """A lock's token, a message's receipt or a topic consumer's token is stale, or a restore
+    holds a counter."""
 
     code = "fenced"
 
@@ -133,6 +136,14 @@ class JobFull(Error):
     """The job has its maximum of unfinished runs, so the run has not started."""
 
     code = "quota_exceeded"
+
+
+class KeyTaken(Error):
+    """The key belongs to a run that has other parameters or was cancelled. No run has started."""
+
+    code = "key_taken"
+    #: From `Job.start` and `Job.start_many`: the handle of the run that has the key.
+    run: Any = None
 
 
 class TaskCancelled(Error):
@@ -170,9 +181,15 @@ class NoResult(Error):
     code = "no_result"
 
 
+class IncompleteResult(NoResult):
+    """The task has succeeded, but its worker has cut the result or masked a secret in it."""
+
+    code = "incomplete_result"
+
+
 _BY_CODE = {kind.code: kind for kind in (
     NoNode, NodeExists, BadVersion, NoAuth, AuthFailed, SessionExpired, Unavailable, OutcomeUnknown,
-    Fenced, Quarantined)}
+    Fenced, Quarantined, KeyTaken, IncompleteResult)}
 _BY_CODE["session_lost"] = SessionExpired  # The lock recipe's name for it.
 _UNKNOWN_NAMES = ("unknown_field", "unknown_method")
 _BY_CODE |= dict.fromkeys((*_UNKNOWN_NAMES, "unimplemented"), OlderServer)

@@ -67,7 +67,7 @@ NAMES = {
         "QueueFull Full QuotaExceeded": "catch `troupe.JobFull`, or test an error's `code`",
     },
     "aio": {
-        "Error NoNode RunFailed RunTimeout LockTimeout JobFull RetryLater PermanentError":
+        "Error NoNode RunFailed RunTimeout LockTimeout JobFull KeyTaken RetryLater PermanentError":
             "the exceptions are in `troupe` itself",
     },
     "aio.Client": {

@@ -1,16 +1,14 @@
 """The blocking form of the handles for jobs and runs."""
 
-import atexit
 import datetime
 import functools
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any
 
 from ._core import jobs, runs
 from ._core.bulk_start import BulkStart, Item, KeyOf, TenantOf
 from ._core.job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key
-from ._core.scheduler import Scheduler
+from ._errors import KeyTaken
 from ._hints import hinted
 from ._threads import blocking, run
 from ._worker import Around, TaskFunction, Worker
@@ -36,39 +34,8 @@ class Run:
     result = blocking(runs.Run.result)
     results = blocking(runs.Run.results)
     json = blocking(runs.Run.json)
-    is_cut = staticmethod(runs.Run.is_cut)
     cancel = blocking(runs.Run.cancel)
     delete = blocking(runs.Run.delete)
-
-
-class JobWorker(Worker):
-    """Made by `Job.worker`."""
-
-    def __init__(self, scheduler: Scheduler, job: str, function: TaskFunction,
-                 **options: Any) -> None:
-        arguments = scheduler.sessions, scheduler.component, function
-        options["define"] = functools.partial(scheduler.definitions.send_lazy, job)
-        super().__init__(*arguments, jobs=[job], **options)
-        functools.update_wrapper(self, function, updated=())
-        self._standby = scheduler.standbys().add(
-            job, function,
-            lambda: Worker(*arguments, jobs=[job], **options)._core._sharing_slots_with(self._core))
-        if self._standby.is_in_script:
-            atexit.register(lambda: run(scheduler.standbys().finish()))
-
-    def run(self) -> None:
-        """Executes tasks until `stop` or a SIGTERM.
-
-        It replaces the background worker that a wait has started.
-        """
-        self._standby.stop()  # Its tasks may wait for runs that only this worker can execute.
-        super().run()
-        run(self._standby.finish())
-
-    def stop(self) -> None:
-        """Makes the worker finish its assigned tasks, and `run` return. It is signal-safe."""
-        self._standby.stop()
-        super().stop()
 
 
 @hinted("Job")
@@ -92,8 +59,8 @@ class Job:
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
-        before the first retry. The bound doubles up to `max_backoff`, by default a minute. Beyond
-        `max_active` runs, up to `backlog` more can wait.
+        before the first retry. The bound doubles up to `max_backoff`, by default a minute or a
+        longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait.
 
         The task counts against the limit of `pool`, which `troupe tasks pool` sets. With
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
@@ -117,42 +84,50 @@ class Job:
                max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of this job. Its `run` executes tasks.
 
-        Decorating starts nothing, so any program may import the function's module. If the function
-        is in the main script, that script's first wait for one of the job's runs starts the worker
-        in the background, until the client closes. The arguments are those of `Client.worker`.
+        Decorating starts nothing, so any program may import the function's module. The arguments
+        are those of `Client.worker`.
         """
-        return functools.partial(
-            JobWorker, self._core._scheduler, self.name, slots=slots, processes=processes,
-            labels=labels, secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources,
-            load=load, around=around, max_tasks_per_child=max_tasks_per_child)
+        def decorate(function: TaskFunction) -> Worker:
+            worker = Worker(scheduler.sessions, scheduler.component, function, slots, labels,
+                            [self.name], secrets_dir, name_prefix, resources, load, processes,
+                            around, max_tasks_per_child,
+                            functools.partial(scheduler.definitions.send_lazy, self.name))
+            functools.update_wrapper(worker, function, updated=())
+            return worker
+
+        scheduler = self._core._scheduler
+        return decorate
 
     def start(self, parameters: object = None, *, key: Key | None = None,
-              priority: int | None = None, allow_empty: bool = False, tenant: Key | None = None,
+              priority: int | None = None, tenant: Key | None = None,
               delay: Duration | None = None, at: datetime.datetime | None = None) -> Run:
         """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
 
-        If `key` has a run already, that run is returned unchanged, and `is_new` is false. The
-        default key is random. A `priority` from 0 to 9, highest first, replaces the priorities of
-        the run's tasks. In the job's backlog, the runs of each `tenant` take turns.
+        If `key` has a run already, that run is returned unchanged, and `is_new` is false. If that
+        run has other parameters or was cancelled, this raises KeyTaken. The default key is random.
+        A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. In the
+        job's backlog, the runs of each `tenant` take turns.
 
         The run starts no earlier than after `delay`, which is seconds or a timedelta, or than `at`,
-        a datetime with a time zone. The job's parameters also replace empty ones, with a warning,
-        unless `allow_empty` is set. JobFull means that the job has no room for another run.
+        a datetime with a time zone. JobFull means that the job has no room for another run.
         """
-        return Run(run(self._core.start(parameters, key=key, priority=priority,
-                                        allow_empty=allow_empty, tenant=tenant, delay=delay,
-                                        at=at)))
+        try:
+            return Run(run(self._core.start(parameters, key=key, priority=priority, tenant=tenant,
+                                            delay=delay, at=at)))
+        except KeyTaken as error:
+            error.run = Run(error.run)
+            raise
 
     def start_many(self, parameters: Iterable[Item], *, key: KeyOf[Item] | None = None,
-                   priority: int | None = None, allow_empty: bool = False,
-                   tenant: TenantOf[Item] | None = None, delay: Duration | None = None,
+                   priority: int | None = None, tenant: TenantOf[Item] | None = None,
+                   delay: Duration | None = None,
                    at: datetime.datetime | None = None) -> list[Run]:
         """Starts a run for each item as `start` does, but in few calls. It keeps their order.
 
         `key` is a function of the item, and `tenant` can be one. All items are checked first. After
         that, an error or an interruption has the runs that have `started`, and those `in_doubt`.
         """
-        bulk = BulkStart(self._core, Run, priority, allow_empty, delay, at)
+        bulk = BulkStart(self._core, Run, priority, delay, at)
         return run(bulk.start(parameters, key, tenant))
 
     def run(self, key: Key) -> Run:

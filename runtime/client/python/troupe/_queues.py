@@ -81,8 +81,9 @@ class Queue:
 
         RetryLater sets the delay of one redelivery, and PermanentError makes a dead letter.
 
-        With a `concurrency` of 1, the handler runs in the calling thread. Otherwise each message
-        has a new thread, whose Django connections are closed afterwards.
+        With a `concurrency` of 1, the handler runs in the calling thread, whose Django connections
+        are closed only if they have broken. Otherwise each message has a new thread, whose
+        connections are closed afterwards.
         """
         def handle(message: messages.Message) -> object:
             with _django.closing_connections() if concurrency > 1 else contextlib.nullcontext():

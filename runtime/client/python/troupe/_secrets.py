@@ -8,8 +8,6 @@ from pathlib import Path
 MAX_SECRET_BYTES = 64 << 10
 MASK = b"***"
 MASKED_NOTE = "masked a secret in the result"
-# With a zero byte for each secret, this finds one that is part of a word, or a whole line.
-_BEYOND_WORDS = re.compile(rb"[^ \t\r\n\0]\0|\0[^ \t\r\n\0]|^[ \t\r]*\0[ \t\r\0]*$", re.MULTILINE)
 # Escaped line ends count too, because a JSON key file holds a whole PEM key in one string.
 _LINE_END = re.compile(r"[\r\n]|\\[rn]")
 _MIN_LINE_BYTES = 6
@@ -65,21 +63,17 @@ class Mask:
     def apply(self, data: bytes) -> bytes:
         return MaskedStream(self).feed(data, is_last=True)
 
-    def damage_to(self, result: bytes, items: Iterable[bytes], allowed: str) -> str | None:
-        """Returns an error if masking would change an item, or the result beyond `allowed`."""
-        marked = result.replace(b"\0", b"\1")
-        for value in sorted(self.values, key=len, reverse=True):
-            marked = marked.replace(value, b"\0")
+    def damage_to(self, result: bytes, items: Iterable[bytes]) -> str | None:
+        """Returns an error if masking would change the result or an item that other tasks read."""
         if any(value in item for item in items for value in self.values):
-            subject = "an item"
-        elif (allowed == "none" and b"\0" in marked
-              or allowed == "words" and _BEYOND_WORDS.search(marked)):
-            subject = "the result"
+            subject, advice = "an item", ""
+        elif any(value in result for value in self.values):
+            subject, advice = "the result", ", set `result: none` if no task reads the result"
         else:
             return None
         return (f"{subject} contains the value of a secret, and other tasks would read *** in its "
-                "place; leave the value out, or move it from `secrets` to `env` if it is not "
-                "secret")
+                f"place; leave the value out{advice}, or move it from `secrets` to `env` if it is "
+                "not secret")
 
     def apply_to_text(self, text: str) -> str:
         return self.apply(text.encode(errors="replace")).decode()

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from typing import Literal
 
 from ._calls import Calls
-from ._core.arguments import warn
+from ._core.arguments import check_positive
 from ._core.calls import milliseconds, polls
 from ._core.components import Component
 from ._core.transport import MAX_WAIT_MS
@@ -127,7 +127,10 @@ class Latch:
 
 
 class Counter:
-    """An integer that changes atomically. It is zero before its first change."""
+    """An integer that changes atomically. It is zero before its first change.
+
+    After a restore, `add` and `reserve` raise Fenced until `set` or `troupe counter release`.
+    """
 
     def __init__(self, call: Calls, encoding: Encoding | None) -> None:
         self._call = functools.partial(call, encoding=encoding)
@@ -169,8 +172,7 @@ class RateLimit:
 
     def set(self, rate: int, *, per: float = 1, burst: int | None = None) -> None:
         """Allows `rate` tokens in `per` seconds, and `burst` at once (default: `rate`)."""
-        if burst == 0:
-            warn("burst=0 allows a burst of `rate` tokens; for evenly spaced tokens, pass burst=1")
+        check_positive("burst", burst, "for evenly spaced tokens, pass burst=1")
         self._call("set_rate_limit", rate=rate, period_ms=milliseconds(per), burst=burst)
 
     def acquire(self, tokens: int = 1, *, wait: float | None = 0) -> bool:

@@ -1,7 +1,6 @@
 """Sends what a worker's function prints to the scheduler, as the log of its attempt."""
 
 import contextlib
-import contextvars
 import logging
 import sys
 import threading
@@ -15,6 +14,7 @@ from ._fork import PerProcess
 from ._log import log
 from ._secrets import Mask, MaskedStream
 from ._task_errors import RetryLater
+from ._task_variable import TaskVariable
 
 MAX_TAIL_BYTES = 64 << 10  # The scheduler keeps no more of one attempt.
 SEND_INTERVAL_S = 1.0
@@ -89,7 +89,7 @@ class _Capture:
         tee.original.write(masked.decode(errors="surrogatepass"))
 
 
-_capture: contextvars.ContextVar[_Capture | None] = contextvars.ContextVar("log", default=None)
+_capture: TaskVariable[_Capture] = TaskVariable("log")
 
 
 class _Tee:
@@ -193,9 +193,8 @@ class LogSender:
 def capturing(task_log: TaskLog) -> Iterator[None]:
     """Logs the output and the exception of this thread or asyncio task."""
     capture = _Capture(task_log)
-    token = _capture.set(capture)
     try:
-        with _standard_streams:
+        with _capture.holding(capture), _standard_streams:
             yield
     except RetryLater:
         raise
@@ -205,5 +204,4 @@ def capturing(task_log: TaskLog) -> Iterator[None]:
         task_log.write("".join(traceback.format_exception(type(error), error, frames)))
         raise
     finally:
-        _capture.reset(token)
         capture.end()

@@ -1,6 +1,7 @@
 """Runs the coroutines of `_core` in the calling thread, with blocking sockets."""
 
 import contextlib
+import contextvars
 import functools
 import inspect
 import select
@@ -187,7 +188,9 @@ class _Mutex:
 
 class _Job:
     def __init__(self, work: Work[object], name: str) -> None:
-        self._thread = threading.Thread(target=run, args=(work,), name=name, daemon=True)
+        # In free-threaded Python, the thread would otherwise work in its creator's context.
+        self._thread = threading.Thread(target=contextvars.Context().run, args=(run, work),
+                                        name=name, daemon=True)
         self._thread.start()
 
     def is_alive(self) -> bool:
@@ -214,6 +217,7 @@ async def _notify(callback: Callable[[], object], loop: Any) -> None:
 class ThreadPort:
     """A `Port` whose coroutines block."""
 
+    has_event_loop = False
     handles_signals = True
     max_calls: int | None = None  # The application's threads are the limit.
     cancelled_errors: tuple[type[BaseException], ...] = ()

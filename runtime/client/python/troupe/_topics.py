@@ -11,10 +11,10 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, Literal
 
+from . import _django
 from ._calls import Calls
-from ._core.arguments import warn
 from ._core.batch_limit import BatchLimit
-from ._core.calls import POLL_S, batch, milliseconds, polls
+from ._core.calls import POLL_S, batch, given, milliseconds, polls
 from ._core.components import Component
 from ._core.runner import is_set
 from ._errors import Error, Fenced, OutcomeUnknown, SessionExpired, Stopped
@@ -33,6 +33,21 @@ class MessagesMissed(Error):
     """The retention has deleted messages before the group consumed them."""
 
     code = "messages_missed"
+
+
+class Offset(int):
+    """The result of `Topic.publish`."""
+
+    #: Whether the topic has dropped the message for its `dedup_id`. None if the offset is lost.
+    duplicate: bool | None = None
+
+
+class Offsets(list[int]):
+    """The result of `Topic.publish_many`."""
+
+    #: The number of messages that the topic has dropped for their dedup ids. None if the offsets
+    #: are lost.
+    duplicates: int | None = None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -116,6 +131,8 @@ class Consumer:
         return self
 
     def __next__(self) -> Record:
+        if not self._runner.is_inherited:
+            _django.drop_broken_connections()
         with contextlib.suppress(Stopped):
             while True:
                 self._commit_or_warn()
@@ -234,26 +251,33 @@ class Topic:
         self._last_read = (0, 0)  # The last page's next offset and generation.
         self._has_warned_of_reuse = False
 
-    def publish(self, data: object, *, dedup_id: str = "") -> int:
-        """Appends a message and returns its offset. A duplicate gets that of the first message.
+    def publish(self, data: object, *, dedup_id: str | None = None) -> Offset:
+        """Appends a message and returns its offset. Data other than bytes and str becomes JSON.
 
-        Data other than bytes and str becomes JSON. The offset is -1 if the server no longer has it
-        for a retry.
+        If `dedup_id` repeats, the topic drops the message. The offset is then that of the first
+        message, and its `duplicate` is true. The offset is -1 if the server no longer has it for a
+        retry.
         """
-        return self.publish_many([data], dedup_ids=[dedup_id])[0]
+        offsets = self.publish_many([data], dedup_ids=[dedup_id])
+        result = Offset(offsets[0])
+        result.duplicate = None if offsets.duplicates is None else offsets.duplicates == 1
+        return result
 
     def publish_many(self, items: Iterable[object], *,
-                     dedup_ids: Iterable[str] | None = None) -> list[int]:
-        """Appends messages atomically, and returns their offsets."""
+                     dedup_ids: Iterable[str | None] | None = None) -> Offsets:
+        """Appends messages atomically. Returns their offsets, and the number of `duplicates`."""
         messages = batch(items, dedup_ids)
         try:
-            return list(self._call("publish", messages=messages)["offsets"])
+            results = self._call("publish", messages=messages)
         except OutcomeUnknown as error:
             if not error.problem.get("result_gone"):
                 raise
             log.warning("the publish to the topic %s has succeeded, but its offsets are lost",
                         self.name)
-            return [-1] * len(messages)
+            return Offsets([-1] * len(messages))
+        offsets = Offsets(results["offsets"])
+        offsets.duplicates = results["duplicates"]
+        return offsets
 
     def read(self, offset: int | None = None, *, count: int = 100, wait: float | None = 0,
              generation: int | None = None) -> Page:
@@ -325,10 +349,14 @@ class Topic:
                     with contextlib.suppress(Error):  # The end of the session has the same effect.
                         consumer._leave()
 
-    def seek(self, group: str, to: int | Start | None = None, *, time_ms: int | None = None) -> int:
-        """Moves a group's cursor to `to` or to a time, fences its consumer, and returns it."""
+    def seek(self, group: str, to: int | Start | None = None, *, time_ms: int | None = None,
+             create: bool = False) -> int:
+        """Moves a group's cursor to `to` or to a time, fences its consumer, and returns it.
+
+        Raises NoNode for a missing group, unless `create` is set.
+        """
         return int(self._call("seek", group=group, to=None if to is None else str(to),
-                              time_ms=time_ms)["offset"])
+                              time_ms=time_ms, **given(create=create or None))["offset"])
 
     def stats(self) -> TopicStats:
         """Returns the size of the topic and each group's lag."""
@@ -340,12 +368,10 @@ class Topic:
 
     def configure(self, *, max_messages: int | None = None, max_bytes: int | None = None,
                   max_age: float | None = None) -> None:
-        """Replaces the retention. A limit that is not given is the mount's."""
-        if 0 in (max_messages, max_bytes, max_age):
-            warn("a limit of 0 selects the mount's limit; it neither removes the limit nor deletes "
-                 "the messages")
-        self._call("configure", max_messages=max_messages, max_bytes=max_bytes,
-                   max_age_ms=milliseconds(max_age))
+        """Sets limits of the retention. None keeps a limit, and 0 returns it to the mount's."""
+        max_age_ms = None if max_age is None else milliseconds(max_age)
+        self._call("configure", **given(max_messages=max_messages, max_bytes=max_bytes,
+                                        max_age_ms=max_age_ms))
 
     def delete_group(self, group: str) -> None:
         """Deletes a group's cursor, and fences its consumer."""

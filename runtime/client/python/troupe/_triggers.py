@@ -3,12 +3,10 @@
 import builtins
 import dataclasses
 import json
-import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Literal
 
 from ._calls import Calls
-from ._core.arguments import warn
 from ._core.components import Component
 from ._session import Session
 from ._values import Json
@@ -74,9 +72,6 @@ class Triggers:
         Give one of `queue`, `topic`, `job`, `webhook` and `receiver`. Without `on`, every change
         fires it.
         """
-        if re.search(r"\{.*,.*\}", path):
-            warn(f"the braces in {path} match only braces in a znode's name; define one rule for "
-                 "each alternative")
         self._call("define", name=name, path=path, on=[on] if isinstance(on, str) else list(on),
                    queue=queue, topic=topic, job=job, webhook=webhook, max_attempts=max_attempts,
                    max_per_minute=max_per_minute, **({"receiver": receiver} if receiver else {}))

@@ -1,24 +1,18 @@
-"""Warnings about arguments that are accepted, but do not take effect as written."""
-
-import inspect
-import warnings
-
-
-def warn(text: str, category: type[Warning] = UserWarning) -> None:
-    """Names the application's line, which is at another depth in each client."""
-    level, frame = 1, inspect.currentframe()
-    while frame is not None and frame.f_globals.get("__name__", "").startswith("troupe."):
-        level, frame = level + 1, frame.f_back
-    warnings.warn(text, category, stacklevel=level)
+"""Refuses the values that would not take effect as written."""
 
 
 def check_wait(seconds: float | None) -> None:
     """Any other negative time is probably the rest of a deadline that has passed."""
     if seconds == -1:
-        warn("a wait of -1 seconds tries only once; pass None to wait without a limit")
+        raise ValueError("a wait cannot be -1 seconds; pass None to wait without a limit, or 0 to "
+                         "try once")
+
+
+def check_positive(name: str, value: float | None, advice: str) -> None:
+    """Checks an optional value whose zero the server would read as `not given`."""
+    if value is not None and not value > 0:
+        raise ValueError(f"{name} must be positive, not {value}; {advice}")
 
 
 def check_visibility(seconds: float | None) -> None:
-    if seconds == 0:
-        warn("a visibility of 0 hides the message for the mount's default time; nack() returns a "
-             "message at once")
+    check_positive("visibility", seconds, "nack() returns a message at once")

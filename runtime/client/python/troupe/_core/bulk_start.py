@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from .._errors import Closed, Error, OlderServer, OutcomeUnknown, Unavailable
+from .._errors import Closed, Error, KeyTaken, OlderServer, OutcomeUnknown, Unavailable
 from .._log import log
 from .._values import encode_value
 from .batch_limit import SMALL_BATCH_BYTES, TARGET_S, BatchLimit
@@ -83,18 +83,15 @@ class BulkStart(Generic[Handle]):
     """
 
     def __init__(self, job: "Job", wrap: Callable[[Run], Handle], priority: int | None,
-                 allow_empty: bool, delay: Duration | None, at: datetime.datetime | None) -> None:
+                 delay: Duration | None, at: datetime.datetime | None) -> None:
         self._job = job
         self._wrap = wrap
-        self._options: dict[str, Any] = {"priority": priority, "allow_empty": allow_empty,
-                                         "delay": delay, "at": at}
-        shared = start_fields(None, priority, False, None, delay, at)
+        self._options: dict[str, Any] = {"priority": priority, "delay": delay, "at": at}
+        shared = start_fields(None, priority, None, delay, at)
         self._shared_json = "".join(f',"{name}":{int(value)}' for name, value in shared.items())
         self._are_keys_random = False
         self._inputs: list[tuple[str, bytes | None, str]] = []  # The key, parameters and tenant.
         self._encoded: list[str] = []  # The same as elements of a call's `runs`.
-        # Only a single start reports that the job's parameters have replaced empty ones.
-        self._first_empty: int | None = None
         self._started: list[Handle] = []
         self._doubt_end = 0
         self._call_runs = MAX_CALL_RUNS  # The size of the next call.
@@ -107,8 +104,7 @@ class BulkStart(Generic[Handle]):
         await self._prepare(items, key, tenant)
         try:
             while len(self._started) < len(self._inputs):
-                end = self._end_of_call()
-                if end == len(self._started) or not await self._start_until(end):
+                if not await self._start_until(self._end_of_call()):
                     await self._start_next()
         except BaseException as error:
             self._add_progress(error)
@@ -140,10 +136,8 @@ class BulkStart(Generic[Handle]):
         if parameters:
             data = binascii.b2a_base64(parameters, newline=False).decode()
             fields += f',"parameters_base64":"{data}"'
-        elif parameters is not None and self._options["allow_empty"]:
+        elif parameters is not None:
             fields += ',"allow_empty":true'
-        elif parameters is not None and self._first_empty is None:
-            self._first_empty = len(self._inputs)
         self._inputs.append((key, parameters, tenant))
         self._encoded.append(f'{{"key":{_quoted(key)}{fields}{self._shared_json}}}')
 
@@ -151,8 +145,6 @@ class BulkStart(Generic[Handle]):
         """Returns the index of the first run that the next bulk call does not carry."""
         first, size = len(self._started), 0
         end = min(first + self._call_runs, len(self._encoded))
-        if self._first_empty is not None and self._first_empty >= first:
-            end = min(end, self._first_empty)
         for index in range(first, end):
             if (size := size + len(self._encoded[index]) + 1) > self._call_bytes.count:
                 return max(index, first + 1)
@@ -210,6 +202,8 @@ class BulkStart(Generic[Handle]):
         in_doubt = [self._wrap(self._job.run(key))
                     for key, _, _ in self._inputs[len(self._started):self._doubt_end]]
         vars(error).update(started=self._started, in_doubt=in_doubt)
+        if isinstance(error, KeyTaken):
+            error.run = self._wrap(error.run)
         progress = (f"{len(self._started)} of {len(self._inputs)} runs of {self._job} have started"
                     + (f", and the next {len(in_doubt)} may have" if in_doubt else ""))
         if isinstance(error, Error):

@@ -5,7 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 
 from .._values import Json, encode_value
-from .arguments import check_wait, warn
+from .arguments import check_wait
 from .components import Component, name_of
 from .session import Session
 
@@ -59,13 +59,26 @@ def _message_data(value: object) -> bytes:
     return encode_value(value)
 
 
-def batch(items: Iterable[object], dedup_ids: Iterable[str] | None) -> list[Json]:
-    if isinstance(items, (bytes, str)):
+def _dedup_field(dedup_id: str | None) -> Json:
+    if dedup_id == "":
+        raise ValueError("a dedup id cannot be empty; pass None for a message without one")
+    return {} if dedup_id is None else {"dedup_id": dedup_id}
+
+
+def batch(items: Iterable[object], dedup_ids: Iterable[str | None] | None) -> list[Json]:
+    if isinstance(items, (bytes, bytearray, memoryview, str)):
         raise TypeError("expected a list of messages, not a single message")
     if isinstance(items, Mapping):
-        warn("each key of the dict becomes a message, and its values are not sent; pass [the dict] "
-             "for one message, or its values()")
+        raise TypeError("expected a list of messages, not a dict; pass [the dict] for one message, "
+                        "or its values()")
+    if isinstance(dedup_ids, str):
+        raise TypeError("expected a list with a dedup id for each message, not a single id")
     if dedup_ids is None:
         return [{"data": _message_data(data)} for data in items]
-    return [{"data": _message_data(data), "dedup_id": dedup_id}
+    return [{"data": _message_data(data), **_dedup_field(dedup_id)}
             for data, dedup_id in zip(items, dedup_ids, strict=True)]
+
+
+def given(**parameters: object) -> Json:
+    """Returns the parameters that are not None."""
+    return {name: value for name, value in parameters.items() if value is not None}

@@ -79,10 +79,6 @@ class Client:
             log.warning("the server has granted a session timeout of %g s instead of %g s; raise "
                         "timeout.max of its sessions", granted, requested)
 
-    async def _finish_standbys(self) -> None:
-        for scheduler in list(self._schedulers.values()):
-            await scheduler.standbys().finish()
-
     async def get(self, path: str) -> Znode:
         """Reads a znode's data."""
         response = await self._read(path)

@@ -5,6 +5,7 @@ import threading
 import traceback
 from collections.abc import Callable
 
+from .. import _django
 from .._errors import Closed, Error, Fenced, Stopped
 from .._fork import PerProcess
 from .._lifecycle import INTERRUPTIONS, Intent, Limits, Outage
@@ -176,9 +177,10 @@ class Consumer:
         message, port = delivery.message, self._port
         try:
             try:
-                result = self._handler(message)
-                is_own_task = self._settings.concurrency > 1 and inspect.isawaitable(result)
-                result = await port.complete(result, self._ended if is_own_task else None)
+                with _django.dropping_broken_connections(port):
+                    result = self._handler(message)
+                    is_own_task = self._settings.concurrency > 1 and inspect.isawaitable(result)
+                    result = await port.complete(result, self._ended if is_own_task else None)
             finally:
                 delivery.needs_extension = False
         except Exception as error:

@@ -9,7 +9,6 @@ from collections.abc import Mapping
 
 from .._errors import Error
 from .._values import Json, encode_value
-from .arguments import warn
 
 Key = str | int | uuid.UUID
 Duration = float | datetime.timedelta
@@ -17,7 +16,6 @@ Duration = float | datetime.timedelta
 MAX_ACTIVE = 3000  # The server's limit.
 MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
 DEFAULT_BACKLOG = 100_000
-DEFAULT_MAX_BACKOFF_MS = 60_000
 
 _FAILURE_TARGETS = ("receiver", "webhook", "queue", "topic", "job")
 _PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
@@ -71,13 +69,13 @@ def _time_ms(at: datetime.datetime) -> int:
     return max(-((_EPOCH - at) // _MILLISECOND), 1)
 
 
-def start_fields(parameters: object, priority: int | None, allow_empty: bool, tenant: Key | None,
+def start_fields(parameters: object, priority: int | None, tenant: Key | None,
                  delay: Duration | None, at: datetime.datetime | None) -> Json:
     """Omits every field that has its default."""
     fields: Json = {}
     if parameters is not None:
         fields["parameters"] = encode_value(parameters)
-        if allow_empty and not fields["parameters"]:
+        if not fields["parameters"]:  # The job's parameters would otherwise replace these.
             fields["allow_empty"] = True
     if priority is not None:
         if priority not in range(10):
@@ -115,13 +113,15 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
     """Every library must build the same job, or their programs would replace each other's."""
     task: Json = {f"{key}_ms": duration_ms(value, key)
                   for key, value in durations.items() if value is not None}
-    max_backoff_ms = task.get("max_backoff_ms", DEFAULT_MAX_BACKOFF_MS)
-    if task.get("backoff_ms", 0) > max_backoff_ms:
-        warn(f"job {name} has a backoff of {task['backoff_ms'] / 1000:g} s, but its retries wait "
-             f"at most {max_backoff_ms / 1000:g} s; raise max_backoff")
-    if 0 < task.get("total_timeout_ms", 0) < task.get("timeout_ms", 0):
-        warn(f"job {name} has a timeout of {task['timeout_ms'] / 1000:g} s, but its task ends "
-             f"after {task['total_timeout_ms'] / 1000:g} s; raise total_timeout")
+    if task.get("backoff_ms", 0) > task.get("max_backoff_ms", math.inf):
+        raise _invalid(f"job {name} has a max_backoff below its backoff, which would cut every "
+                       "wait; raise max_backoff")
+    for key in ("timeout", "total_timeout"):
+        if task.get(f"{key}_ms") == 0:  # The server reads zero as `no limit`.
+            raise _invalid(f"the {key} of job {name} must be positive; pass None for no limit")
+    if task.get("timeout_ms", 0) > task.get("total_timeout_ms", math.inf):
+        raise _invalid(f"job {name} has a total_timeout below its timeout, which no attempt could "
+                       "then reach; raise total_timeout")
     if max_attempts is not None:
         task["max_attempts"] = max_attempts
     if pool:

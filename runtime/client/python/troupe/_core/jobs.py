@@ -6,9 +6,8 @@ import os
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-from .._errors import Error, JobFull, OutcomeUnknown, Unavailable
+from .._errors import Error, JobFull, KeyTaken, OutcomeUnknown, Unavailable
 from .._hints import hinted
-from .._log import log
 from .._values import Json, unique_key
 from .bulk_start import BulkStart, Item, KeyOf, TenantOf
 from .components import name_of
@@ -20,31 +19,6 @@ from .worker import Task, Worker
 from .worker_load import Load
 
 TaskFunction = Callable[[Task], Awaitable[Any]]
-
-
-class JobWorker(Worker):
-    """Made by `Job.worker`."""
-
-    def __init__(self, scheduler: Scheduler, job: str, function: TaskFunction,
-                 **options: Any) -> None:
-        arguments = scheduler.sessions, scheduler.component, function
-        options["define"] = functools.partial(scheduler.definitions.send_lazy, job)
-        super().__init__(*arguments, jobs=[job], **options)
-        functools.update_wrapper(self, function, updated=())
-        self._standby = scheduler.standbys().add(
-            job, function,
-            lambda: Worker(*arguments, jobs=[job], **options)._sharing_slots_with(self))
-
-    async def run(self) -> None:
-        """Executes tasks until `stop`. It replaces the background worker that a wait started."""
-        self._standby.stop()  # Its tasks may wait for runs that only this worker can execute.
-        await super().run()
-        await self._standby.finish()
-
-    def stop(self) -> None:
-        """Makes the worker finish its assigned tasks, and `run` return."""
-        self._standby.stop()
-        super().stop()
 
 
 @hinted("Job")
@@ -68,8 +42,8 @@ class Job:
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
-        before the first retry. The bound doubles up to `max_backoff`, by default a minute. Beyond
-        `max_active` runs, up to `backlog` more can wait.
+        before the first retry. The bound doubles up to `max_backoff`, by default a minute or a
+        longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait.
 
         The task counts against the limit of `pool`, which `troupe tasks pool` sets. With
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
@@ -94,51 +68,50 @@ class Job:
                max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes a function a worker of this job. Its `run` executes tasks.
 
-        Decorating starts nothing, so any program may import the function's module. If the function
-        is in the main script, that script's first wait for one of the job's runs starts the worker
-        in the background, until the client closes. The arguments are those of `Client.worker`.
+        Decorating starts nothing, so any program may import the function's module. The arguments
+        are those of `Client.worker`.
         """
-        return functools.partial(
-            JobWorker, self._scheduler, self.name, slots=slots, processes=processes, labels=labels,
-            secrets_dir=secrets_dir, name_prefix=name_prefix, resources=resources, load=load,
-            around=around, max_tasks_per_child=max_tasks_per_child)
+        def decorate(function: TaskFunction) -> Worker:
+            worker = Worker(scheduler.sessions, scheduler.component, function, slots, labels,
+                            [self.name], secrets_dir, name_prefix, resources, load, processes,
+                            around, max_tasks_per_child,
+                            functools.partial(scheduler.definitions.send_lazy, self.name))
+            functools.update_wrapper(worker, function, updated=())
+            return worker
+
+        scheduler = self._scheduler
+        return decorate
 
     async def start(self, parameters: object = None, *, key: Key | None = None,
-                    priority: int | None = None, allow_empty: bool = False,
-                    tenant: Key | None = None, delay: Duration | None = None,
-                    at: datetime.datetime | None = None) -> Run:
+                    priority: int | None = None, tenant: Key | None = None,
+                    delay: Duration | None = None, at: datetime.datetime | None = None) -> Run:
         """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
 
-        If `key` has a run already, that run is returned unchanged, and `is_new` is false. The
-        default key is random. A `priority` from 0 to 9, highest first, replaces the priorities of
-        the run's tasks. In the job's backlog, the runs of each `tenant` take turns.
+        If `key` has a run already, that run is returned unchanged, and `is_new` is false. If that
+        run has other parameters or was cancelled, this raises KeyTaken. The default key is random.
+        A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. In the
+        job's backlog, the runs of each `tenant` take turns.
 
         The run starts no earlier than after `delay`, which is seconds or a timedelta, or than `at`,
-        a datetime with a time zone. The job's parameters also replace empty ones, with a warning,
-        unless `allow_empty` is set. JobFull means that the job has no room for another run.
+        a datetime with a time zone. JobFull means that the job has no room for another run.
         """
         run = self.run(unique_key() if key is None else key)
-        fields = start_fields(parameters, priority, allow_empty, tenant, delay, at)
+        fields = start_fields(parameters, priority, tenant, delay, at)
         reply = await self._scheduler.definitions.start_run(self.name, lambda: self._request_start(
             run, {"job": self.name, "key": run.key, **fields}, is_key_random=key is None))
         run.is_new = key is None or reply["started"]
-        if parameters is not None and reply.get("used_default"):
-            log.warning("the parameters are empty, so %s has the job's default parameters; pass "
-                        "allow_empty=True for an empty value, or None for the default", run)
-        if not run.is_new and not reply.get("waiting"):
-            await run._warn_if_cancelled()
         return run
 
     async def start_many(self, parameters: Iterable[Item], *, key: KeyOf[Item] | None = None,
-                         priority: int | None = None, allow_empty: bool = False,
-                         tenant: TenantOf[Item] | None = None, delay: Duration | None = None,
+                         priority: int | None = None, tenant: TenantOf[Item] | None = None,
+                         delay: Duration | None = None,
                          at: datetime.datetime | None = None) -> list[Run]:
         """Starts a run for each item as `start` does, but in few calls. It keeps their order.
 
         `key` is a function of the item, and `tenant` can be one. All items are checked first. After
         that, an error or an interruption has the runs that have `started`, and those `in_doubt`.
         """
-        bulk = BulkStart(self, lambda run: run, priority, allow_empty, delay, at)
+        bulk = BulkStart(self, lambda run: run, priority, delay, at)
         return await bulk.start(parameters, key, tenant)
 
     def run(self, key: Key) -> Run:
@@ -162,6 +135,9 @@ class Job:
         except Unavailable as error:
             error.args = (f"{run} has not started, because its request was not sent to a member "
                           f"that could serve it ({error})",)
+            raise
+        except KeyTaken as error:
+            error.run = run
             raise
         except Error as error:
             if error.code == "quota_exceeded" and f'job "{self.name}" has ' in str(error):

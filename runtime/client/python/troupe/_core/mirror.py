@@ -4,6 +4,7 @@ import threading
 import time
 from collections.abc import Callable
 
+from .. import _django
 from .._errors import Closed, Error, NoAuth, Stopped, Unavailable
 from .._fork import Origin, PerProcess
 from .._log import log
@@ -148,7 +149,8 @@ class Mirror:
     async def _notify(self, events: list[Event]) -> None:
         try:
             if self._on_change is not None:
-                await self._transport.port.complete(self._on_change(events))
+                with _django.dropping_broken_connections(self._transport.port):
+                    await self._transport.port.complete(self._on_change(events))
         except Exception:
             log.exception("on_change of %s has failed", self._runner.subject)
 

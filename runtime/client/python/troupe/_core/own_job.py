@@ -1,13 +1,12 @@
 """Marks a task's calls for its own job, whose runs would otherwise wait for that task."""
 
 import contextlib
-import contextvars
 import dataclasses
 import json
 import os
 import re
-from collections.abc import Iterator
 
+from .._task_variable import TaskVariable
 from .port import Event
 from .transport import Request
 
@@ -23,17 +22,12 @@ class CurrentTask:
     cancelled: Event
 
 
-_task: contextvars.ContextVar[CurrentTask | None] = contextvars.ContextVar("task", default=None)
+_task: TaskVariable[CurrentTask] = TaskVariable("task")
 
 
-@contextlib.contextmanager
-def executing(task: CurrentTask) -> Iterator[None]:
+def executing(task: CurrentTask) -> contextlib.AbstractContextManager[None]:
     """Marks this thread or asyncio task as the one that executes `task`."""
-    token = _task.set(task)
-    try:
-        yield
-    finally:
-        _task.reset(token)
+    return _task.holding(task)
 
 
 def current_task() -> CurrentTask | None:

@@ -118,6 +118,8 @@ class Job(Protocol):
 
 
 class Port(Protocol):
+    #: The coroutines run in an event loop.
+    has_event_loop: bool
     #: Helpers drain on a SIGTERM. They must then poll, because a signal handler sets no event.
     handles_signals: bool
     #: The limit of concurrent calls that do not wait on purpose, or None.

@@ -9,7 +9,7 @@ from .._fork import Origin
 from .._hints import hinted
 from .._log import log
 from .._values import Json, unique_key
-from .arguments import check_visibility, warn
+from .arguments import check_positive, check_visibility
 from .calls import Calls, batch, milliseconds, polls
 from .components import Component
 from .consumer import Consumer
@@ -34,6 +34,21 @@ class QueueStats:
     next_age_ms: int  #: The time since the put of the first ready message.
 
 
+class MessageId(str):
+    """The result of `Queue.put`."""
+
+    #: Whether the queue has dropped the message for its `dedup_id`. None if the id is lost.
+    duplicate: bool | None = None
+
+
+class MessageIds(list[str]):
+    """The result of `Queue.put_many`."""
+
+    #: The number of messages that the queue has dropped for their dedup ids. None if the ids are
+    #: lost.
+    duplicates: int | None = None
+
+
 @dataclasses.dataclass(eq=False)
 class Unclaimed:
     """A message that the server has delivered to a cancelled take."""
@@ -56,32 +71,38 @@ class Queue:
         self._call = Calls(sessions.shared, component, queue=name)
 
     async def put(self, data: object, *, priority: int | None = None, delay: float = 0,
-                  ttl: float | None = None, group: str = "", dedup_id: str = "") -> str:
-        """Adds a message and returns its id. A duplicate gets the id of the first message.
+                  ttl: float | None = None, group: str = "",
+                  dedup_id: str | None = None) -> MessageId:
+        """Adds a message and returns its id. Data other than bytes and str becomes JSON.
 
-        Data other than bytes and str becomes JSON. The id is empty if the server no longer has it
-        for a retry.
+        If `dedup_id` repeats, the queue drops the message. The id is then that of the first
+        message, and its `duplicate` is true. The id is empty if the server no longer has it for a
+        retry.
         """
-        return (await self.put_many([data], priority=priority, delay=delay, ttl=ttl, group=group,
-                                    dedup_ids=[dedup_id]))[0]
+        ids = await self.put_many([data], priority=priority, delay=delay, ttl=ttl, group=group,
+                                  dedup_ids=[dedup_id])
+        result = MessageId(ids[0])
+        result.duplicate = None if ids.duplicates is None else ids.duplicates == 1
+        return result
 
     async def put_many(self, items: Iterable[object], *, priority: int | None = None,
                        delay: float = 0, ttl: float | None = None, group: str = "",
-                       dedup_ids: Iterable[str] | None = None) -> list[str]:
-        """Adds up to 500 messages atomically, and returns their ids."""
-        if ttl == 0:
-            warn("with ttl=0, the message never expires; to drop it unless a consumer waits, pass "
-                 "a short time such as 0.1")
+                       dedup_ids: Iterable[str | None] | None = None) -> MessageIds:
+        """Adds up to 500 messages atomically. Returns their ids, and the number of `duplicates`."""
+        check_positive("ttl", ttl, "pass None for a message that never expires")
         options = {"priority": priority, "delay_ms": milliseconds(delay),
                    "ttl_ms": milliseconds(ttl), "group": group}
         messages = [message | options for message in batch(items, dedup_ids)]
         try:
-            return list((await self._call("put", messages=messages))["ids"])
+            results = await self._call("put", messages=messages)
         except OutcomeUnknown as error:
             if not error.problem.get("result_gone"):
                 raise
             log.warning("the put to the queue %s has succeeded, but its ids are lost", self.name)
-            return [""] * len(messages)
+            return MessageIds([""] * len(messages))
+        ids = MessageIds(results["ids"])
+        ids.duplicates = results["duplicates"]
+        return ids
 
     async def take(self, *, wait: float | None = 0, visibility: float | None = None,
                    release_with_session: bool = False) -> Message | None:

@@ -18,7 +18,7 @@ from .job_requests import Key, key_text, run_name
 from .own_job import current_task
 from .run_polling import describe_run
 from .scheduler import Scheduler
-from .task_results import CUT_ADVICE, checked_result, cut_reason
+from .task_results import checked_result, describe_task_status
 from .transport import CHECK_S
 
 # Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's runs.
@@ -62,7 +62,6 @@ class Run:
         #: Whether the `start` that returned this handle has created the run.
         self.is_new = False
         self._scheduler = scheduler
-        scheduler.standbys().note_run(job, self.name)
 
     def __repr__(self) -> str:
         key = f" (key {self.key!r})" if self.name.startswith("h-") else ""
@@ -88,8 +87,8 @@ class Run:
         """Waits as `wait` does, and returns the result of `task`, or else of the only final task.
 
         Raises RunFailed or RunCancelled, unless the named task has succeeded. Raises NoResult for a
-        skipped or fanned-out task, among several final tasks, and for a run in the history. A cut
-        result causes a warning; see `is_cut`.
+        skipped or fanned-out task, among several final tasks, and for a run in the history. Raises
+        IncompleteResult if the worker has cut the result or masked a secret in it.
         """
         name, details = await _ResultReader(self, timeout).single_task(task)
         return checked_result(details, f"task {name} of {self}")
@@ -97,17 +96,15 @@ class Run:
     async def json(self, task: str | None = None, *, timeout: float | None = None) -> Any:
         """Like `result`, but decodes JSON. An empty result gives None.
 
-        Also raises NoResult if the result is cut or is not JSON.
+        Also raises NoResult if the result is not JSON.
         """
         name, details = await _ResultReader(self, timeout).single_task(task)
-        result, subject = bytes_in(details, "result"), f"the result of task {name} of {self}"
-        if reason := cut_reason(result):
-            raise NoResult(f"{subject} is cut: {reason}; {CUT_ADVICE}")
+        result = checked_result(details, f"task {name} of {self}")
         try:
             return json.loads(result) if result else None
         except ValueError as error:
-            raise NoResult(f"{subject} is not JSON ({error}); a str is sent as it is, so read one "
-                           "with `result().decode()`") from error
+            raise NoResult(f"the result of task {name} of {self} is not JSON ({error}); a str is "
+                           "sent as it is, so read one with `result().decode()`") from error
 
     async def results(self, task: str | None = None, *,
                       timeout: float | None = None) -> list[bytes]:
@@ -120,11 +117,6 @@ class Run:
         if not details["fanned_out"]:
             return [checked_result(details, f"task {name} of {self}")]
         return [await reader.item_result(f"{name}~{index}") for index in range(details["items"])]
-
-    @staticmethod
-    def is_cut(result: bytes) -> bool:
-        """Whether `troupe worker` has cut this result of a command at the size limit."""
-        return bool(cut_reason(result))
 
     async def cancel(self) -> None:
         """Cancels the run, unless it has ended. `wait` returns once its tasks have stopped."""
@@ -142,14 +134,6 @@ class Run:
             await self._scheduler.call("control", job=self.job, action="delete_run", run=self.name)
         except NoNode as error:
             raise self._missing(error) from None
-
-    async def _warn_if_cancelled(self) -> None:
-        """The start has succeeded, so a failure of this read is no error."""
-        found = await self._scheduler.reads.once(
-            "describe_run", {"job": self.job, "run": self.name}, math.inf, lambda: False)
-        if found and (found.get("summary") or {}).get("state") == "cancelled":
-            log.warning("%s was cancelled, and its key starts no other run; call the run's "
-                        "delete() first, or use another key", self)
 
     def _missing(self, cause: NoNode) -> NoNode:
         text = (f"{self} was deleted, has expired, was lost in a restore or was never started "
@@ -184,7 +168,6 @@ class _EndWait:
         task = current_task()
         self._waiting_task = task.assignment if task else ""
         self._is_interrupted = _watch_for_cancellation(task.cancelled if task else None)
-        self._scheduler.standbys().wake(run.job)
 
     async def ended(self) -> Json:
         """Returns the run's `summary`, with its `tasks` or perhaps its final task's `details`."""
@@ -311,6 +294,9 @@ class _ResultReader:
     async def task(self, name: str) -> Json:
         return await self._wait.read("describe_task", run=self._run.name, task=name)
 
+    async def _task_status(self, name: str) -> Json:
+        return await describe_task_status(self._wait.read, run=self._run.name, task=name)
+
     async def _described_end(self) -> Json:
         return await self._wait.with_tasks(await self._wait.ended())
 
@@ -334,7 +320,7 @@ class _ResultReader:
     async def _is_partly_skipped(self, name: str, details: Json) -> bool:
         """One skipped item makes a fan-out skipped. If it never began, its rule has skipped all."""
         return bool(details["state"] == "skipped" and details["items"]
-                    and (await self.task(f"{name}~0"))["reason"] != "upstream_rule")
+                    and (await self._task_status(f"{name}~0"))["reason"] != "upstream_rule")
 
     async def _refuse(self, ended: Json, name: str, details: Json) -> None:
         await self._require_success(ended, name)
@@ -353,7 +339,7 @@ class _ResultReader:
         task = next((each for each in dead if each["task"] == wanted), dead[0])
         error = task["attempts"][-1]["error"] if task["attempts"] else ""
         with contextlib.suppress(NoNode):  # The history has only the start of the message.
-            error = (await self.task(task["task"]))["error"]
+            error = (await self._task_status(task["task"]))["error"]
         error = error or _failure_reason(task)
         raise RunFailed(f"task {task['task']} of {self._run} has failed: {error}",
                         {"task": task["task"], "error": error})
@@ -365,7 +351,7 @@ class _ResultReader:
             tasks = job["definition"]["tasks"]
             names = [task["name"] for task in tasks]
         else:
-            tasks = [await self.task(name) for name in names] if len(names) > 1 else []
+            tasks = [await self._task_status(name) for name in names] if len(names) > 1 else []
         final = sorted(set(names).difference(*(task.get("depends_on") or () for task in tasks)))
         if len(final) != 1:
             raise NoResult(f"{self._run} has {len(final)} final tasks; name one, such as "

@@ -7,7 +7,6 @@ from .definitions import Definitions
 from .reads import Reads
 from .run_monitor import RunMonitor
 from .session import Sessions
-from .standby import Standbys
 from .transport import Transport
 
 
@@ -21,4 +20,3 @@ class Scheduler:
         self.definitions = Definitions(sessions, component)
         self.reads = Reads(transport, component)
         self.monitor = PerProcess(lambda: RunMonitor(transport, sessions, self.reads))
-        self.standbys = PerProcess(lambda: Standbys(sessions.port))

@@ -8,7 +8,7 @@ from .._fork import PerProcess, reset_in_children
 from .._log import log
 from .._picker import Instance, Picker, Strategy
 from .._values import Json
-from .arguments import warn
+from .arguments import check_positive
 from .calls import POLL_S, Calls, milliseconds
 from .components import Component, name_of
 from .registrations import InstanceKey, Registrations
@@ -40,10 +40,10 @@ def _strings(given: Collection[str]) -> list[str]:
     return list(given)
 
 
-def _warn_of_unused_key(strategy: Strategy, key: str, canary_tag: str) -> None:
-    if key and strategy != "hash" and not canary_tag:
-        warn(f"the strategy {strategy} ignores the key, so equal keys get different instances; "
-             'call pick("hash", key=...)')
+def _check_key(strategy: Strategy, key: str, zone: str, canary_tag: str) -> None:
+    if key and strategy != "hash" and not zone and not canary_tag:
+        raise ValueError("a key needs the strategy hash, a zone or a canary_tag; for equal keys to "
+                         'get the same instance, call pick("hash", key=...)')
 
 
 class Balancer:
@@ -78,7 +78,7 @@ class Balancer:
         self.close()
 
     def close(self) -> None:
-        """Stops following the service. The updates end after the current call."""
+        """Stops following the service. `pick` and `instances` then raise Closed."""
         self._closed = True
 
     def instances(self) -> list[Instance]:
@@ -91,7 +91,7 @@ class Balancer:
              canary_tag: str = "", canary_percent: int = 0,
              exclude: Collection[str] = ()) -> Instance:
         """The same as `Service.pick`, without a request."""
-        _warn_of_unused_key(strategy, key, canary_tag)
+        _check_key(strategy, key, zone, canary_tag)
         with self._mutex():
             self._keep_following()
             chosen = self._picker.pick(strategy, key, zone, tag, canary_tag, canary_percent,
@@ -106,9 +106,9 @@ class Balancer:
         if self._failure is not None:
             raise self._failure
         if self._closed:
-            warn(f"the balancer of the service {self._name} is closed, so it uses a list that is "
-                 "no longer updated; keep it open while you pick")
-        elif not self._is_followed:
+            raise Closed(f"the balancer of the service {self._name} is closed, so its list is no "
+                         "longer updated; keep it open while you pick")
+        if not self._is_followed:
             self._port.spawn(self._follow(), "troupe-balancer")
             self._is_followed = True
 
@@ -152,18 +152,18 @@ class Service:
 
     async def register(self, address: str, port: int, *, instance_id: str = "", weight: int = 1,
                        zone: str = "", tags: Collection[str] = (), ttl: float | None = None,
-                       check: str = "", interval: float = DEFAULT_INTERVAL_S) -> str:
+                       check: str = "", interval: float | None = None) -> str:
         """Adds or replaces an instance, and returns its id.
 
         It lasts until the client is closed, and returns whenever its id is vacant. With
         `ttl`, it lasts until heartbeats stop for so long. `check` is "tcp", "http:/PATH",
-        "https:/PATH" or "ttl".
+        "https:/PATH" or "ttl", and runs every `interval` seconds, by default five.
         """
-        if ttl == 0:
-            warn("with ttl=0, the instance never expires, and lasts until the client is closed")
-        if interval != DEFAULT_INTERVAL_S and not check:
-            warn("interval has no effect without check, so the instance's health is not checked; "
-                 'add one, such as check="tcp"')
+        check_positive("ttl", ttl, "pass None for an instance that lasts as long as the client")
+        if interval is None:
+            interval = DEFAULT_INTERVAL_S
+        elif not check:
+            raise ValueError('interval needs a check; add one, such as check="tcp"')
         request = {"address": address, "port": port, "id": instance_id, "weight": weight,
                    "zone": zone, "tags": _strings(tags), "ttl_ms": milliseconds(ttl),
                    "check": check, "interval_ms": milliseconds(interval)}
@@ -192,7 +192,7 @@ class Service:
             self._registrations.set_weight(await self._key(instance_id), weight)
 
     async def drain(self, instance_id: str, draining: bool = True) -> None:
-        """Takes an instance out of the traffic, or puts it back."""
+        """Takes an instance out of the traffic, also across its restarts, or puts it back."""
         await self._call("drain", id=instance_id, draining=draining)
 
     async def report_failure(self, instance_id: str) -> bool:
@@ -207,7 +207,7 @@ class Service:
                    tag: str = "", canary_tag: str = "", canary_percent: int = 0,
                    exclude: Collection[str] = ()) -> Instance:
         """Lets the server choose an available instance. Raises NoNode if there is none."""
-        _warn_of_unused_key(strategy, key, canary_tag)
+        _check_key(strategy, key, zone, canary_tag)
         return _instance_from(await self._call(
             "pick", strategy=strategy, key=key, zone=zone, tag=tag, canary_tag=canary_tag,
             canary_percent=canary_percent, exclude=_strings(exclude)))

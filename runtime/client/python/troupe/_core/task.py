@@ -3,8 +3,8 @@
 import json
 from typing import Any, Protocol
 
+from .._errors import NoResult
 from .._hints import hinted
-from .._log import log
 from .._task_errors import PermanentError
 from .._task_log import TaskLog
 from .._values import Json, bytes_in, encode_value
@@ -62,7 +62,6 @@ class Task:
         self._assignment = assignment
         self._details: Json = {}  # From `describe_task`. Empty if the worker may not read them.
         self._progress = b""
-        self._has_read_masked = False
 
     async def parameters(self) -> bytes:
         """Returns the parameters of the run."""
@@ -88,12 +87,15 @@ class Task:
         self._progress = encode_value(value)
 
     async def result_of(self, task: str) -> bytes:
-        """Reads the result of an upstream task. For a fanned-out task, call `results_of`."""
+        """Reads the result of an upstream task.
+
+        Raises NoResult for a fanned-out task, and IncompleteResult for a cut or masked result.
+        """
         details = await self._describe(task)
         if details["fanned_out"]:
-            log.warning("%s is fanned out, so its own result is empty; call `results_of`",
-                        self._title(task))
-        return self._result_in(details, task)
+            raise NoResult(f"{self._title(task)} is fanned out; call `results_of`, or name an item "
+                           f"such as {task}~0")
+        return checked_result(details, self._title(task))
 
     async def results_of(self, task: str) -> list[bytes]:
         """Reads one result for each item of an upstream task, or its only one if it has no fan-out.
@@ -102,16 +104,8 @@ class Task:
         """
         details = await self._describe(task)
         if not details["fanned_out"]:
-            return [self._result_in(details, task)]
+            return [checked_result(details, self._title(task))]
         return [await self.result_of(f"{task}~{index}") for index in range(details["items"])]
-
-    def _result_in(self, details: Json, task: str) -> bytes:
-        if details.get("result_masked") and not self._has_read_masked:
-            self._has_read_masked = True
-            self.log.write(f"[troupe: warning: the result of task {task} has *** in place of a "
-                           "secret's value; if this task needs that text, move the value from "
-                           "`secrets` to `env`]\n")
-        return checked_result(details, self._title(task))
 
     def _set_details(self, details: Json) -> None:
         self._details = details

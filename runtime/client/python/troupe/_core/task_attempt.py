@@ -16,12 +16,12 @@ from .._values import Json
 from .port import Event
 from .session import Session
 from .task import Task
-from .task_command import definition_of
 from .task_outcome import MAX_RESULT_BYTES, Outcomes
+from .task_results import describe_task_status
 from .task_turns import TaskTurns
 from .worker_registration import SESSION_CHECK_S, Registration
 from .worker_reports import Reports
-from .worker_slots import HUNG_AFTER_S, NO_SLOT_NOTE, Progress, Slots, Stage
+from .worker_slots import NO_SLOT_NOTE, Progress, Slots, Stage
 from .worker_timer import SharedTimer
 
 PROGRESS_INTERVAL_S = 1.0
@@ -63,7 +63,6 @@ class Attempt:
         self._reported_in = started_in  # The session of the last report `running`.
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
-        self._command_note = ""
         self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
         self._timeout_at = math.inf
         self._port = self._registration.port
@@ -94,12 +93,6 @@ class Attempt:
     def is_cancelled(self) -> bool:
         """Reads `task.cancelled` without counting as the function's own look at it."""
         return self._cancelled.is_set() or self._is_grace_over
-
-    @property
-    def has_outlived_timeout(self) -> bool:
-        """Whether the function still runs, although it has had time to obey the task's timeout."""
-        return (self.progress.stage is Stage.RUNNING
-                and time.monotonic() >= self._timeout_at + HUNG_AFTER_S)
 
     def overrun(self) -> str:
         """Says why the function has had enough time to obey its cancellation, or returns ""."""
@@ -175,17 +168,19 @@ class Attempt:
             self.has_work = False
             self.ended.set()
 
+    async def _describe(self) -> Json:
+        return await describe_task_status(self._registration.call, job=self.task.job,
+                                          run=self.task.run, task=self.task.name)
+
     async def _read_details(self) -> float:
-        """Learns the masking rule, checks the command, and returns the job's `worker_grace`."""
+        """Gives the task its details, and returns the job's `worker_grace`."""
         try:
-            details = self._details or await self.task._describe(self.task.name)
+            details = self._details or await self._describe()
         except Error as error:
             log.warning("task %s will be cancelled if the session is lost, because its "
                         "worker_grace cannot be read: %s", self._identity["name"], error)
             return 0
         self.task._set_details(details)
-        self._command_note = self._registration.commands.note_for(
-            self.task.job, self.task.run, self.task.name, details)
         return float(details["worker_grace_ms"]) / 1000
 
     async def _execute(self, grace_s: float) -> Json | None:
@@ -196,7 +191,9 @@ class Attempt:
             sender.start(returned)
 
         self.has_work, began = True, time.monotonic()
-        self._registration.jobs.note(self.task.job)
+        if self.task._details.get("command"):
+            return Outcomes(self.task).of_accident(
+                "no-shell", "the task has a command, which only `troupe worker --shell` runs")
         try:
             self.task.secrets = {name: read_secret(self._registration.secrets_dir, name)
                                  for name in self._secret_names}
@@ -214,7 +211,7 @@ class Attempt:
         try:
             self.progress.stage = Stage.RUNNING
             outcome = await self._services.execute(self)
-            return outcome and await self._within_size_limit(outcome)
+            return outcome and self._within_size_limit(outcome)
         finally:
             if not self._registration.origin.is_inherited:
                 self._services.timer.cancel(supervise)
@@ -230,12 +227,10 @@ class Attempt:
         return (self.task.cancelled.is_set() and not self._is_grace_over
                 and not self._cancelled.is_set())
 
-    async def _within_size_limit(self, outcome: Json) -> Json:
+    def _within_size_limit(self, outcome: Json) -> Json:
         if (size := len(outcome["output"])) <= MAX_RESULT_BYTES:
             return outcome
-        definition = await definition_of(self._registration.call, self.task.job, self.task.run,
-                                         self.task.name)
-        is_discarded = definition.get("result") == "none"
+        is_discarded = self.task._details.get("result_use") == "none"
         return outcome | {"output": b""} if is_discarded else Outcomes(self.task).oversized(size)
 
     async def _send_output(self, offset: int, data: bytes) -> None:
@@ -288,7 +283,7 @@ class Attempt:
             self.abort(is_revoked=reply == "cancel")
 
     async def _report(self, note: str = "", **report: object) -> str:
-        if note := "; ".join(filter(None, (note, self._command_note))):
+        if note:
             report["note"] = note
         return await self._services.reports.send({**self._identity, **report})
 
@@ -305,6 +300,6 @@ class Attempt:
         """A lost task needs no report: the scheduler retries it, and counts no failure."""
         log.warning("task %s was cancelled, because the worker had no session for its worker_grace",
                     self._identity["name"])
-        if (await self.task._describe(self.task.name))["state"] in ("running", "cancelling"):
+        if (await self._describe())["state"] in ("running", "cancelling"):
             await self._report(state="failed", error_class="worker-restarted",
                                output="the worker lost its session during this attempt")

@@ -60,7 +60,7 @@ async def call_function(port: Port, function: TaskFunction, task: Task,
     origin, counts = Origin(), False
     current = CurrentTask(task.job, task._assignment["name"], task.cancelled)
     try:
-        with capturing(task.log), executing(current):
+        with _django.dropping_broken_connections(port), capturing(task.log), executing(current):
             try:
                 result = await port.complete(function(task), task.cancelled)
             finally:
@@ -70,6 +70,5 @@ async def call_function(port: Port, function: TaskFunction, task: Task,
         # The task has not failed if a forked child or the event loop ends.
         if origin.is_inherited or port.is_cancellation(error):
             raise
-        _django.drop_broken_connections(port)
         outcome = Outcomes(task).of_error(error)
         return outcome if counts else None

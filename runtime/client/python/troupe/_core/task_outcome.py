@@ -41,7 +41,8 @@ class Outcomes:
             return self._permanent(
                 "result-not-encodable", "the result or an item cannot be encoded; return bytes, "
                 f"str or values that JSON has: {self._mask.apply_to_text(_summary(error))}")
-        if damage := self._mask.damage_to(result, items, self._task._details.get("masking", "")):
+        has_readers = self._task._details.get("result_use") == "whole"
+        if damage := self._mask.damage_to(result if has_readers else b"", items):
             return self._permanent("secret_in_output", damage)
         if len(items) > MAX_ITEMS or sum(map(len, items)) > MAX_ITEMS_BYTES:
             return self._too_large(f"the items number {len(items)} and have {sum(map(len, items))} "

@@ -1,7 +1,6 @@
 """A scheduler worker that runs a Python function."""
 
 import contextlib
-import itertools
 import os
 import socket
 import sys
@@ -53,8 +52,7 @@ class _Attempts:
     """
 
     def __init__(self, registration: Registration, slots: Slots, runner: Runner,
-                 execute: Execute, abandons_hung: bool) -> None:
-        self._abandons_hung = abandons_hung
+                 execute: Execute) -> None:
         self._registration = registration
         self._slots = slots
         self._services = Services(registration, execute, slots, TaskTurns(registration.port),
@@ -148,27 +146,20 @@ class _Attempts:
         with self._mutex():
             return dict(self._attempts)
 
-    def _is_abandoned(self, attempt: Attempt) -> bool:
-        return self._abandons_hung and attempt.has_outlived_timeout
-
-    def _awaited(self) -> list[Attempt]:
-        return [attempt for attempt in self._snapshot().values() if not self._is_abandoned(attempt)]
-
     def has_work(self) -> bool:
-        return any(attempt.has_work for attempt in self._awaited())
+        return any(attempt.has_work for attempt in self._snapshot().values())
 
     def is_drained(self) -> bool:
         if (session := self._registration.session) is None or session.lost:
             return not self.has_work()
-        if sum(map(self._is_abandoned, self._snapshot().values())) >= self._slots.count:
-            return not self.has_work()  # The unstarted attempts would never get a slot.
-        return self._is_inbox_final and all(attempt.ended.is_set() for attempt in self._awaited())
+        return self._is_inbox_final and all(attempt.ended.is_set()
+                                            for attempt in self._snapshot().values())
 
     async def await_stops(self) -> None:
         """Lets withdrawn attempts confirm their stop. A function may ignore its cancellation."""
         if (session := self._registration.session) is not None and not session.lost:
             limit = time.monotonic() + STOP_WAIT_S
-            for attempt in itertools.filterfalse(self._is_abandoned, self._withdrawn):
+            for attempt in self._withdrawn:
                 await self._registration.port.wait(attempt.ended, max(limit - time.monotonic(), 0))
 
     async def close(self) -> None:
@@ -177,11 +168,12 @@ class _Attempts:
             await self._registration.close()
         finally:
             for attempt in self._snapshot().values():
-                if self._is_abandoned(attempt):
-                    log.warning("the worker no longer waits for task %s, whose function has "
-                                "outlived its timeout", attempt.progress.task)
                 attempt.abort(is_revoked=True)
                 self._slots.note_withdrawal(attempt.progress)
+
+
+def _names(given: Sequence[str]) -> list[str]:
+    return [given] if isinstance(given, str) else list(given)
 
 
 def _check_processes(processes: object, function: object) -> None:
@@ -226,6 +218,9 @@ class Worker:
             _check_processes(processes, function)
         if slots < 1:
             raise ValueError(f"a worker needs at least one slot, not {slots}")
+        if not (job_names := _names(jobs)) or not all(job_names):
+            raise ValueError("a worker must name the jobs that its function executes; pass "
+                             'jobs=[NAME], or jobs=["*"] for all jobs')
         if secrets_dir is not None and not os.path.isdir(secrets_dir):
             raise ValueError(f"secrets_dir {os.fspath(secrets_dir)!r} is not a directory")
         self._secrets_dir = None if secrets_dir is None else Path(secrets_dir).absolute()
@@ -235,58 +230,34 @@ class Worker:
         self._handler = function if around is None else surrounded(function, around)
         self._define = define
         self._max_tasks_per_child = max_tasks_per_child
-        self._on_task: Callable[[Task], None] | None = None
         self._name_prefix = name_prefix
         self._load = load
         self._settings: Json = {
-            "slots": slots, "labels": [labels] if isinstance(labels, str) else list(labels),
+            "slots": slots, "labels": _names(labels), "jobs": job_names,
             "resources": [{"name": name, "amount": amount}
                           for name, amount in (resources or {}).items()]}
-        if jobs:
-            self._settings["jobs"] = [jobs] if isinstance(jobs, str) else list(jobs)
         self._slots = Slots(sessions.port, slots)
         self._uses_processes = processes
-        self._prepared: Processes | None = None  # The next `run` takes them.
-        self._abandons_hung = False
         self._stopping = False  # No Event: a signal handler must not take a mutex.
 
     def __call__(self, task: Task) -> Any:
         return self._function(task)
 
-    def prepare(self) -> None:
-        """Forks for the next `run`, if the worker uses processes. They see the program as it is."""
-        if self._uses_processes and (self._prepared is None or self._prepared.origin.is_inherited):
-            if sys.platform == "darwin":
-                log.warning("processes=True forks without exec, which can crash a child that uses "
-                            "macOS's system libraries, for example to resolve a name; on macOS, "
-                            "start several workers with threads instead")
-            self._prepared = Processes(self._sessions.port, self._run_child, self.stop,
-                                       self._max_tasks_per_child)
-
-    def _sharing_slots_with(self, other: "Worker") -> "Worker":
-        """Returns this worker. It and `other` together then keep to `other`'s number of slots."""
-        self._slots = other._slots
-        return self
-
-    def _abandon_hung_functions(self) -> None:
-        """Lets `run` return while a function has outlived its timeout. A process is killed then."""
-        self._abandons_hung = not self._uses_processes
+    def _fork(self) -> Processes:
+        if sys.platform == "darwin":
+            log.warning("processes=True forks without exec, which can crash a child that uses "
+                        "macOS's system libraries, for example to resolve a name; on macOS, "
+                        "start several workers with threads instead")
+        return Processes(self._sessions.port, self._run_child, self.stop, self._max_tasks_per_child)
 
     async def run(self) -> None:
         """Executes tasks until `stop`.
 
         After a lost session it registers again, and keeps its tasks for their `worker_grace`.
         """
-        self.prepare()
-        processes, self._prepared = self._prepared, None
-
-        async def execute(attempt: Attempt) -> Json | None:
-            if self._on_task is not None:
-                self._on_task(attempt.task)
-            return await (processes.execute if processes else self._call_function)(attempt)
-
+        processes = self._fork() if self._uses_processes else None
         try:
-            await self._serve(execute)
+            await self._serve(processes.execute if processes else self._call_function)
         finally:
             if processes:
                 await processes.close()
@@ -298,7 +269,7 @@ class Worker:
                                     self._secrets_dir, self._name_prefix, self._load)
         with (Runner(self._sessions, f"the worker of {self._component}",
                      lambda: self._stopping) as runner, contextlib.suppress(Stopped)):
-            attempts = _Attempts(registration, self._slots, runner, execute, self._abandons_hung)
+            attempts = _Attempts(registration, self._slots, runner, execute)
             define = self._define
             try:
                 await registration.load.start()

@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+from .. import _django
 from .._log import log
 from .port import Event, Port
 
@@ -26,7 +27,6 @@ class LoadMeter:
         self._load = load
         self._closed = closed
         self._was_read = port.event()
-        self._has_warned = False
 
     async def start(self) -> None:
         """Waits briefly for the first value, so that a busy worker does not register as idle."""
@@ -38,16 +38,13 @@ class LoadMeter:
 
     def _set(self, load: float) -> None:
         self.value = round(min(max(load, 0), MAX_LOAD))
-        if 0 < load < 1 and not self._has_warned:
-            self._has_warned = True
-            log.warning("the worker's load %g counts as %d: a load is a whole number on the scale "
-                        "of tasks, so multiply a fraction by the slots", load, self.value)
 
     async def _follow(self, function: Callable[[], object]) -> None:
         is_failing = False
         while not self._closed.is_set():
             try:
-                value: Any = await self._port.complete(function(), self._closed)
+                with _django.dropping_broken_connections(self._port):
+                    value: Any = await self._port.complete(function(), self._closed)
                 self._set(float(value))
                 is_failing = False
             except Exception as error:

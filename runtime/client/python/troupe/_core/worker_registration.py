@@ -13,7 +13,6 @@ from .._log import log
 from .._values import Json, unique_key
 from .components import Component, name_of
 from .session import RenewedSession, Session, Sessions
-from .task_command import CommandCheck, JobCheck
 from .transport import Request
 from .worker_load import Load, LoadMeter
 from .worker_slots import Offer
@@ -36,8 +35,6 @@ class Registration:
         self.port = sessions.port
         self.origin = Origin()
         self.secrets_dir = secrets_dir
-        self.commands = CommandCheck()
-        self.jobs = JobCheck(names_jobs="jobs" in settings)
         self._sessions = sessions
         self._is_draining = False  # As the scheduler knows it.
         # A lost session would keep the name, and get new tasks, until it expires.

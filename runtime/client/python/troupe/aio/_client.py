@@ -118,11 +118,8 @@ class Client(client.Client):
         if self._origin.is_inherited and not self._port.jobs():
             await self._sessions.close()  # A child that leaves its parent's block has no loop.
             return
-        try:
-            await self._finish_standbys()
-        finally:
-            if self._closing is None:
-                self._closing = asyncio.create_task(close_in_order(asyncio.current_task()))
+        if self._closing is None:
+            self._closing = asyncio.create_task(close_in_order(asyncio.current_task()))
         await asyncio.shield(self._closing)
 
     async def session(self) -> Session:
@@ -204,9 +201,9 @@ class Client(client.Client):
                max_tasks_per_child: int | None = None) -> Callable[[TaskFunction], Worker]:
         """Returns a decorator that makes an `async` function a worker of the scheduler `recipe`.
 
-        With `jobs`, the worker takes only those jobs. A name may end in `*`. The function gets a
-        CancelledError when `task.cancelled` is set. Only a worker with a `secrets_dir` takes tasks
-        that have secrets.
+        `jobs` is required, and names the jobs that the function executes. A name may end in `*`.
+        The function gets a CancelledError when `task.cancelled` is set. Only a worker with a
+        `secrets_dir` takes tasks that have secrets.
 
         `name_prefix` begins the worker's unique name; by default the host, or a team's name.
 

@@ -83,6 +83,7 @@ async def _ignoring_errors(work: Work[object]) -> None:
 class AsyncioPort:
     """A `Port` for one client. It keeps that client's tasks, which the loop does not."""
 
+    has_event_loop = True
     handles_signals = False  # The application owns its event loop and its signals.
     max_calls: int | None = 32
     cancelled_errors: tuple[type[BaseException], ...] = (asyncio.CancelledError,)

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import datetime
+import functools
 import json
 import pathlib
 import sys
@@ -63,6 +64,7 @@ class Command:
         except troupe.Error as error:
             self.emit("error", code=error.code, message=str(error),
                       full=isinstance(error, troupe.JobFull),
+                      key=error.run.key if isinstance(error, troupe.KeyTaken) else "",
                       started=[run.key for run in error.started],
                       in_doubt=[run.key for run in error.in_doubt])
         except ValueError as error:
@@ -136,10 +138,6 @@ class Command:
 
     async def results(self, job, key, task=None):
         return [result.decode() for result in await self.client.job(job).run(key).results(task)]
-
-    async def is_cut(self, job, key):
-        run = self.client.job(job).run(key)
-        return [run.is_cut(result) for result in await run.results()]
 
     async def json(self, job, key):
         return await self.client.job(job).run(key).json()
@@ -270,7 +268,10 @@ class Command:
         async def load():
             return float(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
 
-        @(self.client.job(job) if job else self.client).worker(
+        decorator = (self.client.job(job).worker if job
+                     else functools.partial(self.client.worker, jobs=["*"]))
+
+        @decorator(
             labels=[label] if label else [], secrets_dir=secrets_dir or None,
             name_prefix="" if default_name else "team",
             resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)

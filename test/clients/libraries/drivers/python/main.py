@@ -1,6 +1,7 @@
 """The conformance driver of the blocking Python client."""
 
 import datetime
+import functools
 import json
 import pathlib
 import queue
@@ -62,6 +63,7 @@ class Command:
         except troupe.Error as error:
             self.emit("error", code=error.code, message=str(error),
                       full=isinstance(error, troupe.JobFull),
+                      key=error.run.key if isinstance(error, troupe.KeyTaken) else "",
                       started=[run.key for run in error.started],
                       in_doubt=[run.key for run in error.in_doubt])
         except ValueError as error:
@@ -133,10 +135,6 @@ class Command:
 
     def results(self, job, key, task=None):
         return [result.decode() for result in self.client.job(job).run(key).results(task)]
-
-    def is_cut(self, job, key):
-        run = self.client.job(job).run(key)
-        return [run.is_cut(result) for result in run.results()]
 
     def json(self, job, key):
         return self.client.job(job).run(key).json()
@@ -265,7 +263,10 @@ class Command:
         def load():
             return float(pathlib.Path(load_file).read_bytes())
 
-        @(self.client.job(job) if job else self.client).worker(
+        decorator = (self.client.job(job).worker if job
+                     else functools.partial(self.client.worker, jobs=["*"]))
+
+        @decorator(
             labels=[label] if label else [], secrets_dir=secrets_dir or None,
             name_prefix="" if default_name else "team",
             resources={"vans": 3}, load=load if load_file else 0, slots=concurrency)
@@ -318,7 +319,7 @@ class Command:
             return result
         return self.emit("cancelled")
 
-    def append(self, topic, data, dedup_id=""):
+    def append(self, topic, data, dedup_id=None):
         return self.client.topic(topic).publish(data, dedup_id=dedup_id)
 
     def subscribe(self, topic, group, latest=False, **options):
