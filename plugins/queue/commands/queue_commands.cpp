@@ -275,7 +275,7 @@ void add_consume(const cli::recipe_commands& commands) {
                     "A fixed delay for a message whose command has failed (default: twice as long "
                     "each time, from 1s to 5m)");
   cli::add_duration(command, "--time-limit", options.time_limit_s,
-                    "Stop a command that runs longer, and count it as failed (default 0: no limit)");
+                    "Stop a command that runs longer, and count it as failed (0: no limit)");
   command.add_option("-n,--count", options.count, "Exit after this many deliveries (0: no limit)");
   cli::add_max_outage(command, options.max_outage_s);
   command.add_program("COMMAND", options.command, "The command to run, with the message on stdin")

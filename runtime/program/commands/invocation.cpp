@@ -4,7 +4,6 @@
 
 #include <troupe/base/text.hpp>
 #include <troupe/commands/command_spec.hpp>
-#include <troupe/config/scalars.hpp>
 
 namespace troupe::cli {
 
@@ -16,9 +15,9 @@ void invocation::refuse_shortened_timeout() const {
   const std::chrono::milliseconds granted{shortened_timeout_ms.load()};
   if (!has_timeout_option || is_shell || granted.count() == 0) return;
   throw usage_error("--timeout",
-                    formatted("this is the session timeout, and the server allows at most {}; to "
-                              "limit the wait, use --max-wait",
-                              config::format_duration(granted)));
+                    formatted("this is the session timeout, and the server allows at most {:g}s; "
+                              "to limit the wait, use --max-wait",
+                              std::chrono::duration<double>{granted}.count()));
 }
 
 invocation& this_invocation() {

@@ -127,8 +127,9 @@ int check_imported_root(tree_line& root, workplace& at) {
   if (!access.ok()) return report_problem(at, "/", access.why);
   root.children += next_sequence_of(data.read.stat);
   const auto& wanted = root.znode;
+  const acl open{{permission_all, {"world", "anyone"}}};
   if ((wanted.data.size() == 0 || wanted.data == data.read.data) &&
-      (wanted.acl == acl{{permission_all, {"world", "anyone"}}} || wanted.acl == access.read.acl))
+      (wanted.acl == open || wanted.acl == access.read.acl))
     return exit_ok;
   return refused(
       at, "/", error_code::node_exists,
