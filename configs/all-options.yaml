@@ -12,7 +12,7 @@ node:
   # zookeeper_data_dir: /var/lib/zookeeper    # ZooKeeper's dataDir, imported at the first start
   # zookeeper_log_dir: /srv/zookeeper-log     # ZooKeeper's dataLogDir, if it has one
   # zookeeper_allow_missing_log: false        # true imports without a log, and can lose writes
-  # zookeeper_has_data: false                 # true refuses to serve an empty tree
+  # zookeeper_has_data: true                  # false starts empty if there is nothing to import
 
 runtime:
   reactors: 1             # threads that run components, from 1 to 256
@@ -116,9 +116,9 @@ components:
     # are refused; recipes may exceed it by a tenth. If left out, under half of the memory that
     # the process may use; 0 for no limit. (size, from 0B to 16TiB; reloadable)
     # max_bytes: 4GiB
-    # Refuse writes that would exceed the hard limits of a quota. Consuming and deleting always
-    # work. (true or false; reloadable; members must agree)
-    enforce_quota: false
+    # Enforce the hard quotas of single paths, as ZooKeeper's enforceQuota does. The quotas of
+    # teams and patterns are always enforced. (true or false; reloadable; members must agree)
+    enforce_quota: true
     # Turn access control on in the first transaction, unless the tree already has users, roles or
     # a mode. Name the first administrator in admins of gateway.http, or as a super user. (true or
     # false; members must agree)
@@ -520,9 +520,9 @@ components:
     # read-only server. The data can be arbitrarily stale. ZooKeeper's readonlymode.enabled. (true
     # or false)
     read_only_mode: false
-    # Offer ClickHouse Keeper's multi-reads, filtered lists, checkNotExists, createIfNotExists and
-    # removeRecursive to clients that read /keeper/feature_flags, as ClickHouse does. Other
-    # clients get ZooKeeper's replies. (true or false)
+    # Offer ClickHouse Keeper's extensions, such as multi-reads, to clients that read
+    # /keeper/feature_flags, as ClickHouse does. Other clients get ZooKeeper's replies. (true or
+    # false)
     keeper_extensions: false
     # Enable TCP keepalive probes on idle connections. (true or false)
     tcp_keepalive: true
@@ -985,9 +985,9 @@ components:
     # (duration, from 0s to 24h; members must agree)
     ageing: 1m
     # How long a finished run keeps its key, tasks and results before it moves to the history. A
-    # failed run keeps its tasks for seven days, and a job's newest finished run until the next
-    # one finishes. Runs move earlier if space is short. (duration, from 0s to 720h; members must
-    # agree)
+    # failed run keeps its key and tasks for seven days, and a job's newest finished run its tasks
+    # until the next one finishes. Runs move earlier if space is short. (duration, from 0s to
+    # 720h; members must agree)
     keep_runs: 1h
     # Maximum total size of all task logs. The team with the most output loses the oldest of its
     # largest job first. 0 stores no logs. (size, from 0B to 1GiB; members must agree)

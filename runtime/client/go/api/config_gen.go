@@ -59,7 +59,8 @@ func (c Config) List(ctx context.Context, p ConfigListParams) (ConfigListResult,
 	return Send[ConfigListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
-// Promote: Makes the staged revision the current one.
+// Promote: Makes the staged revision the current one. Without `force`, it fails while a subscriber
+// that got that revision has not acknowledged it.
 func (c Config) Promote(ctx context.Context, p ConfigPromoteParams) (ConfigPromoteResult, error) {
 	return Send[ConfigPromoteResult](ctx, c.Caller, c.route("promote", false), p)
 }
@@ -69,8 +70,9 @@ func (c Config) Release(ctx context.Context, p ConfigReleaseParams) (ConfigRelea
 	return Send[ConfigReleaseResult](ctx, c.Caller, c.route("release", false), p)
 }
 
-// Retarget: Replaces the rollout's target. Here and in `promote` and `abort`, a `revision` other
-// than zero must be the staged one.
+// Retarget: Changes the rollout's percentage or label, and keeps an omitted one. `reset` removes
+// one, and so does 0 or "" in JSON. Here and in `promote` and `abort`, a `revision` other than zero
+// must be the staged one.
 func (c Config) Retarget(ctx context.Context, p ConfigRetargetParams) error {
 	return Do(ctx, c.Caller, c.route("retarget", false), p)
 }
@@ -85,8 +87,9 @@ func (c Config) Set(ctx context.Context, p ConfigSetParams) (ConfigSetResult, er
 	return Send[ConfigSetResult](ctx, c.Caller, c.route("set", false), p)
 }
 
-// SetSchema: Requires the key's values to match a JSON Schema. An empty text removes the schema.
-// `warnings` names the keywords that check nothing and look like mistakes, such as a misspelt one.
+// SetSchema: Requires the key's values to match a JSON Schema. An empty text removes the schema. A
+// keyword that would check nothing, such as a misspelt one, fails the call. `warnings` is always
+// empty.
 func (c Config) SetSchema(ctx context.Context, p ConfigSetSchemaParams) (ConfigSetSchemaResult, error) {
 	return Send[ConfigSetSchemaResult](ctx, c.Caller, c.route("set_schema", false), p)
 }
@@ -203,6 +206,7 @@ type ConfigEntry struct {
 }
 
 type ConfigPromoteParams struct {
+	Force    *bool  `json:"force,omitempty"`
 	Key      string `json:"key"`
 	Revision *int64 `json:"revision,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
@@ -240,10 +244,11 @@ type ConfigOutcome struct {
 }
 
 type ConfigRetargetParams struct {
-	Key      string `json:"key"`
-	Label    string `json:"label,omitempty"`
-	Percent  *int64 `json:"percent,omitempty"`
-	Revision *int64 `json:"revision,omitempty"`
+	Key      string                      `json:"key"`
+	Label    string                      `json:"label,omitempty"`
+	Percent  *int64                      `json:"percent,omitempty"`
+	Reset    []ConfigRetargetParamsReset `json:"reset,omitempty"`
+	Revision *int64                      `json:"revision,omitempty"`
 }
 
 type ConfigRollbackParams struct {
@@ -357,4 +362,11 @@ const (
 	ConfigRevisionKindPromoted ConfigRevisionKind = "promoted"
 	ConfigRevisionKindAborted  ConfigRevisionKind = "aborted"
 	ConfigRevisionKindDeleted  ConfigRevisionKind = "deleted"
+)
+
+type ConfigRetargetParamsReset string
+
+const (
+	ConfigRetargetParamsResetPercent ConfigRetargetParamsReset = "percent"
+	ConfigRetargetParamsResetLabel   ConfigRetargetParamsReset = "label"
 )

@@ -96,7 +96,7 @@ func (c Locks) SignToken(ctx context.Context, p LocksSignTokenParams) (LocksSign
 }
 
 // Transfer: Hands a lock to another party, with a new token and ahead of all waiters. A leader uses
-// it to resign in favour of a candidate.
+// it to resign in favour of a candidate. A call in JSON must name the receiver's `owner`.
 func (c Locks) Transfer(ctx context.Context, p LocksTransferParams) (LocksTransferResult, error) {
 	return Send[LocksTransferResult](ctx, c.Caller, c.route("transfer", true), p)
 }

@@ -28,12 +28,14 @@ func (c Services) Delete(ctx context.Context, p ServicesDeleteParams) error {
 }
 
 // Deregister: Removes an instance. With `token`, it leaves a later registration of the same id
-// alone. Without it, the id's running registrants stay unregistered.
+// alone, and the id stays drained. Without it, the id's running registrants stay unregistered, and
+// the removed instance's drain ends.
 func (c Services) Deregister(ctx context.Context, p ServicesDeregisterParams) (ServicesDeregisterResult, error) {
 	return Send[ServicesDeregisterResult](ctx, c.Caller, c.route("deregister", false), p)
 }
 
-// Drain: Takes an instance out of the traffic, or with `draining` false puts it back.
+// Drain: Takes an instance out of the traffic, or with `draining` false puts it back. A drain lasts
+// for a week after the instance has gone, and this call can end it meanwhile.
 func (c Services) Drain(ctx context.Context, p ServicesDrainParams) error {
 	return Do(ctx, c.Caller, c.route("drain", false), p)
 }
@@ -67,11 +69,11 @@ func (c Services) Pick(ctx context.Context, p ServicesPickParams) (ServicesPickR
 
 // Register: Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for
 // that long. It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is
-// `tcp`, `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained until `drain` or
-// `deregister` ends that, and a healthy instance stays healthy if its address, port and check are
-// unchanged. To register again, pass the last token as `resumes`. The call then replaces no other
-// registration: while one has the id, it changes nothing and returns `resumes` as the token. It
-// fails with `no_node` after a recent `deregister` without a token.
+// `tcp`, `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained, also across a restart,
+// and a healthy instance stays healthy if its address, port and check are unchanged. To register
+// again, pass the last token as `resumes`. The call then replaces no other registration: while one
+// has the id, it changes nothing and returns `resumes` as the token. It fails with `no_node` after
+// a recent `deregister` without a token.
 func (c Services) Register(ctx context.Context, p ServicesRegisterParams) (ServicesRegisterResult, error) {
 	return Send[ServicesRegisterResult](ctx, c.Caller, c.route("register", false), p)
 }

@@ -75,7 +75,8 @@ func (c Sync) Enter(ctx context.Context, p SyncEnterParams) (SyncEnterResult, er
 	return Send[SyncEnterResult](ctx, c.Caller, c.route("enter", true), p)
 }
 
-// GetCounter: Returns a counter's value. A missing or empty znode is zero.
+// GetCounter: Returns a counter's value. A missing or empty znode is zero. While a restore holds
+// the counter, `add` and `reserve` fail with `fenced`.
 func (c Sync) GetCounter(ctx context.Context, p SyncGetCounterParams) (SyncGetCounterResult, error) {
 	return Send[SyncGetCounterResult](ctx, c.Caller, c.route("get_counter", false), p)
 }
@@ -105,7 +106,8 @@ func (c Sync) ListBarriers(ctx context.Context, p SyncListBarriersParams) (SyncL
 }
 
 // ListCounters: Returns up to 100 counters that the caller may read, following the name `after`.
-// Unless `next` is empty, pass it as `after` to continue.
+// Unless `next` is empty, pass it as `after` to continue. `holding` says that a restore holds every
+// counter that has not been set since, also a missing one.
 func (c Sync) ListCounters(ctx context.Context, p SyncListCountersParams) (SyncListCountersResult, error) {
 	return Send[SyncListCountersResult](ctx, c.Caller, c.route("list_counters", false), p)
 }
@@ -128,6 +130,11 @@ func (c Sync) ListRateLimits(ctx context.Context, p SyncListRateLimitsParams) (S
 	return Send[SyncListRateLimitsResult](ctx, c.Caller, c.route("list_rate_limits", false), p)
 }
 
+// ReleaseCounters: Ends a restore's hold on all counters. `released` is false if there was none.
+func (c Sync) ReleaseCounters(ctx context.Context, p SyncReleaseCountersParams) (SyncReleaseCountersResult, error) {
+	return Send[SyncReleaseCountersResult](ctx, c.Caller, c.route("release_counters", false), p)
+}
+
 // RemoveBarrier: Opens a barrier. `removed` is false if it was already open.
 func (c Sync) RemoveBarrier(ctx context.Context, p SyncRemoveBarrierParams) (SyncRemoveBarrierResult, error) {
 	return Send[SyncRemoveBarrierResult](ctx, c.Caller, c.route("remove_barrier", false), p)
@@ -144,7 +151,7 @@ func (c Sync) SetBarrier(ctx context.Context, p SyncSetBarrierParams) (SyncSetBa
 	return Send[SyncSetBarrierResult](ctx, c.Caller, c.route("set_barrier", false), p)
 }
 
-// SetCounter: Replaces a counter's value.
+// SetCounter: Replaces a counter's value, and ends a restore's hold on it.
 func (c Sync) SetCounter(ctx context.Context, p SyncSetCounterParams) (SyncSetCounterResult, error) {
 	return Send[SyncSetCounterResult](ctx, c.Caller, c.route("set_counter", false), p)
 }
@@ -281,6 +288,7 @@ type SyncGetCounterParams struct {
 
 type SyncGetCounterResult struct {
 	Encoding SyncGetCounterResultEncoding `json:"encoding"`
+	Held     bool                         `json:"held"`
 	Value    int64                        `json:"value"`
 }
 
@@ -344,12 +352,15 @@ type SyncListCountersParams struct {
 
 type SyncListCountersResult struct {
 	Counters []SyncCounterStatus `json:"counters"`
+	Holding  bool                `json:"holding"`
 	Next     string              `json:"next"`
 }
 
 type SyncCounterStatus struct {
 	Encoding SyncCounterStatusEncoding `json:"encoding"`
-	Name     string                    `json:"name"`
+	// A restore holds the counter, so `add` and `reserve` fail.
+	Held bool   `json:"held"`
+	Name string `json:"name"`
 	// Why the counter cannot be read. Empty if it can.
 	Problem string `json:"problem"`
 	Value   int64  `json:"value"`
@@ -409,6 +420,15 @@ type SyncRateLimitStatus struct {
 	Problem string `json:"problem"`
 	// The tokens that are added in each period, evenly.
 	Rate int64 `json:"rate"`
+}
+
+type SyncReleaseCountersParams struct {
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type SyncReleaseCountersResult struct {
+	Released bool `json:"released"`
 }
 
 type SyncRemoveBarrierParams struct {

@@ -42,8 +42,8 @@ func (c Tasks) AwaitRuns(ctx context.Context, p TasksAwaitRunsParams) (TasksAwai
 
 // Backfill: Starts a run for each fire time in a range, with a limit on the runs that are active at
 // once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
-// exceeds 1. `force` includes the fire times whose history was evicted or lost in a restore; they
-// may have run.
+// exceeds 1. The job's own `max_active` applies too, and a higher one here is refused. `force`
+// includes the fire times whose history was evicted or lost in a restore; they may have run.
 func (c Tasks) Backfill(ctx context.Context, p TasksBackfillParams) error {
 	return Do(ctx, c.Caller, c.route("backfill", false), p)
 }
@@ -67,7 +67,7 @@ func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
 // large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For an
 // action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`. `dismiss_held`
 // without a `run` also cancels the held runs that waited for their start time, and with `all_held`
-// those that were in line or postponed too.
+// all other held runs too. It returns the number of runs, as `release_held` does.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
 	return Send[TasksControlResult](ctx, c.Caller, c.route("control", false), p)
 }
@@ -109,7 +109,8 @@ func (c Tasks) DescribeRun(ctx context.Context, p TasksDescribeRunParams) (Tasks
 }
 
 // DescribeTask: Returns a task's inputs and its result. Fails once the run has moved to the
-// history.
+// history. It fails with `incomplete_result` if the result was cut or masked, unless
+// `without_result` omits that.
 func (c Tasks) DescribeTask(ctx context.Context, p TasksDescribeTaskParams) (TasksDescribeTaskResult, error) {
 	return Send[TasksDescribeTaskResult](ctx, c.Caller, c.route("describe_task", false), p)
 }
@@ -196,21 +197,25 @@ func (c Tasks) RunOnce(ctx context.Context, p TasksRunOnceParams) (TasksRunOnceR
 	return Send[TasksRunOnceResult](ctx, c.Caller, c.route("run_once", true), p)
 }
 
-// SetPool: Limits or pauses the tasks of a pool. The pool without a name contains all tasks.
+// SetPool: Limits or pauses the tasks of a pool, and keeps an omitted setting. `reset` sets the
+// limit to 0 or resumes the pool, and so does 0 or false in JSON. The pool without a name contains
+// all tasks.
 func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 	return Do(ctx, c.Caller, c.route("set_pool", false), p)
 }
 
 // StartRun: Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts
 // `k-KEY` as the run's name. The same key starts no second run until its run is deleted or has been
-// over for `keep_runs`. `started` reports that this call, or an earlier attempt of it, has created
-// the run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its
-// turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which
-// means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first,
-// replaces the priorities of the run's tasks. The job's `parameters` replace empty ones, and
-// `used_default` reports that. `allow_empty` keeps them empty. The run starts no earlier than after
-// `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs of each
-// `tenant` take turns.
+// over for `keep_runs`. A failed run holds its key for as long as it can be repaired. The call
+// fails with `key_taken`, and with the run's path, if that run was cancelled or has other
+// parameters than the given ones. `started` reports that this call, or an earlier attempt of it,
+// has created the run, and `reused_key` that an earlier run had the key. Unless `now` is set, the
+// run waits its turn under the job's `overlap`; `waiting` says why. A task of the job sets
+// `from_task`, which means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9,
+// highest first, replaces the priorities of the run's tasks. The job's `parameters` replace omitted
+// ones, and `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set,
+// so set it whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
+// `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -294,7 +299,7 @@ type TasksTaskDetails struct {
 	Items int64 `json:"items"`
 	// The key that the run was started with, if any.
 	Key string `json:"key"`
-	// How far the masking of secrets may change the result: any, words or none.
+	// `none` if a masked result must fail the attempt, because other tasks read it, and else `any`.
 	Masking string `json:"masking"`
 	// The parameters of the run.
 	Parameters []byte `json:"parameters"`
@@ -311,13 +316,14 @@ type TasksTaskDetails struct {
 	Started bool `json:"started"`
 	// The task's state, such as ready, running, succeeded or dead.
 	State string `json:"state"`
-	// As `masking`, for a command's standard output.
-	StdoutMasking   string `json:"stdout_masking"`
-	Tenant          string `json:"tenant"`
-	WaitForChildren bool   `json:"wait_for_children"`
+	// The same as `masking`.
+	StdoutMasking string `json:"stdout_masking"`
+	Tenant        string `json:"tenant"`
+	// Retired: a worker always waits.
+	WaitForChildren bool `json:"wait_for_children"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
-	// The kind of worker that the task needs: shell, handler or any.
+	// The kind of worker that the task needs: shell or handler.
 	WorkerKind string `json:"worker_kind"`
 }
 
@@ -417,7 +423,8 @@ type TasksJob struct {
 	Overlap TasksJobOverlap `json:"overlap,omitempty"`
 	// For runs that bring none.
 	Parameters []byte `json:"parameters,omitempty"`
-	// Fire twice at a local time that occurs twice.
+	// Fire twice at a local time that occurs twice. A new definition gets it if it has a zone, and its
+	// minute or hour starts with `*`.
 	RepeatDst *bool `json:"repeat_dst,omitempty"`
 	// A cron expression, `@every 90s` or `@at MS`. Empty: none.
 	Schedule string `json:"schedule,omitempty"`
@@ -429,7 +436,7 @@ type TasksJob struct {
 	SlaMs *int64 `json:"sla_ms,omitempty"`
 	// An older fire time never starts a run.
 	StartDeadlineMs *int64 `json:"start_deadline_ms,omitempty"`
-	// Sets `strict_secrets` for all tasks.
+	// Retired: that rule always applies.
 	StrictSecrets *bool       `json:"strict_secrets,omitempty"`
 	Tasks         []TasksTask `json:"tasks,omitempty"`
 	// An IANA time zone. Empty: UTC.
@@ -483,7 +490,7 @@ type TasksTask struct {
 	Labels []string `json:"labels,omitempty"`
 	// Default: 3.
 	MaxAttempts *int64 `json:"max_attempts,omitempty"`
-	// Default: 60000.
+	// The limit of that bound. The default rises to a larger `backoff_ms`. Default: 60000.
 	MaxBackoffMs *int64 `json:"max_backoff_ms,omitempty"`
 	// Default: 100.
 	MaxItems *int64 `json:"max_items,omitempty"`
@@ -513,13 +520,13 @@ type TasksTask struct {
 	Spread string `json:"spread,omitempty"`
 	// Limits the wait to start.
 	StartTimeoutMs *int64 `json:"start_timeout_ms,omitempty"`
-	// A masked result fails a task with dependants.
+	// Retired: that rule always applies.
 	StrictSecrets *bool `json:"strict_secrets,omitempty"`
 	// Limits one attempt.
 	TimeoutMs *int64 `json:"timeout_ms,omitempty"`
 	// Limits all attempts.
 	TotalTimeoutMs *int64 `json:"total_timeout_ms,omitempty"`
-	// The attempt includes background processes.
+	// Retired: an attempt always waits for them.
 	WaitForChildren *bool `json:"wait_for_children,omitempty"`
 	// The load that the task puts on a worker. Default: 1.
 	Weight *int64 `json:"weight,omitempty"`
@@ -713,7 +720,7 @@ type TasksDescribeTaskResult struct {
 	Items int64 `json:"items"`
 	// The key that the run was started with, if any.
 	Key string `json:"key"`
-	// How far the masking of secrets may change the result: any, words or none.
+	// `none` if a masked result must fail the attempt, because other tasks read it, and else `any`.
 	Masking string `json:"masking"`
 	// The parameters of the run.
 	Parameters []byte `json:"parameters"`
@@ -730,13 +737,14 @@ type TasksDescribeTaskResult struct {
 	Started bool `json:"started"`
 	// The task's state, such as ready, running, succeeded or dead.
 	State string `json:"state"`
-	// As `masking`, for a command's standard output.
-	StdoutMasking   string `json:"stdout_masking"`
-	Tenant          string `json:"tenant"`
-	WaitForChildren bool   `json:"wait_for_children"`
+	// The same as `masking`.
+	StdoutMasking string `json:"stdout_masking"`
+	Tenant        string `json:"tenant"`
+	// Retired: a worker always waits.
+	WaitForChildren bool `json:"wait_for_children"`
 	// How long a worker keeps the task after the loss of its session.
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
-	// The kind of worker that the task needs: shell, handler or any.
+	// The kind of worker that the task needs: shell or handler.
 	WorkerKind string `json:"worker_kind"`
 }
 
@@ -808,15 +816,16 @@ type TasksWorkerFacts struct {
 	Assignments []string `json:"assignments"`
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
-	// What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
-	// has a command and no labels, and with `only-commands` no task without a command. With
-	// `next-task`, `report` may return further tasks.
+	// What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets only the
+	// tasks that have a command, and without it only the others. With `next-task`, `report` may return
+	// further tasks.
 	Features []string `json:"features"`
 	// The tasks of the first 8 hung handlers.
 	Hung []string `json:"hung"`
 	// Hung handlers take these slots; `slots` omits them.
 	HungSlots int64 `json:"hung_slots"`
-	// The only jobs to take; empty means all. A name may end in `*`.
+	// The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with the
+	// feature `only-commands` may omit them.
 	Jobs   []string `json:"jobs"`
 	Labels []string `json:"labels"`
 	// The worker's load apart from the scheduler's tasks.
@@ -904,11 +913,12 @@ type TasksReadLogResult struct {
 type TasksRegisterParams struct {
 	// The worker takes no new tasks.
 	Draining *bool `json:"draining,omitempty"`
-	// What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
-	// has a command and no labels, and with `only-commands` no task without a command. With
-	// `next-task`, `report` may return further tasks.
+	// What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets only the
+	// tasks that have a command, and without it only the others. With `next-task`, `report` may return
+	// further tasks.
 	Features []string `json:"features,omitempty"`
-	// The only jobs to take; empty means all. A name may end in `*`.
+	// The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with the
+	// feature `only-commands` may omit them.
 	Jobs   []string `json:"jobs,omitempty"`
 	Labels []string `json:"labels,omitempty"`
 	// The worker's load apart from the scheduler's tasks.
@@ -1015,9 +1025,10 @@ type TasksRunOnceResult struct {
 }
 
 type TasksSetPoolParams struct {
-	Limit  *int64 `json:"limit,omitempty"`
-	Paused *bool  `json:"paused,omitempty"`
-	Pool   string `json:"pool,omitempty"`
+	Limit  *int64                    `json:"limit,omitempty"`
+	Paused *bool                     `json:"paused,omitempty"`
+	Pool   string                    `json:"pool,omitempty"`
+	Reset  []TasksSetPoolParamsReset `json:"reset,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64 `json:"wait_ms,omitempty"`
 }
@@ -1145,6 +1156,7 @@ const (
 	TasksControlParamsActionStopBackfill TasksControlParamsAction = "stop_backfill"
 	TasksControlParamsActionDismissHeld  TasksControlParamsAction = "dismiss_held"
 	TasksControlParamsActionHandOver     TasksControlParamsAction = "hand_over"
+	TasksControlParamsActionReleaseHeld  TasksControlParamsAction = "release_held"
 )
 
 type TasksListRunsParamsState string
@@ -1173,4 +1185,11 @@ const (
 	TasksReportResultRepliesStale     TasksReportResultReplies = "stale"
 	TasksReportResultRepliesDuplicate TasksReportResultReplies = "duplicate"
 	TasksReportResultRepliesInvalid   TasksReportResultReplies = "invalid"
+)
+
+type TasksSetPoolParamsReset string
+
+const (
+	TasksSetPoolParamsResetLimit  TasksSetPoolParamsReset = "limit"
+	TasksSetPoolParamsResetPaused TasksSetPoolParamsReset = "paused"
 )

@@ -28,7 +28,8 @@ func (c Topics) Commit(ctx context.Context, p TopicsCommitParams) error {
 	return Do(ctx, c.Caller, c.route("commit", false), p)
 }
 
-// Configure: Replaces a topic's retention, and creates the topic if it is missing.
+// Configure: Changes limits of a topic's retention, keeps the omitted ones, and creates the topic
+// if it is missing. `reset` returns a limit to the default, and so does 0 in JSON.
 func (c Topics) Configure(ctx context.Context, p TopicsConfigureParams) error {
 	return Do(ctx, c.Caller, c.route("configure", false), p)
 }
@@ -86,7 +87,8 @@ func (c Topics) Read(ctx context.Context, p TopicsReadParams) (TopicsReadResult,
 }
 
 // Seek: Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first message
-// at or after `time_ms`. It creates a missing group, and fences the active consumer.
+// at or after `time_ms`. It fences the active consumer. A missing group fails with `no_node`,
+// unless `create` is set.
 func (c Topics) Seek(ctx context.Context, p TopicsSeekParams) (TopicsSeekResult, error) {
 	return Send[TopicsSeekResult](ctx, c.Caller, c.route("seek", false), p)
 }
@@ -104,10 +106,11 @@ type TopicsCommitParams struct {
 }
 
 type TopicsConfigureParams struct {
-	MaxAgeMs    *int64 `json:"max_age_ms,omitempty"`
-	MaxBytes    *int64 `json:"max_bytes,omitempty"`
-	MaxMessages *int64 `json:"max_messages,omitempty"`
-	Topic       string `json:"topic"`
+	MaxAgeMs    *int64                       `json:"max_age_ms,omitempty"`
+	MaxBytes    *int64                       `json:"max_bytes,omitempty"`
+	MaxMessages *int64                       `json:"max_messages,omitempty"`
+	Reset       []TopicsConfigureParamsReset `json:"reset,omitempty"`
+	Topic       string                       `json:"topic"`
 }
 
 type TopicsDeleteParams struct {
@@ -245,7 +248,8 @@ type TopicsReadResult struct {
 }
 
 type TopicsSeekParams struct {
-	Group string `json:"group"`
+	Create *bool  `json:"create,omitempty"`
+	Group  string `json:"group"`
 	// Default: -1.
 	TimeMs *int64 `json:"time_ms,omitempty"`
 	To     string `json:"to,omitempty"`
@@ -284,6 +288,14 @@ type TopicsGroup struct {
 	// The cursor: the first message that the group has not committed.
 	Offset int64 `json:"offset"`
 }
+
+type TopicsConfigureParamsReset string
+
+const (
+	TopicsConfigureParamsResetMaxMessages TopicsConfigureParamsReset = "max_messages"
+	TopicsConfigureParamsResetMaxBytes    TopicsConfigureParamsReset = "max_bytes"
+	TopicsConfigureParamsResetMaxAgeMs    TopicsConfigureParamsReset = "max_age_ms"
+)
 
 type TopicsJoinParamsFrom string
 

@@ -81,14 +81,15 @@ class Config(_api.Calls[_api.CallerT]):
             "after": after, "prefix": prefix, "with_data": with_data})
 
     @_api.method
-    def promote(self, *, key: str, revision: int | None = None,
+    def promote(self, *, force: bool | None = None, key: str, revision: int | None = None,
                 wait_ms: int | None = None) -> _api.Request[PromoteResult]:
-        """Makes the staged revision the current one.
+        """Makes the staged revision the current one. Without `force`, it fails while a subscriber
+        that got that revision has not acknowledged it.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "promote", PromoteResult, {
-            "key": key, "revision": revision, "wait_ms": wait_ms})
+            "force": force, "key": key, "revision": revision, "wait_ms": wait_ms})
 
     @_api.method
     def release(self, *, changes: Sequence[Change], message: str | None = None,
@@ -102,12 +103,14 @@ class Config(_api.Calls[_api.CallerT]):
 
     @_api.method
     def retarget(self, *, key: str, label: str | None = None, percent: int | None = None,
+                 reset: Sequence[RetargetParamsReset] | None = None,
                  revision: int | None = None) -> _api.Request[None]:
-        """Replaces the rollout's target. Here and in `promote` and `abort`, a `revision` other than
+        """Changes the rollout's percentage or label, and keeps an omitted one. `reset` removes one,
+        and so does 0 or \"" in JSON. Here and in `promote` and `abort`, a `revision` other than
         zero must be the staged one.
         """
         return _api.recipe(self, "retarget", None, {
-            "key": key, "label": label, "percent": percent, "revision": revision})
+            "key": key, "label": label, "percent": percent, "reset": reset, "revision": revision})
 
     @_api.method
     def rollback(self, *, expected_revision: int | None = None, key: str,
@@ -137,9 +140,9 @@ class Config(_api.Calls[_api.CallerT]):
 
     @_api.method
     def set_schema(self, *, key: str, schema: str | None = None) -> _api.Request[SetSchemaResult]:
-        """Requires the key's values to match a JSON Schema. An empty text removes the schema.
-        `warnings` names the keywords that check nothing and look like mistakes, such as a misspelt
-        one.
+        """Requires the key's values to match a JSON Schema. An empty text removes the schema. A
+        keyword that would check nothing, such as a misspelt one, fails the call. `warnings` is
+        always empty.
         """
         return _api.recipe(self, "set_schema", SetSchemaResult, {"key": key, "schema": schema})
 
@@ -175,6 +178,7 @@ class Config(_api.Calls[_api.CallerT]):
 
 GetResultKind = Literal["set", "rollback", "direct", "staged", "promoted", "aborted", "deleted"]
 RevisionKind = Literal["set", "rollback", "direct", "staged", "promoted", "aborted", "deleted"]
+RetargetParamsReset = Literal["percent", "label"]
 
 
 @dataclass(frozen=True, kw_only=True)

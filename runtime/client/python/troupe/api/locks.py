@@ -151,7 +151,7 @@ class Locks(_api.Calls[_api.CallerT]):
                  session: int, token: int,
                  wait_ms: int | None = None) -> _api.Request[TransferResult]:
         """Hands a lock to another party, with a new token and ahead of all waiters. A leader uses
-        it to resign in favour of a candidate.
+        it to resign in favour of a candidate. A call in JSON must name the receiver's `owner`.
 
         data: The data of the claim's znode, for other clients. At most 64 KiB.
         owner: Distinguishes the contenders of one session. At most 1,024 bytes.

@@ -27,8 +27,9 @@ class Services(_api.Calls[_api.CallerT]):
     @_api.method
     def deregister(self, *, id: str, service: str, token: int | None = None,
                    wait_ms: int | None = None) -> _api.Request[DeregisterResult]:
-        """Removes an instance. With `token`, it leaves a later registration of the same id alone.
-        Without it, the id's running registrants stay unregistered.
+        """Removes an instance. With `token`, it leaves a later registration of the same id alone,
+        and the id stays drained. Without it, the id's running registrants stay unregistered, and
+        the removed instance's drain ends.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -37,7 +38,8 @@ class Services(_api.Calls[_api.CallerT]):
 
     @_api.method
     def drain(self, *, draining: bool | None = None, id: str, service: str) -> _api.Request[None]:
-        """Takes an instance out of the traffic, or with `draining` false puts it back.
+        """Takes an instance out of the traffic, or with `draining` false puts it back. A drain
+        lasts for a week after the instance has gone, and this call can end it meanwhile.
 
         draining: Default: true.
         """
@@ -91,11 +93,11 @@ class Services(_api.Calls[_api.CallerT]):
                  zone: str | None = None) -> _api.Request[RegisterResult]:
         """Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that
         long. It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is
-        `tcp`, `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained until `drain` or
-        `deregister` ends that, and a healthy instance stays healthy if its address, port and check
-        are unchanged. To register again, pass the last token as `resumes`. The call then replaces
-        no other registration: while one has the id, it changes nothing and returns `resumes` as the
-        token. It fails with `no_node` after a recent `deregister` without a token.
+        `tcp`, `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained, also across a
+        restart, and a healthy instance stays healthy if its address, port and check are unchanged.
+        To register again, pass the last token as `resumes`. The call then replaces no other
+        registration: while one has the id, it changes nothing and returns `resumes` as the token.
+        It fails with `no_node` after a recent `deregister` without a token.
 
         interval_ms: Default: 5000.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.

@@ -122,7 +122,9 @@ class Sync(_api.Calls[_api.CallerT]):
     @_api.method
     def get_counter(self, *, encoding: GetCounterParamsEncoding | None = None,
                     name: str) -> _api.Request[GetCounterResult]:
-        """Returns a counter's value. A missing or empty znode is zero."""
+        """Returns a counter's value. A missing or empty znode is zero. While a restore holds the
+        counter, `add` and `reserve` fail with `fenced`.
+        """
         return _api.recipe(self, "get_counter", GetCounterResult, {
             "encoding": encoding, "name": name})
 
@@ -161,7 +163,8 @@ class Sync(_api.Calls[_api.CallerT]):
     @_api.method
     def list_counters(self, *, after: str | None = None) -> _api.Request[ListCountersResult]:
         """Returns up to 100 counters that the caller may read, following the name `after`. Unless
-        `next` is empty, pass it as `after` to continue.
+        `next` is empty, pass it as `after` to continue. `holding` says that a restore holds every
+        counter that has not been set since, also a missing one.
         """
         return _api.recipe(self, "list_counters", ListCountersResult, {"after": after})
 
@@ -186,6 +189,15 @@ class Sync(_api.Calls[_api.CallerT]):
         Unless `next` is empty, pass it as `after` to continue.
         """
         return _api.recipe(self, "list_rate_limits", ListRateLimitsResult, {"after": after})
+
+    @_api.method
+    def release_counters(self, *,
+                         wait_ms: int | None = None) -> _api.Request[ReleaseCountersResult]:
+        """Ends a restore's hold on all counters. `released` is false if there was none.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "release_counters", ReleaseCountersResult, {"wait_ms": wait_ms})
 
     @_api.method
     def remove_barrier(self, *, name: str,
@@ -221,7 +233,7 @@ class Sync(_api.Calls[_api.CallerT]):
     @_api.method
     def set_counter(self, *, encoding: SetCounterParamsEncoding | None = None, name: str,
                     value: int, wait_ms: int | None = None) -> _api.Request[SetCounterResult]:
-        """Replaces a counter's value.
+        """Replaces a counter's value, and ends a restore's hold on it.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -318,6 +330,7 @@ class EnterResult:
 @dataclass(frozen=True, kw_only=True)
 class GetCounterResult:
     encoding: GetCounterResultEncoding
+    held: bool
     value: int
 
 
@@ -367,15 +380,18 @@ class BarrierStatus:
 @dataclass(frozen=True, kw_only=True)
 class ListCountersResult:
     counters: list[CounterStatus]
+    holding: bool
     next: str
 
 
 @dataclass(frozen=True, kw_only=True)
 class CounterStatus:
     """
+    held: A restore holds the counter, so `add` and `reserve` fail.
     problem: Why the counter cannot be read. Empty if it can.
     """
     encoding: CounterStatusEncoding
+    held: bool
     name: str
     problem: str
     value: int
@@ -435,6 +451,11 @@ class RateLimitStatus:
     period_ms: int
     problem: str
     rate: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReleaseCountersResult:
+    released: bool
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -53,8 +53,8 @@ class Tasks(_api.Calls[_api.CallerT]):
                  wait_ms: int | None = None) -> _api.Request[None]:
         """Starts a run for each fire time in a range, with a limit on the runs that are active at
         once. Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active`
-        exceeds 1. `force` includes the fire times whose history was evicted or lost in a restore;
-        they may have run.
+        exceeds 1. The job's own `max_active` applies too, and a higher one here is refused. `force`
+        includes the fire times whose history was evicted or lost in a restore; they may have run.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -90,7 +90,8 @@ class Tasks(_api.Calls[_api.CallerT]):
         large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
         For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
         `dismiss_held` without a `run` also cancels the held runs that waited for their start time,
-        and with `all_held` those that were in line or postponed too.
+        and with `all_held` all other held runs too. It returns the number of runs, as
+        `release_held` does.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -153,10 +154,14 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "describe_run", DescribeRunResult, {"job": job, "run": run})
 
     @_api.method
-    def describe_task(self, *, job: str, run: str, task: str) -> _api.Request[DescribeTaskResult]:
-        """Returns a task's inputs and its result. Fails once the run has moved to the history."""
+    def describe_task(self, *, job: str, run: str, task: str,
+                      without_result: bool | None = None) -> _api.Request[DescribeTaskResult]:
+        """Returns a task's inputs and its result. Fails once the run has moved to the history. It
+        fails with `incomplete_result` if the result was cut or masked, unless `without_result`
+        omits that.
+        """
         return _api.recipe(self, "describe_task", DescribeTaskResult, {
-            "job": job, "run": run, "task": task})
+            "job": job, "run": run, "task": task, "without_result": without_result})
 
     @_api.method
     def list_jobs(self, *, after: str | None = None, failing: bool | None = None,
@@ -239,10 +244,11 @@ class Tasks(_api.Calls[_api.CallerT]):
         from a lost one at once.
 
         draining: The worker takes no new tasks.
-        features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets
-            no task that has a command and no labels, and with `only-commands` no task without a
-            command. With `next-task`, `report` may return further tasks.
-        jobs: The only jobs to take; empty means all. A name may end in `*`.
+        features: What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets
+            only the tasks that have a command, and without it only the others. With `next-task`,
+            `report` may return further tasks.
+        jobs: The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker
+            with the feature `only-commands` may omit them.
         load: The worker's load apart from the scheduler's tasks.
         slots: How many tasks the worker runs at once. Default: 1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -307,13 +313,16 @@ class Tasks(_api.Calls[_api.CallerT]):
 
     @_api.method
     def set_pool(self, *, limit: int | None = None, paused: bool | None = None,
-                 pool: str | None = None, wait_ms: int | None = None) -> _api.Request[None]:
-        """Limits or pauses the tasks of a pool. The pool without a name contains all tasks.
+                 pool: str | None = None, reset: Sequence[SetPoolParamsReset] | None = None,
+                 wait_ms: int | None = None) -> _api.Request[None]:
+        """Limits or pauses the tasks of a pool, and keeps an omitted setting. `reset` sets the
+        limit to 0 or resumes the pool, and so does 0 or false in JSON. The pool without a name
+        contains all tasks.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "set_pool", None, {
-            "limit": limit, "paused": paused, "pool": pool, "wait_ms": wait_ms})
+            "limit": limit, "paused": paused, "pool": pool, "reset": reset, "wait_ms": wait_ms})
 
     @_api.method
     def start_run(self, *, allow_empty: bool | None = None, delay_ms: int | None = None,
@@ -324,14 +333,17 @@ class Tasks(_api.Calls[_api.CallerT]):
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
         """Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts
         `k-KEY` as the run's name. The same key starts no second run until its run is deleted or has
-        been over for `keep_runs`. `started` reports that this call, or an earlier attempt of it,
-        has created the run, and `reused_key` that an earlier run had the key. Unless `now` is set,
-        the run waits its turn under the job's `overlap`; `waiting` says why. A task of the job sets
-        `from_task`, which means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to
-        9, highest first, replaces the priorities of the run's tasks. The job's `parameters` replace
-        empty ones, and `used_default` reports that. `allow_empty` keeps them empty. The run starts
-        no earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's
-        backlog, the runs of each `tenant` take turns.
+        been over for `keep_runs`. A failed run holds its key for as long as it can be repaired. The
+        call fails with `key_taken`, and with the run's path, if that run was cancelled or has other
+        parameters than the given ones. `started` reports that this call, or an earlier attempt of
+        it, has created the run, and `reused_key` that an earlier run had the key. Unless `now` is
+        set, the run waits its turn under the job's `overlap`; `waiting` says why. A task of the job
+        sets `from_task`, which means `now` unless the job's `overlap` is `allow`. A `priority` from
+        0 to 9, highest first, replaces the priorities of the run's tasks. The job's `parameters`
+        replace omitted ones, and `used_default` reports that. Empty ones count as omitted unless
+        `allow_empty` is set, so set it whenever you pass `parameters`. The run starts no earlier
+        than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs
+        of each `tenant` take turns.
 
         priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -365,10 +377,11 @@ TaskRule = Literal["all_success", "all_done", "one_success", "none_failed"]
 ControlParamsAction = Literal[
     "pause_job", "resume_job", "cancel_run", "rerun", "pause_task", "resume_task", "cancel_task",
     "skip_task", "mark_success", "set_priority", "delete_job", "delete_run", "pause_all",
-    "resume_all", "stop_backfill", "dismiss_held", "hand_over"]
+    "resume_all", "stop_backfill", "dismiss_held", "hand_over", "release_held"]
 ListRunsParamsState = Literal["active", "succeeded", "failed", "cancelled"]
 ReportState = Literal["running", "succeeded", "failed", "cancelled"]
 ReportResultReplies = Literal["accepted", "cancel", "stale", "duplicate", "invalid"]
+SetPoolParamsReset = Literal["limit", "paused"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -427,7 +440,8 @@ class TaskDetails:
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
     key: The key that the run was started with, if any.
-    masking: How far the masking of secrets may change the result: any, words or none.
+    masking: `none` if a masked result must fail the attempt, because other tasks read it, and else
+        `any`.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     result_masked: The result has *** in place of a secret's value.
@@ -435,9 +449,10 @@ class TaskDetails:
         else `cut`.
     started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
-    stdout_masking: As `masking`, for a command's standard output.
+    stdout_masking: The same as `masking`.
+    wait_for_children: Retired: a worker always waits.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
-    worker_kind: The kind of worker that the task needs: shell, handler or any.
+    worker_kind: The kind of worker that the task needs: shell or handler.
     """
     attempt: int
     command: str
@@ -529,13 +544,14 @@ class Job:
     misfire_tolerance_ms: A fire time that is noticed later than this is missed. Default: 60000.
     overlap: What happens to a fire time while a run is active.
     parameters: For runs that bring none.
-    repeat_dst: Fire twice at a local time that occurs twice.
+    repeat_dst: Fire twice at a local time that occurs twice. A new definition gets it if it has a
+        zone, and its minute or hour starts with `*`.
     schedule: A cron expression, `@every 90s` or `@at MS`. Empty: none.
     secrets: Secrets of all tasks.
     skip_dates: Dates in the job's zone without a run: YYYY-MM-DD, or MM-DD.
     sla_ms: A run is overdue this long after it was due.
     start_deadline_ms: An older fire time never starts a run.
-    strict_secrets: Sets `strict_secrets` for all tasks.
+    strict_secrets: Retired: that rule always applies.
     timezone: An IANA time zone. Empty: UTC.
     unique_keys: A key starts no second run for `history_days`.
     worker_grace_ms: How long a lost worker keeps its tasks. Default: 10000.
@@ -605,7 +621,8 @@ class Task:
     heartbeat_timeout_ms: Limits a gap in reports.
     labels: The worker must have all of them.
     max_attempts: Default: 3.
-    max_backoff_ms: Default: 60000.
+    max_backoff_ms: The limit of that bound. The default rises to a larger `backoff_ms`. Default:
+        60000.
     max_items: Default: 100.
     max_losses: The limit on lost workers. Default: 8.
     near: An upstream task whose worker is preferred.
@@ -619,10 +636,10 @@ class Task:
     sla_ms: The task is overdue this long after ready.
     spread: `zone` spreads the tasks over the labels zone-a, zone-b, and so on.
     start_timeout_ms: Limits the wait to start.
-    strict_secrets: A masked result fails a task with dependants.
+    strict_secrets: Retired: that rule always applies.
     timeout_ms: Limits one attempt.
     total_timeout_ms: Limits all attempts.
-    wait_for_children: The attempt includes background processes.
+    wait_for_children: Retired: an attempt always waits for them.
     weight: The load that the task puts on a worker. Default: 1.
     """
     anti_affinity: str | None = None
@@ -814,7 +831,8 @@ class DescribeTaskResult:
     item: The input item, if the task is part of a fan-out.
     items: The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
     key: The key that the run was started with, if any.
-    masking: How far the masking of secrets may change the result: any, words or none.
+    masking: `none` if a masked result must fail the attempt, because other tasks read it, and else
+        `any`.
     parameters: The parameters of the run.
     reason: Why the task is in that state.
     result_masked: The result has *** in place of a secret's value.
@@ -822,9 +840,10 @@ class DescribeTaskResult:
         else `cut`.
     started: A worker has reported the start of the last attempt.
     state: The task's state, such as ready, running, succeeded or dead.
-    stdout_masking: As `masking`, for a command's standard output.
+    stdout_masking: The same as `masking`.
+    wait_for_children: Retired: a worker always waits.
     worker_grace_ms: How long a worker keeps the task after the loss of its session.
-    worker_kind: The kind of worker that the task needs: shell, handler or any.
+    worker_kind: The kind of worker that the task needs: shell or handler.
     """
     attempt: int
     command: str
@@ -898,12 +917,13 @@ class WorkerFacts:
     """
     assignments: The first 20 assigned tasks, as JOB.RUN.TASK.
     draining: The worker takes no new tasks.
-    features: What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no
-        task that has a command and no labels, and with `only-commands` no task without a command.
-        With `next-task`, `report` may return further tasks.
+    features: What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets
+        only the tasks that have a command, and without it only the others. With `next-task`,
+        `report` may return further tasks.
     hung: The tasks of the first 8 hung handlers.
     hung_slots: Hung handlers take these slots; `slots` omits them.
-    jobs: The only jobs to take; empty means all. A name may end in `*`.
+    jobs: The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with
+        the feature `only-commands` may omit them.
     load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.
     slots: How many tasks the worker runs at once. Default: 1.

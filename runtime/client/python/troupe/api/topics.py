@@ -27,11 +27,15 @@ class Topics(_api.Calls[_api.CallerT]):
 
     @_api.method
     def configure(self, *, max_age_ms: int | None = None, max_bytes: int | None = None,
-                  max_messages: int | None = None, topic: str) -> _api.Request[None]:
-        """Replaces a topic's retention, and creates the topic if it is missing."""
+                  max_messages: int | None = None,
+                  reset: Sequence[ConfigureParamsReset] | None = None,
+                  topic: str) -> _api.Request[None]:
+        """Changes limits of a topic's retention, keeps the omitted ones, and creates the topic if
+        it is missing. `reset` returns a limit to the default, and so does 0 in JSON.
+        """
         return _api.recipe(self, "configure", None, {
             "max_age_ms": max_age_ms, "max_bytes": max_bytes, "max_messages": max_messages,
-            "topic": topic})
+            "reset": reset, "topic": topic})
 
     @_api.method
     def delete(self, *, topic: str, wait_ms: int | None = None) -> _api.Request[None]:
@@ -128,16 +132,19 @@ class Topics(_api.Calls[_api.CallerT]):
             "wait_ms": wait_ms})
 
     @_api.method
-    def seek(self, *, group: str, time_ms: int | None = None, to: str | None = None, topic: str,
+    def seek(self, *, create: bool | None = None, group: str, time_ms: int | None = None,
+             to: str | None = None, topic: str,
              wait_ms: int | None = None) -> _api.Request[SeekResult]:
         """Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first
-        message at or after `time_ms`. It creates a missing group, and fences the active consumer.
+        message at or after `time_ms`. It fences the active consumer. A missing group fails with
+        `no_node`, unless `create` is set.
 
         time_ms: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "seek", SeekResult, {
-            "group": group, "time_ms": time_ms, "to": to, "topic": topic, "wait_ms": wait_ms})
+            "create": create, "group": group, "time_ms": time_ms, "to": to, "topic": topic,
+            "wait_ms": wait_ms})
 
     @_api.method
     def stats(self, *, topic: str) -> _api.Request[StatsResult]:
@@ -145,6 +152,7 @@ class Topics(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "stats", StatsResult, {"topic": topic})
 
 
+ConfigureParamsReset = Literal["max_messages", "max_bytes", "max_age_ms"]
 JoinParamsFrom = Literal["earliest", "latest"]
 
 

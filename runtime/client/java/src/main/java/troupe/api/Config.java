@@ -63,7 +63,10 @@ public final class Config {
     return route("list", false).send(caller, params, ListResult.class);
   }
 
-  /** Makes the staged revision the current one. */
+  /**
+   * Makes the staged revision the current one. Without `force`, it fails while a subscriber that
+   * got that revision has not acknowledged it.
+   */
   public PromoteResult promote(PromoteParams params) {
     return route("promote", false).send(caller, params, PromoteResult.class);
   }
@@ -74,8 +77,9 @@ public final class Config {
   }
 
   /**
-   * Replaces the rollout's target. Here and in `promote` and `abort`, a `revision` other than zero
-   * must be the staged one.
+   * Changes the rollout's percentage or label, and keeps an omitted one. `reset` removes one, and
+   * so does 0 or "" in JSON. Here and in `promote` and `abort`, a `revision` other than zero must
+   * be the staged one.
    */
   public void retarget(RetargetParams params) {
     route("retarget", false).send(caller, params, Empty.class);
@@ -92,8 +96,8 @@ public final class Config {
   }
 
   /**
-   * Requires the key's values to match a JSON Schema. An empty text removes the schema. `warnings`
-   * names the keywords that check nothing and look like mistakes, such as a misspelt one.
+   * Requires the key's values to match a JSON Schema. An empty text removes the schema. A keyword
+   * that would check nothing, such as a misspelt one, fails the call. `warnings` is always empty.
    */
   public SetSchemaResult setSchema(SetSchemaParams params) {
     return route("set_schema", false).send(caller, params, SetSchemaResult.class);
@@ -218,9 +222,11 @@ public final class Config {
   public record Entry(byte[] data, String key, long revision, long stagedRevision) {}
 
   public static final class PromoteParams {
+    private Boolean force;
     private String key;
     private Long revision;
     private Long waitMs;
+    public PromoteParams force(boolean value) { force = value; return this; }
     /** Required. */
     public PromoteParams key(String value) { key = value; return this; }
     public PromoteParams revision(long value) { revision = value; return this; }
@@ -267,11 +273,13 @@ public final class Config {
     private String key;
     private String label;
     private Long percent;
+    private List<RetargetParamsReset> reset;
     private Long revision;
     /** Required. */
     public RetargetParams key(String value) { key = value; return this; }
     public RetargetParams label(String value) { label = value; return this; }
     public RetargetParams percent(long value) { percent = value; return this; }
+    public RetargetParams reset(List<RetargetParamsReset> value) { reset = value; return this; }
     public RetargetParams revision(long value) { revision = value; return this; }
   }
 
@@ -379,4 +387,6 @@ public final class Config {
 
   public enum RevisionKind { SET, ROLLBACK, DIRECT, STAGED, PROMOTED, ABORTED, DELETED,
     UNRECOGNIZED }
+
+  public enum RetargetParamsReset { PERCENT, LABEL, UNRECOGNIZED }
 }

@@ -108,7 +108,7 @@ public final class Locks {
 
   /**
    * Hands a lock to another party, with a new token and ahead of all waiters. A leader uses it to
-   * resign in favour of a candidate.
+   * resign in favour of a candidate. A call in JSON must name the receiver's `owner`.
    */
   public TransferResult transfer(TransferParams params) {
     return route("transfer", true).send(caller, params, TransferResult.class);

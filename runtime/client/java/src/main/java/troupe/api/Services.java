@@ -27,14 +27,18 @@ public final class Services {
   }
 
   /**
-   * Removes an instance. With `token`, it leaves a later registration of the same id alone. Without
-   * it, the id's running registrants stay unregistered.
+   * Removes an instance. With `token`, it leaves a later registration of the same id alone, and the
+   * id stays drained. Without it, the id's running registrants stay unregistered, and the removed
+   * instance's drain ends.
    */
   public DeregisterResult deregister(DeregisterParams params) {
     return route("deregister", false).send(caller, params, DeregisterResult.class);
   }
 
-  /** Takes an instance out of the traffic, or with `draining` false puts it back. */
+  /**
+   * Takes an instance out of the traffic, or with `draining` false puts it back. A drain lasts for
+   * a week after the instance has gone, and this call can end it meanwhile.
+   */
   public void drain(DrainParams params) {
     route("drain", false).send(caller, params, Empty.class);
   }
@@ -74,11 +78,11 @@ public final class Services {
   /**
    * Adds an instance until the session ends or, with `ttl_ms`, until heartbeats stop for that long.
    * It replaces an instance with the same `id`, which defaults to ADDRESS:PORT. `check` is `tcp`,
-   * `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained until `drain` or `deregister`
-   * ends that, and a healthy instance stays healthy if its address, port and check are unchanged.
-   * To register again, pass the last token as `resumes`. The call then replaces no other
-   * registration: while one has the id, it changes nothing and returns `resumes` as the token. It
-   * fails with `no_node` after a recent `deregister` without a token.
+   * `http:/PATH`, `https:/PATH` or `ttl`. A drained id stays drained, also across a restart, and a
+   * healthy instance stays healthy if its address, port and check are unchanged. To register again,
+   * pass the last token as `resumes`. The call then replaces no other registration: while one has
+   * the id, it changes nothing and returns `resumes` as the token. It fails with `no_node` after a
+   * recent `deregister` without a token.
    */
   public RegisterResult register(RegisterParams params) {
     return route("register", false).send(caller, params, RegisterResult.class);

@@ -79,7 +79,10 @@ public final class Sync {
     return route("enter", true).send(caller, params, EnterResult.class);
   }
 
-  /** Returns a counter's value. A missing or empty znode is zero. */
+  /**
+   * Returns a counter's value. A missing or empty znode is zero. While a restore holds the counter,
+   * `add` and `reserve` fail with `fenced`.
+   */
   public GetCounterResult getCounter(GetCounterParams params) {
     return route("get_counter", false).send(caller, params, GetCounterResult.class);
   }
@@ -116,7 +119,8 @@ public final class Sync {
 
   /**
    * Returns up to 100 counters that the caller may read, following the name `after`. Unless `next`
-   * is empty, pass it as `after` to continue.
+   * is empty, pass it as `after` to continue. `holding` says that a restore holds every counter
+   * that has not been set since, also a missing one.
    */
   public ListCountersResult listCounters(ListCountersParams params) {
     return route("list_counters", false).send(caller, params, ListCountersResult.class);
@@ -147,6 +151,11 @@ public final class Sync {
     return route("list_rate_limits", false).send(caller, params, ListRateLimitsResult.class);
   }
 
+  /** Ends a restore's hold on all counters. `released` is false if there was none. */
+  public ReleaseCountersResult releaseCounters(ReleaseCountersParams params) {
+    return route("release_counters", false).send(caller, params, ReleaseCountersResult.class);
+  }
+
   /** Opens a barrier. `removed` is false if it was already open. */
   public RemoveBarrierResult removeBarrier(RemoveBarrierParams params) {
     return route("remove_barrier", false).send(caller, params, RemoveBarrierResult.class);
@@ -162,7 +171,7 @@ public final class Sync {
     return route("set_barrier", false).send(caller, params, SetBarrierResult.class);
   }
 
-  /** Replaces a counter's value. */
+  /** Replaces a counter's value, and ends a restore's hold on it. */
   public SetCounterResult setCounter(SetCounterParams params) {
     return route("set_counter", false).send(caller, params, SetCounterResult.class);
   }
@@ -334,7 +343,7 @@ public final class Sync {
     public GetCounterParams name(String value) { name = value; return this; }
   }
 
-  public record GetCounterResult(GetCounterResultEncoding encoding, long value) {}
+  public record GetCounterResult(GetCounterResultEncoding encoding, boolean held, long value) {}
 
   public static final class GetDoubleBarrierParams {
     private String name;
@@ -389,11 +398,14 @@ public final class Sync {
     public ListCountersParams after(String value) { after = value; return this; }
   }
 
-  public record ListCountersResult(List<CounterStatus> counters, String next) {}
+  public record ListCountersResult(List<CounterStatus> counters, boolean holding, String next) {}
 
-  /** @param problem Why the counter cannot be read. Empty if it can. */
-  public record CounterStatus(CounterStatusEncoding encoding, String name, String problem,
-      long value) {}
+  /**
+   * @param held A restore holds the counter, so `add` and `reserve` fail.
+   * @param problem Why the counter cannot be read. Empty if it can.
+   */
+  public record CounterStatus(CounterStatusEncoding encoding, boolean held, String name,
+      String problem, long value) {}
 
   public static final class ListDoubleBarriersParams {
     private String after;
@@ -431,6 +443,14 @@ public final class Sync {
    */
   public record RateLimitStatus(long available, long burst, String name, long periodMs,
       String problem, long rate) {}
+
+  public static final class ReleaseCountersParams {
+    private Long waitMs;
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public ReleaseCountersParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record ReleaseCountersResult(boolean released) {}
 
   public static final class RemoveBarrierParams {
     private String name;

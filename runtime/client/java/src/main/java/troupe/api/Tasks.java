@@ -46,8 +46,8 @@ public final class Tasks {
   /**
    * Starts a run for each fire time in a range, with a limit on the runs that are active at once.
    * Each run waits its turn under the job's `overlap`, unless `now` is set or `max_active` exceeds
-   * 1. `force` includes the fire times whose history was evicted or lost in a restore; they may
-   * have run.
+   * 1. The job's own `max_active` applies too, and a higher one here is refused. `force` includes
+   * the fire times whose history was evicted or lost in a restore; they may have run.
    */
   public void backfill(BackfillParams params) {
     route("backfill", false).send(caller, params, Empty.class);
@@ -77,7 +77,7 @@ public final class Tasks {
    * large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For
    * an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
    * `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
-   * with `all_held` those that were in line or postponed too.
+   * with `all_held` all other held runs too. It returns the number of runs, as `release_held` does.
    */
   public ControlResult control(ControlParams params) {
     return route("control", false).send(caller, params, ControlResult.class);
@@ -125,7 +125,10 @@ public final class Tasks {
     return route("describe_run", false).send(caller, params, DescribeRunResult.class);
   }
 
-  /** Returns a task's inputs and its result. Fails once the run has moved to the history. */
+  /**
+   * Returns a task's inputs and its result. Fails once the run has moved to the history. It fails
+   * with `incomplete_result` if the result was cut or masked, unless `without_result` omits that.
+   */
   public DescribeTaskResult describeTask(DescribeTaskParams params) {
     return route("describe_task", false).send(caller, params, DescribeTaskResult.class);
   }
@@ -233,7 +236,11 @@ public final class Tasks {
     return route("run_once", true).send(caller, params, RunOnceResult.class);
   }
 
-  /** Limits or pauses the tasks of a pool. The pool without a name contains all tasks. */
+  /**
+   * Limits or pauses the tasks of a pool, and keeps an omitted setting. `reset` sets the limit to 0
+   * or resumes the pool, and so does 0 or false in JSON. The pool without a name contains all
+   * tasks.
+   */
   public void setPool(SetPoolParams params) {
     route("set_pool", false).send(caller, params, Empty.class);
   }
@@ -241,14 +248,16 @@ public final class Tasks {
   /**
    * Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts `k-KEY` as
    * the run's name. The same key starts no second run until its run is deleted or has been over for
-   * `keep_runs`. `started` reports that this call, or an earlier attempt of it, has created the
+   * `keep_runs`. A failed run holds its key for as long as it can be repaired. The call fails with
+   * `key_taken`, and with the run's path, if that run was cancelled or has other parameters than
+   * the given ones. `started` reports that this call, or an earlier attempt of it, has created the
    * run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its
    * turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which
    * means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first,
-   * replaces the priorities of the run's tasks. The job's `parameters` replace empty ones, and
-   * `used_default` reports that. `allow_empty` keeps them empty. The run starts no earlier than
-   * after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs of each
-   * `tenant` take turns.
+   * replaces the priorities of the run's tasks. The job's `parameters` replace omitted ones, and
+   * `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set, so set it
+   * whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
+   * `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -346,7 +355,8 @@ public final class Tasks {
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
    * @param key The key that the run was started with, if any.
-   * @param masking How far the masking of secrets may change the result: any, words or none.
+   * @param masking `none` if a masked result must fail the attempt, because other tasks read it,
+   *   and else `any`.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param resultMasked The result has *** in place of a secret's value.
@@ -354,9 +364,10 @@ public final class Tasks {
    *   and else `cut`.
    * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
-   * @param stdoutMasking As `masking`, for a command's standard output.
+   * @param stdoutMasking The same as `masking`.
+   * @param waitForChildren Retired: a worker always waits.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
-   * @param workerKind The kind of worker that the task needs: shell, handler or any.
+   * @param workerKind The kind of worker that the task needs: shell or handler.
    */
   public record TaskDetails(long attempt, String command, boolean cronEnvironment,
       List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
@@ -504,7 +515,10 @@ public final class Tasks {
     /** For runs that bring none. */
     public Job parameters(byte[] value) { parameters = value; return this; }
     public byte[] parameters() { return parameters; }
-    /** Fire twice at a local time that occurs twice. */
+    /**
+     * Fire twice at a local time that occurs twice. A new definition gets it if it has a zone, and
+     * its minute or hour starts with `*`.
+     */
     public Job repeatDst(boolean value) { repeatDst = value; return this; }
     public Boolean repeatDst() { return repeatDst; }
     /** A cron expression, `&#64;every 90s` or `&#64;at MS`. Empty: none. */
@@ -522,7 +536,7 @@ public final class Tasks {
     /** An older fire time never starts a run. */
     public Job startDeadlineMs(long value) { startDeadlineMs = value; return this; }
     public Long startDeadlineMs() { return startDeadlineMs; }
-    /** Sets `strict_secrets` for all tasks. */
+    /** Retired: that rule always applies. */
     public Job strictSecrets(boolean value) { strictSecrets = value; return this; }
     public Boolean strictSecrets() { return strictSecrets; }
     public Job tasks(List<Task> value) { tasks = value; return this; }
@@ -644,7 +658,7 @@ public final class Tasks {
     /** Default: 3. */
     public Task maxAttempts(long value) { maxAttempts = value; return this; }
     public Long maxAttempts() { return maxAttempts; }
-    /** Default: 60000. */
+    /** The limit of that bound. The default rises to a larger `backoff_ms`. Default: 60000. */
     public Task maxBackoffMs(long value) { maxBackoffMs = value; return this; }
     public Long maxBackoffMs() { return maxBackoffMs; }
     /** Default: 100. */
@@ -690,7 +704,7 @@ public final class Tasks {
     /** Limits the wait to start. */
     public Task startTimeoutMs(long value) { startTimeoutMs = value; return this; }
     public Long startTimeoutMs() { return startTimeoutMs; }
-    /** A masked result fails a task with dependants. */
+    /** Retired: that rule always applies. */
     public Task strictSecrets(boolean value) { strictSecrets = value; return this; }
     public Boolean strictSecrets() { return strictSecrets; }
     /** Limits one attempt. */
@@ -699,7 +713,7 @@ public final class Tasks {
     /** Limits all attempts. */
     public Task totalTimeoutMs(long value) { totalTimeoutMs = value; return this; }
     public Long totalTimeoutMs() { return totalTimeoutMs; }
-    /** The attempt includes background processes. */
+    /** Retired: an attempt always waits for them. */
     public Task waitForChildren(boolean value) { waitForChildren = value; return this; }
     public Boolean waitForChildren() { return waitForChildren; }
     /** The load that the task puts on a worker. Default: 1. */
@@ -882,7 +896,8 @@ public final class Tasks {
    * @param item The input item, if the task is part of a fan-out.
    * @param items The number of tasks in the fan-out: TASK~0, TASK~1, and so on.
    * @param key The key that the run was started with, if any.
-   * @param masking How far the masking of secrets may change the result: any, words or none.
+   * @param masking `none` if a masked result must fail the attempt, because other tasks read it,
+   *   and else `any`.
    * @param parameters The parameters of the run.
    * @param reason Why the task is in that state.
    * @param resultMasked The result has *** in place of a secret's value.
@@ -890,9 +905,10 @@ public final class Tasks {
    *   and else `cut`.
    * @param started A worker has reported the start of the last attempt.
    * @param state The task's state, such as ready, running, succeeded or dead.
-   * @param stdoutMasking As `masking`, for a command's standard output.
+   * @param stdoutMasking The same as `masking`.
+   * @param waitForChildren Retired: a worker always waits.
    * @param workerGraceMs How long a worker keeps the task after the loss of its session.
-   * @param workerKind The kind of worker that the task needs: shell, handler or any.
+   * @param workerKind The kind of worker that the task needs: shell or handler.
    */
   public record DescribeTaskResult(long attempt, String command, boolean cronEnvironment,
       List<String> dependsOn, String error, List<String> errorClasses, boolean fannedOut,
@@ -966,12 +982,13 @@ public final class Tasks {
   /**
    * @param assignments The first 20 assigned tasks, as JOB.RUN.TASK.
    * @param draining The worker takes no new tasks.
-   * @param features What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it
-   *   gets no task that has a command and no labels, and with `only-commands` no task without a
-   *   command. With `next-task`, `report` may return further tasks.
+   * @param features What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it
+   *   gets only the tasks that have a command, and without it only the others. With `next-task`,
+   *   `report` may return further tasks.
    * @param hung The tasks of the first 8 hung handlers.
    * @param hungSlots Hung handlers take these slots; `slots` omits them.
-   * @param jobs The only jobs to take; empty means all. A name may end in `*`.
+   * @param jobs The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a
+   *   worker with the feature `only-commands` may omit them.
    * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
    * @param slots How many tasks the worker runs at once. Default: 1.
@@ -1060,12 +1077,15 @@ public final class Tasks {
     /** The worker takes no new tasks. */
     public RegisterParams draining(boolean value) { draining = value; return this; }
     /**
-     * What the worker passes on to tasks: `env`, `secrets`. With `no-commands` it gets no task that
-     * has a command and no labels, and with `only-commands` no task without a command. With
-     * `next-task`, `report` may return further tasks.
+     * What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets only the
+     * tasks that have a command, and without it only the others. With `next-task`, `report` may
+     * return further tasks.
      */
     public RegisterParams features(List<String> value) { features = value; return this; }
-    /** The only jobs to take; empty means all. A name may end in `*`. */
+    /**
+     * The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with the
+     * feature `only-commands` may omit them.
+     */
     public RegisterParams jobs(List<String> value) { jobs = value; return this; }
     public RegisterParams labels(List<String> value) { labels = value; return this; }
     /** The worker's load apart from the scheduler's tasks. */
@@ -1208,10 +1228,12 @@ public final class Tasks {
     private Long limit;
     private Boolean paused;
     private String pool;
+    private List<SetPoolParamsReset> reset;
     private Long waitMs;
     public SetPoolParams limit(long value) { limit = value; return this; }
     public SetPoolParams paused(boolean value) { paused = value; return this; }
     public SetPoolParams pool(String value) { pool = value; return this; }
+    public SetPoolParams reset(List<SetPoolParamsReset> value) { reset = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public SetPoolParams waitMs(long value) { waitMs = value; return this; }
   }
@@ -1306,11 +1328,13 @@ public final class Tasks {
 
   public enum ControlParamsAction { PAUSE_JOB, RESUME_JOB, CANCEL_RUN, RERUN, PAUSE_TASK,
     RESUME_TASK, CANCEL_TASK, SKIP_TASK, MARK_SUCCESS, SET_PRIORITY, DELETE_JOB, DELETE_RUN,
-    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, HAND_OVER, UNRECOGNIZED }
+    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, HAND_OVER, RELEASE_HELD, UNRECOGNIZED }
 
   public enum ListRunsParamsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
   public enum ReportState { RUNNING, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
   public enum ReportResultReplies { ACCEPTED, CANCEL, STALE, DUPLICATE, INVALID, UNRECOGNIZED }
+
+  public enum SetPoolParamsReset { LIMIT, PAUSED, UNRECOGNIZED }
 }

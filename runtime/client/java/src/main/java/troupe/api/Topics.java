@@ -29,7 +29,10 @@ public final class Topics {
     route("commit", false).send(caller, params, Empty.class);
   }
 
-  /** Replaces a topic's retention, and creates the topic if it is missing. */
+  /**
+   * Changes limits of a topic's retention, keeps the omitted ones, and creates the topic if it is
+   * missing. `reset` returns a limit to the default, and so does 0 in JSON.
+   */
   public void configure(ConfigureParams params) {
     route("configure", false).send(caller, params, Empty.class);
   }
@@ -98,7 +101,8 @@ public final class Topics {
 
   /**
    * Moves a group's cursor to `to` (`earliest`, `latest` or an offset), or to the first message at
-   * or after `time_ms`. It creates a missing group, and fences the active consumer.
+   * or after `time_ms`. It fences the active consumer. A missing group fails with `no_node`, unless
+   * `create` is set.
    */
   public SeekResult seek(SeekParams params) {
     return route("seek", false).send(caller, params, SeekResult.class);
@@ -127,10 +131,12 @@ public final class Topics {
     private Long maxAgeMs;
     private Long maxBytes;
     private Long maxMessages;
+    private List<ConfigureParamsReset> reset;
     private String topic;
     public ConfigureParams maxAgeMs(long value) { maxAgeMs = value; return this; }
     public ConfigureParams maxBytes(long value) { maxBytes = value; return this; }
     public ConfigureParams maxMessages(long value) { maxMessages = value; return this; }
+    public ConfigureParams reset(List<ConfigureParamsReset> value) { reset = value; return this; }
     /** Required. */
     public ConfigureParams topic(String value) { topic = value; return this; }
   }
@@ -287,11 +293,13 @@ public final class Topics {
       List<Message> messages, long missed, long nextOffset, boolean restored, long reused) {}
 
   public static final class SeekParams {
+    private Boolean create;
     private String group;
     private Long timeMs;
     private String to;
     private String topic;
     private Long waitMs;
+    public SeekParams create(boolean value) { create = value; return this; }
     /** Required. */
     public SeekParams group(String value) { group = value; return this; }
     /** Default: -1. */
@@ -324,6 +332,8 @@ public final class Topics {
    * @param offset The cursor: the first message that the group has not committed.
    */
   public record Group(String consumer, String group, long lag, long missed, long offset) {}
+
+  public enum ConfigureParamsReset { MAX_MESSAGES, MAX_BYTES, MAX_AGE_MS, UNRECOGNIZED }
 
   public enum JoinParamsFrom { EARLIEST, LATEST, UNRECOGNIZED }
 }
