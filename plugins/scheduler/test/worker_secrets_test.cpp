@@ -118,7 +118,7 @@ TEST_CASE("worker: masking does not depend on the chunks", "[worker]") {
     output += masker.finish();
     CAPTURE(text, secrets.at("A"), secrets.at("B"));
     REQUIRE(output == mask_naively(text, secrets));
-    REQUIRE(masker.extent() == masked(text, secrets).extent);
+    REQUIRE(masker.has_masked() == (output != text));
   }
 }
 

@@ -127,7 +127,7 @@ class Configure(unittest.TestCase):
         configs = self.build / "share/troupe/configs"
         for selection, recipes in (("none", set()), ("trigger,lock", {"lock", "trigger"})):
             self.configure(f"-DTROUPE_RECIPES={selection}")
-            member = self.build / "runtime/generated/member_files.c++"
+            member = self.build / "runtime/generated/member_files.cpp"
             for text in (run(troupe_program(), "check", configs / "single.yaml"),
                          (configs / "ensemble-3.yaml").read_text(), member.read_text()):
                 self.assertEqual(set(re.findall(r"recipe\.(\w+)", text)), recipes)

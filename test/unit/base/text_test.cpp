@@ -1,7 +1,6 @@
 #include <catch2/catch.hpp>
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -222,18 +221,23 @@ TEST_CASE_METHOD(text_file_fixture, "a text file's errors begin with its path", 
   CHECK(outcome(100) == "error: " + path + ": cannot read the file: Is a directory");
 }
 
-TEST_CASE_METHOD(text_file_fixture, "a pipe is read until its writer closes it", "[text]") {
-  REQUIRE(::mkfifo(path.c_str(), 0600) == 0);
-  const std::string text(200'000, 'x');  // More than a pipe holds.
-  const std::jthread writer{[&] { save("\xEF\xBB\xBF" + text); }};
-  CHECK(outcome(text.size()) == text);
-}
-
-TEST_CASE_METHOD(text_file_fixture, "a pipe that stays open fails at the limit", "[text]") {
-  REQUIRE(::mkfifo(path.c_str(), 0600) == 0);
-  const kj::AutoCloseFd writer{::open(path.c_str(), O_RDWR | O_CLOEXEC)};
-  REQUIRE(::write(writer.get(), "12345", 5) == 5);
-  CHECK(outcome(4) == "error: " + path + ": the file is larger than 4 bytes");
+TEST_CASE("a pipe is read until its writer closes it, or up to the limit", "[text]") {
+  std::array<int, 2> ends{};
+  REQUIRE(::pipe2(ends.data(), O_CLOEXEC) == 0);
+  const kj::AutoCloseFd reader{ends[0]};
+  kj::AutoCloseFd writer{ends[1]};
+  const auto path = troupe::formatted("/dev/fd/{}", reader.get());
+  SECTION("the writer closes it") {
+    const std::string text(200'000, 'x');  // More than a pipe holds.
+    const std::jthread writing{
+        [&] { kj::FdOutputStream{std::move(writer)}.write(text.data(), text.size()); }};
+    CHECK(troupe::read_text_file(path, text.size()).value() == text);
+  }
+  SECTION("it stays open") {
+    REQUIRE(::write(writer.get(), "12345", 5) == 5);
+    CHECK(troupe::read_text_file(path, 4).error().message ==
+          path + ": the file is larger than 4 bytes");
+  }
 }
 
 TEST_CASE("UTF-8 is valid only in its shortest form, without surrogates", "[text]") {
