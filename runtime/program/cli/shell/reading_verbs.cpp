@@ -49,9 +49,10 @@ void add_watch(command_spec& command, const shared_reading& wish) {
                "With -w, outside the shell: exit with 3 if nothing changes in this time")
       ->needs(command.get_option("--watch"))
       ->check([](const std::string&) {
-        return this_invocation().is_shell ? "the shell prints the change whenever it comes; leave "
-                                            "out this option, or run the command outside the shell"
-                                          : "";
+        if (!this_invocation().is_shell) return std::string{};
+        // The parser would report a returned reason as a duration that is out of range.
+        throw usage_error{"--max-wait: the shell prints the change whenever it comes; leave out "
+                          "this option, or run the command outside the shell"};
       });
 }
 
