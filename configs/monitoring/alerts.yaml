@@ -593,6 +593,16 @@ groups:
           summary: "{{ $labels.component }} of {{ $labels.job }} holds back or may repeat work after a restore."
           description: Run `troupe doctor`, and see docs/operate/after-a-restore.md.
 
+      - alert: TroupeUpgradeAffectsJobs
+        expr: >-
+          max by (job, component, finding) (troupe_health_finding{
+          finding=~"scheduler_jobs_changed_by_upgrade|scheduler_worker_without_jobs"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The upgrade affects a job or a worker in {{ $labels.component }} of {{ $labels.job }}: {{ $labels.finding }}."
+          description: Run `troupe doctor`, which names the jobs or workers, and says what to change.
+
       - alert: TroupeNoWorker
         expr: >-
           max by (job, component, finding)
@@ -691,7 +701,7 @@ groups:
       - alert: TroupeRecipeFinding
         expr: >-
           max by (job, component, finding) (troupe_health_finding{component!="",
-          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|trigger_backlog|discovery_service_down|restore_hook_failed"}) == 1
+          finding!~"(queue|quota|topic|group|scheduler)_.*|trigger_dead_letters|trigger_backlog|discovery_service_down|restore_hook_failed|sync_counters_held"}) == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -610,6 +610,12 @@ tests:
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_runs_held"}'
         values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="sync_counters_held"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_jobs_changed_by_upgrade"}'
+        values: 1x20
+      - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="scheduler_worker_without_jobs"}'
+        values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_message_held"}'
         values: 1x20
       - series: 'troupe_health_finding{job="troupe", instance="a", component="r", finding="queue_unconsumed"}'
@@ -634,7 +640,8 @@ tests:
       - expr: count by (alertname, quota) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples:
-          - { labels: '{alertname="TroupeRestoreUnfinished"}', value: 1 }
+          - { labels: '{alertname="TroupeRestoreUnfinished"}', value: 2 }
+          - { labels: '{alertname="TroupeUpgradeAffectsJobs"}', value: 2 }
           - { labels: '{alertname="TroupeNoWorker"}', value: 1 }
           - { labels: '{alertname="TroupeWorkerHung"}', value: 1 }
           - { labels: '{alertname="TroupeBacklogFull"}', value: 1 }
