@@ -75,16 +75,6 @@ class Backlog(BacklogCase):
     api = Api(free_port())
     options = {"http.listen": f"127.0.0.1:{api.port}"}
 
-    def test_metrics_escape_the_control_characters_of_a_tenant(self) -> None:
-        job = Submitter(self.api, "escapes", backlog=10)
-        for number in range(101):
-            job.start(number, tenant="é\x1b[2J\x9b").ok()
-
-        def page() -> str:
-            return self.api.page("/metrics").body.decode()
-        wait_until(lambda: 'tenant="é' in page(), "the tenant's series", poll_s=0.1)
-        self.assertIn(r'tenant="é\\x1b[2J\\xc2\\x9b"}', page())
-
     def test_an_urgent_run_and_a_small_tenant_pass_a_burst(self) -> None:
         job = Submitter(self.api, "burst", backlog=110)
         for number in range(200):
@@ -196,6 +186,23 @@ class Backlog(BacklogCase):
         self.assertIn(accepted, range(40, 100))
         self.troupe("quota-set", "/troupe/tasks/jobs/limited", "--hard-bytes", "1")
         self.assertCountEqual(job.execute(accepted), [str(number) for number in range(accepted)])
+
+
+class OldTenants(BacklogCase):
+    """Below feature level 9, a tenant can have control characters."""
+
+    api = Api(free_port())
+    options = {"http.listen": f"127.0.0.1:{api.port}", "broadcast.max_level": "8"}
+
+    def test_metrics_escape_the_control_characters_of_a_tenant(self) -> None:
+        job = Submitter(self.api, "escapes", backlog=10)
+        for number in range(101):
+            job.start(number, tenant="é\x1b[2J\x9b").ok()
+
+        def page() -> str:
+            return self.api.page("/metrics").body.decode()
+        wait_until(lambda: 'tenant="é' in page(), "the tenant's series", poll_s=0.1)
+        self.assertIn(r'tenant="é\\x1b[2J\\xc2\\x9b"}', page())
 
 
 class Deletion(BacklogCase):

@@ -54,7 +54,7 @@ class Lists(ListCase):
         self.api.call("tasks", "start_run", job="inputs", key="old").ok()
         answer = self.start("inputs", [
             {"key": "a", "parameters": "one", "tenant": "acme", "priority": 7}, {"key": "old"},
-            {"key": "a", "parameters": "two"}, {"key": "b:1", "delay_ms": 60_000},
+            {"key": "a", "parameters": "one"}, {"key": "b:1", "delay_ms": 60_000},
             {"key": "c", "allow_empty": True}]).ok().json
         self.assertEqual(answer["started"], [True, False, False, True, True])
         self.assertEqual(answer["reused_key"], [False] * 5)
@@ -64,6 +64,14 @@ class Lists(ListCase):
                           first["summary"]["priority"]), ("one", "acme", 7))
         self.assertIn("its start time", booked["waiting"])
         self.assertEqual(empty.get("parameters", ""), "")
+
+    def test_a_key_with_other_parameters_ends_the_list(self) -> None:
+        self.define("taken", backlog=10)
+        runs = [*runs_of("a", parameters="one"), *runs_of("ab", parameters="two")]
+        self.assertEqual(self.start("taken", runs).ok().json["started"], [True])
+        self.assertEqual(self.start("taken", runs[1:]).outcome, (409, "key_taken"))
+        self.assertEqual(self.describe("taken", "a").ok().json["parameters"], "one")
+        self.assertEqual(self.describe("taken", "b").status, 404)
 
     def test_a_full_backlog_ends_the_list(self) -> None:
         self.define("full", max_active=4, backlog=300)

@@ -140,6 +140,10 @@ class Backlog(SubmitCase):
         self.environment["TROUPE_JOB"] = "book"  # A task books the next run of its own job.
         self.tasks("run book --in 100ms --wait")
 
+
+class Views(SubmitCase):
+    options = {"broadcast.max_level": "8"}  # At this level, a tenant can have control characters.
+
     def test_the_views_show_the_backlog(self) -> None:
         self.define("burst", {"name": "a"}, max_active=1, backlog=2)
         self.tasks("run burst --key first")

@@ -182,7 +182,8 @@ class Native(SyncCase):
                                     "wrap").stdout, "3\n")
         self.assertIn("i32be", self.typed("counter", "get", "--encoding", "ascii", code=3).stderr)
         self.typed("counter", "delete")
-        self.assertEqual(self.json("counter", "get", self.name), {"value": 0, "encoding": "ascii"})
+        self.assertEqual(self.json("counter", "get", self.name),
+                         {"value": 0, "encoding": "ascii", "held": False})
 
     def test_a_missing_or_huge_value_leaves_a_counter_alone(self):
         counter = self.client.sync.counter(self.name)

@@ -144,7 +144,7 @@ def check(path, version=-1):
 def _multi_results(requests):
     decoders = {1: _path_value, 15: _path_and_stat, 2: None, 5: _only_stat, 13: None,
                 4: _data_and_stat, 8: lambda r: {"children": sorted(r.vector(r.string))},
-                501: None, 502: _path_value, 503: None}  # See keeper.py.
+                501: None, 502: _path_value, 503: None, 504: None}  # See keeper.py.
 
     def decode(reader):
         results = []

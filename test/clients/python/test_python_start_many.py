@@ -27,7 +27,7 @@ class StartMany(PythonCase):
     def test_items_keys_and_tenants_are_those_of_start(self) -> None:
         def parcels() -> Iterator[dict[str, Any]]:
             parcel: dict[str, Any] = {}
-            for parcel["id"], parcel["to"] in enumerate(("zoë", 'a"\\\n', None)):
+            for parcel["id"], parcel["to"] in enumerate(("zoë", 'a "\\', None)):
                 yield parcel  # The generator changes one dict.
 
         keys = [42, uuid.UUID(int=7), 'order "📦"\\\n']

@@ -13,7 +13,28 @@ from support.python_package import DEADLINE_S
 from support.servers import wait_until
 
 
-class MatchedTexts(MessagingCase):
+class ShellJobCase(MessagingCase):
+
+    def serve(self, command: str) -> None:
+        self.define(self.name, {"name": "main", "command": command, "labels": [self.name]})
+        self.background("worker", "--shell", "--name", self.name, "--label", self.name)
+
+
+class CutResults(ShellJobCase):
+    """From feature level 9, the server sends an error instead of a cut result."""
+
+    options = {"broadcast.max_level": "8"}
+
+    def test_the_last_line_of_a_cut_result(self) -> None:
+        self.serve("seq 20000")
+        run = self.api.call("tasks", "start_run", job=self.name, key="a").ok().json["run"]
+        result = wait_until(lambda: self.api.call("tasks", "describe_task", job=self.name, run=run,
+                                                  task="main").ok().json["result"],
+                            "the result", DEADLINE_S, poll_s=0.1)
+        self.assertRegex(result, r"\n\[troupe: this result is cut: [^\n]+\]\n\Z")
+
+
+class MatchedTexts(ShellJobCase):
 
     options = {"tasks.keep_runs": "1ms"}
 
@@ -28,18 +49,6 @@ class MatchedTexts(MessagingCase):
             error = self.api.call("tasks", "start_run", job=job, key="refused").json
             self.assertEqual(error["code"], "quota_exceeded")
             self.assertIn(f'job "{job}" has ', error["detail"])
-
-    def serve(self, command: str) -> None:
-        self.define(self.name, {"name": "main", "command": command, "labels": [self.name]})
-        self.background("worker", "--shell", "--name", self.name, "--label", self.name)
-
-    def test_the_last_line_of_a_cut_result(self) -> None:
-        self.serve("seq 20000")
-        run = self.api.call("tasks", "start_run", job=self.name, key="a").ok().json["run"]
-        result = wait_until(lambda: self.api.call("tasks", "describe_task", job=self.name, run=run,
-                                                  task="main").ok().json["result"],
-                            "the result", DEADLINE_S, poll_s=0.1)
-        self.assertRegex(result, r"\n\[troupe: this result is cut: [^\n]+\]\n\Z")
 
     def test_the_cursor_of_the_history(self) -> None:
         self.serve("true")

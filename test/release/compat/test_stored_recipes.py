@@ -59,6 +59,12 @@ class Release020(FrozenCase):
             del tree["/troupe/services"]["stat"]["numChildren"]
         assert_same_tree(self, actual, frozen)
 
+    def release_held_runs(self):
+        """A restore holds the unfinished runs of every release."""
+        jobs = self.call("tasks", "list_jobs")["jobs"]
+        self.assertTrue(any(job["held_fire_times"] for job in jobs))
+        self.server.run("tasks", "release", "--all")
+
     def take(self, queue):
         messages = self.call("queues", "take", queue=queue, wait_ms=WAIT_MS)["messages"]
         return [message["data"] for message in messages]
@@ -102,6 +108,7 @@ class Release020(FrozenCase):
 
     def test_the_backup_restores(self):
         self.open("state.backup")
+        self.release_held_runs()
         self.replay_reads("/tree", "/queues/peek", "/config/history",
                           "/sync/get_counter", "/tasks/describe_job", "/services/get")
         gap, = self.call("topics", "read", topic="live", offset=1, wait_ms=WAIT_MS)["messages"]
@@ -221,6 +228,7 @@ class Release040(Release020):
 
     def test_stored_runs_finish_in_the_order_of_their_graphs(self):
         self.open("runs.backup", log_in=False)
+        self.release_held_runs()
         player = player_of(self.server, "new")
         for job in STORIES:
             with self.subTest(job):

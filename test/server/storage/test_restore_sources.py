@@ -188,8 +188,8 @@ class Sources(BackupCase):
         shutil.copy(servers.ROOT / "test/frozen/release-0.4.0/state.backup", self.home / "b")
         restore = ("backup", "restore", "--data-dir", "data")
         self.assertRegex(self.troupe(*restore, "b").stderr,
-                         r"(?s)between 20\S+ and 20\S+ is lost.*can execute again"
-                         r".*are held.*--min-epoch \d+")
+                         r"(?s)between 20\S+ and 20\S+ is lost.*Unfinished runs .* are held"
+                         r".*can be delivered again.*--min-epoch \d+")
         shutil.copytree(self.home / "data", self.home / "copy")
         for file in (self.home / "b", *self.home.glob("copy/snapshots/*")):
             flip(file, 200)

@@ -142,6 +142,10 @@ def zookeeper_port():
         (READ,       keeper_opcode(
             "filtered_list", keeper.filtered_list(TOP, keeper.PERSISTENT),
             keeper.multi_read(wire.exists(TOP), keeper.filtered_list(TOP)))),
+        (READ,       keeper_opcode("detailed_list", keeper.detailed_list(TOP, True, True),
+                                   keeper.multi_read(keeper.detailed_list(TOP, True, True)))),
+        (READ,       keeper_opcode("check_stat", keeper.check_stat(TOP),
+                                   wire.multi(keeper.check_stat(TOP, version=0)))),
         (GRANT,      keeper_opcode("check_not_exists", keeper.check_not_exists(new),
                                    keeper.check_not_exists(new, 7))),
         (READ,       keeper_opcode("check_not_exists", keeper.check_not_exists(TOP, 7_000))),
