@@ -180,8 +180,7 @@ std::vector<sdk::option_problem> check(const sdk::option_values& values) {
 }
 
 sdk::declarations declare_host(const sdk::option_values& values, server_id /*self*/) {
-  // Of two gateways, only the last to mount a recipe forwards calls to the leader.
-  sdk::declarations declared{.exclusive_wires = {{"peer", sdk::severity::warning}}};
+  sdk::declarations declared;
   declared.roles.push_back({role::tree::name,
                             {{},
                              "without it, backups, `troupe changes` and `troupe undo` fail",

@@ -44,6 +44,7 @@ namespace workers = scheduler::worker;
 
 struct worker_options {
   bool shell = false;
+  bool has_timeout = false;  ///< The global option `--timeout` is given.
   std::vector<std::string> program, labels, resources, jobs, allowed_env;
   std::string name, mount, log_directory, secrets_directory;
   std::uint32_t slots = 1, load = 0;
@@ -247,6 +248,13 @@ void complete_from_server(workers::worker_settings& settings, const worker_optio
   }
   const auto mounts = session.call([](client::session& one) { return one.mounts(); });
   const auto closing = kj::defer([&session] { session.close(); });
+  // Later sessions accept any timeout, so that a server's new limit ends no running worker.
+  const auto granted = session.call([](client::session& one) { return one.timeout(); });
+  if (options.has_timeout && granted < connection.session_timeout)
+    throw usage_error("--timeout",
+                      formatted("this is the session timeout, and the server allows at most {:g}s; "
+                                "to wait longer for a server, use --max-outage",
+                                std::chrono::duration<double>{granted}.count()));
   settings.mount = scheduler_mount(options.mount, mounts);
   if (options.name.empty()) settings.name = permitted_worker_name(session, settings.mount);
 }
@@ -426,8 +434,9 @@ Output shows a secret as ***.
 A task ends with its last process, except for those that start a session of their own (setsid).
 With --shell, the worker also has the label user-ACCOUNT, for the account that it runs as.
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
-  command.callback([take = host.take_standalone, options] {
-    take([options, settings = checked_settings(*options)](standalone_workplace& at) {
+  command.callback([take = host.take_standalone, root = &host.root, options] {
+    take([root, options, settings = checked_settings(*options)](standalone_workplace& at) {
+      options->has_timeout = root->get_option("--timeout")->given();
       try {
         return run_worker(*options, settings, at);
       } catch (const usage_error& error) {

@@ -74,6 +74,7 @@ public:
       for (const auto* earlier : std::span{all_}.first(i)) {
         check_mount_overlap(component, *earlier);
         check_shared_targets(component, *earlier);
+        check_shared_peer(component, *earlier);
       }
       for (const auto& port : declared.ports)
         check_port(component, port);
@@ -153,6 +154,25 @@ private:
                   "connect the clients of each recipe to the gateway in its `wires.host`, or use "
                   "one gateway"});
     }
+  }
+
+  [[nodiscard]] bool hosts_recipes(const planned_component& host) const {
+    return host.type->gives.name == role::recipe::host_name &&
+           std::ranges::any_of(all_, [&host](const planned_component* user) {
+             return mount_option(*user) != nullptr && uses(*user, host);
+           });
+  }
+
+  /// The peers have one channel for recipes, so only one host could forward calls to the leader.
+  void check_shared_peer(const planned_component& host, const planned_component& earlier) {
+    const auto* peer = target_of(host, "peer");
+    if (peer == nullptr || peer != target_of(earlier, "peer")) return;
+    if (!hosts_recipes(host) || !hosts_recipes(earlier)) return;
+    found_.add(severity::error, host,
+               {{},
+                formatted("{} and {} both host recipes, but {} forwards the calls of only one",
+                          quoted(host.name), quoted(earlier.name), quoted(peer->name)),
+                "name the same gateway in the `wires.host` of all recipes"});
   }
 
   void check_mount_reference(const planned_component& component,

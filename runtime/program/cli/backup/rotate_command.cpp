@@ -1,6 +1,7 @@
 // `troupe backup rotate`.
 #include <fnmatch.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
@@ -36,6 +37,7 @@ struct rotate_request {
   std::string directory;
   std::uint32_t keep = 14;
   std::int64_t warn_after_ms = std::int64_t{36} * 3'600'000;
+  bool has_warn_after = false;
   std::string key_file;
   std::string copy_to;  ///< Empty without a copy.
   std::int64_t copy_timeout_ms = std::int64_t{30} * 60'000;
@@ -104,6 +106,14 @@ int record_backup(workplace& at, std::int64_t warn_after_ms) {
   return refused(at, path, error);
 }
 
+/// Returns the time from now until the next backup is overdue, or 0 for never. A late copy of a
+/// backup must not postpone that.
+std::int64_t time_until_overdue(const rotate_request& request, const offline::backup_info& info) {
+  if (!request.copy_only || request.warn_after_ms == 0) return request.warn_after_ms;
+  const std::int64_t age_ms = wall_clock_ms() - info.source.stamp.time.ms;
+  return std::max<std::int64_t>(request.warn_after_ms - std::max<std::int64_t>(age_ms, 0), 1);
+}
+
 int record_copy(workplace& at, bool has_failed) {
   const std::string path{backup_copy_failure_path};
   const auto error = has_failed
@@ -147,7 +157,8 @@ int finish_rotation(const rotate_request& request, const fs::path& file,
   int code = exit_ok;
   try {
     if (copies) code = record_copy(at, bad.has_value());
-    if (code == exit_ok && !request.copy_only) code = record_backup(at, request.warn_after_ms);
+    if (code == exit_ok && (!request.copy_only || request.has_warn_after))
+      code = record_backup(at, time_until_overdue(request, info));
   } catch (const not_connected& error) {
     if (!bad) throw;
     at.err << "troupe: the ensemble has not recorded the failure: " << error.what() << '\n';
@@ -226,7 +237,8 @@ void declare_rotate(command_spec& parent, const runners& run) {
       ->duration_ms(bare_number::only_zero);
   add_key_file(rotate, request->key_file);
   add_copy_options(rotate, *request);
-  rotate.callback([request, run] {
+  rotate.callback([request, run, warn_after = rotate.get_option("--warn-after")] {
+    request->has_warn_after = warn_after->given();
     if (request->copy_timeout_ms == 0)
       throw usage_error("--copy-timeout", "a copy needs a limit; write a duration such as 2h");
     run.online([&](workplace& at) {

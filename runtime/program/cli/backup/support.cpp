@@ -1,6 +1,6 @@
 #include "runtime/program/cli/backup/support.hpp"
 
-#include <algorithm>
+#include <ostream>
 #include <stdexcept>
 #include <vector>
 
@@ -49,22 +49,31 @@ int report_problem(workplace& at, const std::string& path, const client::problem
   return refused(at, path, client::to_error_code(error.what), error.text);
 }
 
-void warn_of_recipe_data(workplace& at, const std::vector<std::string>& paths) {
-  if (is_trial(at.with.server_facts())) return;
-  for (const auto& mount : at.with.mounts()) {
-    const auto path = std::ranges::find_if(paths, [&](const std::string& top) {
-      return is_at_or_below(top, mount.path) ||
-             (is_at_or_below(mount.path, top) &&
-              (top != "/" || !is_at_or_below(mount.path, "/troupe")));
-    });
-    if (path == paths.end()) continue;
-    at.err << "troupe: warning: " << harmless(*path) << " has data of the recipe "
-           << harmless(mount.component)
-           << ". The copy lacks what a recipe keeps outside the visible znodes, such as delayed, "
-              "blocked and taken messages, a topic's messages, revisions and timers. Use the "
-              "recipe's commands to copy those, or 'troupe backup' to keep everything\n";
-    return;
-  }
+bool excludes_private_data(const std::string& top, const std::string& mount) {
+  return top != mount && is_at_or_below(top, mount) && !private_znodes::contains(top);
+}
+
+std::vector<std::string> overlapping_mounts(workplace& at, const std::string& top) {
+  std::vector<std::string> paths;
+  if (is_trial(at.with.server_facts())) return paths;
+  for (const auto& mount : at.with.mounts())
+    if (is_at_or_below(top, mount.path) || is_at_or_below(mount.path, top))
+      paths.push_back(mount.path);
+  return paths;
+}
+
+bool has_private_data(workplace& at, const std::string& mount) {
+  const auto found = at.with.native().run(read_op{exists_op{private_znodes::root(mount)}});
+  return found.why.what != client::fault::no_node;
+}
+
+int refuse_partial_copy(std::ostream& err, const std::string& top, const std::string& mount) {
+  err << "troupe: a copy of " << harmless(top) << " would lack the recipe's private data in "
+      << harmless(private_znodes::root(mount))
+      << ", such as delayed messages, a topic's messages, revisions and timers. Copy the data with "
+         "the recipe's commands, or keep all of it with 'troupe backup'. To read it, export "
+      << harmless(mount) << " with --from and a backup\n";
+  return exit_refused;
 }
 
 std::string json_line(const json& value) {

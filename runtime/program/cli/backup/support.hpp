@@ -1,6 +1,7 @@
 /// Arguments, errors and output that the commands of this directory share.
 #pragma once
 
+#include <iosfwd>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,8 +39,14 @@ T value_or_throw(result<T>&& outcome) {
 /// Reports the error of a native call. Returns the exit code.
 int report_problem(workplace& at, const std::string& path, const client::problem& error);
 
-/// Warns if one of `paths` is in a recipe's mount, whose private data an export lacks.
-void warn_of_recipe_data(workplace& at, const std::vector<std::string>& paths);
+/// Whether the subtree at `top` is a part of the mount, without the mount's private znodes.
+bool excludes_private_data(const std::string& top, const std::string& mount);
+/// Returns the paths of the mounts that contain `top` or lie below it.
+std::vector<std::string> overlapping_mounts(workplace& at, const std::string& top);
+/// Whether the mount has private znodes, even if this client may not read them.
+bool has_private_data(workplace& at, const std::string& mount);
+/// Reports that a copy of `top` would lack the private znodes of `mount`. Returns the exit code.
+int refuse_partial_copy(std::ostream& err, const std::string& top, const std::string& mount);
 
 /// One line of JSON, without the line break.
 std::string json_line(const json& value);

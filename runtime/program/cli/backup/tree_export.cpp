@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/base/text.hpp>
+#include <troupe/base/znode_path.hpp>
 
 #include "runtime/program/cli/backup/commands.hpp"
 #include "runtime/program/cli/backup/support.hpp"
@@ -87,6 +88,12 @@ int export_stored_tree(const export_options& options, standalone_workplace& at) 
   const auto* top = state.find(options.path);
   if (top == nullptr)
     throw_failure({formatted("{} has no znode {}; check the path", options.source, options.path)});
+  for (auto mount = options.path; mount != "/";) {
+    mount = std::string{parent_path(mount)};
+    if (excludes_private_data(options.path, mount) &&
+        state.find(private_znodes::root(mount)) != nullptr)
+      return refuse_partial_copy(at.err, options.path, mount);
+  }
   export_writer writer{options.path, at.show};
   std::vector<const tree::node*> parents, siblings{top};
   while (!writer.failed()) {
@@ -128,6 +135,8 @@ public:
   int run() {
     const auto top = at_.with.native().run(read_op{exists_op{top_}});
     if (!top.ok()) return report_problem(at_, top_, top.why);
+    for (const auto& mount : overlapping_mounts(at_, top_))
+      if (lacks_private_data(mount)) return refuse_partial_copy(at_.err, top_, mount);
     int code = export_znodes({top_});
     while (code == exit_ok && !parents_.empty() && !writer_.failed()) {
       const auto parent = std::move(parents_.back());
@@ -143,11 +152,20 @@ public:
     }
     writer_.finish(at_.err,
                    "; it lists container and TTL znodes as persistent, unless you use --from");
-    warn_of_recipe_data(at_, {top_});
     return exit_ok;
   }
 
 private:
+  /// A recipe may hide its private znodes from a client that cannot read them, so the walk alone
+  /// would not always fail.
+  bool lacks_private_data(const std::string& mount) {
+    if (excludes_private_data(top_, mount)) return has_private_data(at_, mount);
+    if (!is_at_or_below(mount, top_) || (top_ == "/" && is_at_or_below(mount, "/troupe")))
+      return false;
+    const auto found = at_.with.native().run(read_op{get_data_op{private_znodes::root(mount)}});
+    return found.why.what == client::fault::no_auth;
+  }
+
   int export_children(const std::string& parent) {
     client::list_op request{.path = parent, .limit = 500, .stats = true};
     while (!writer_.failed()) {
@@ -225,9 +243,9 @@ void declare_tree_export(command_spec& program, const runners& run) {
                                      "Read a backup or a stopped server's data directory")
                            ->type_name("FILE|DIR");
   add_key_file(command, options->key_file)->needs(source);
-  command.footer(
-      "The export has paths, data, ACLs and sequence counters, but no ephemeral znodes "
-      "or versions, so it is not a backup. An export of / omits /zookeeper and /troupe.");
+  command.footer("The export has paths, data, ACLs and sequence counters, but no ephemeral znodes "
+                 "or versions, so it is not a backup. An export of / omits /zookeeper and /troupe. "
+                 "A part of a mount is refused if the recipe has private data.");
   command.callback([options, run] {
     if (options->source.empty())
       return run.online([&](workplace& at) { return live_export{options->path, at}.run(); });

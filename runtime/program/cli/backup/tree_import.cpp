@@ -99,6 +99,23 @@ private:
   bool has_written_ = false;
 };
 
+/// A recipe's private znodes refer to zxids, which an import cannot keep, and its other znodes are
+/// incomplete without them.
+int check_recipe_data(const std::vector<tree_line>& lines, const std::string& exported_top,
+                      workplace& at) {
+  for (const auto& line : lines) {
+    if (!private_znodes::contains(line.znode.path)) continue;
+    at.err << "troupe: " << harmless(line.znode.path)
+           << " is a recipe's private data, which a copy with new zxids would break, and nothing "
+              "was imported. Copy the data with the recipe's commands, or restore a backup\n";
+    return exit_refused;
+  }
+  for (const auto& mount : overlapping_mounts(at, exported_top))
+    if (excludes_private_data(exported_top, mount) && has_private_data(at, mount))
+      return refuse_partial_copy(at.err, exported_top, mount);
+  return exit_ok;
+}
+
 /// An import never merges, so the znodes at its top must be new, and their parent must exist.
 int check_import_target(const std::vector<tree_line>& lines, workplace& at) {
   const auto& top = lines.front().znode.path;
@@ -231,6 +248,7 @@ bool needs_importer_entry(const tree_line& line) {
 }
 
 int import_subtree(std::vector<tree_line>& lines, const std::string& exported_top, workplace& at) {
+  if (const int code = check_recipe_data(lines, exported_top, at)) return code;
   if (const int code = check_import_target(lines, at)) return code;
   const auto& top = lines.front().znode.path;
   if (const int code = top == "/" ? check_imported_root(lines.front(), at) : exit_ok) return code;
@@ -261,7 +279,6 @@ int import_subtree(std::vector<tree_line>& lines, const std::string& exported_to
     }
     return code;
   }
-  warn_of_recipe_data(at, {exported_top, top});
   print_summary(at.show, {{"path", top}, {"znodes", created}});
   return exit_ok;
 }
@@ -277,7 +294,8 @@ void declare_tree_import(command_spec& program, const runners& run) {
   command.add_option("--to", options->top, "A new path for the top of the subtree")
       ->type_name("PATH")
       ->check(znode_path_problem);
-  command.footer("The subtree must not exist yet. The private data of recipes is not imported.");
+  command.footer(
+      "The subtree must not exist yet. An export of a recipe with private data is refused.");
   command.callback([options, run] {
     auto lines = read_import_file(options->file);
     const auto exported_top = lines.front().znode.path;

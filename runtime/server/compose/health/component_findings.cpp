@@ -58,7 +58,7 @@ void check_backups(judgement& judged) {
   const auto max_age_ms = amount_in(judged.tree, "backup_max_age_ms");
   if (max_age_ms <= 0 || age_ms <= max_age_ms) return;
   judged.add("backup_overdue", severity::warning,
-             formatted("the last regular backup is {} old", period_text(age_ms / 1000)),
+             formatted("the last regular backup was recorded {} ago", period_text(age_ms / 1000)),
              "check the job that runs `troupe backup rotate`, as with `journalctl -u "
              "troupe-backup`. If you have ended it on purpose, run `troupe delete "
              "/zookeeper/backup`");
