@@ -14,6 +14,7 @@
 #include <ostream>
 #include <random>
 #include <sstream>
+#include <stdexcept>
 
 #include <kj/async-io.h>
 #include <kj/async-unix.h>
@@ -350,6 +351,14 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   }
 }
 
+bool is_timeout_given(command_spec& root) {
+  try {
+    return root.get_option("--timeout")->given();
+  } catch (const std::invalid_argument&) {
+    return false;  // A line of `troupe shell` has no global options.
+  }
+}
+
 workers::worker_settings checked_settings(const worker_options& options) {
   if (options.shell && !options.program.empty())
     throw usage_error("troupe: worker", config::quoted(options.program.front()) +
@@ -435,8 +444,8 @@ A task ends with its last process, except for those that start a session of thei
 With --shell, the worker also has the label user-ACCOUNT, for the account that it runs as.
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
   command.callback([take = host.take_standalone, root = &host.root, options] {
-    take([root, options, settings = checked_settings(*options)](standalone_workplace& at) {
-      options->has_timeout = root->get_option("--timeout")->given();
+    options->has_timeout = is_timeout_given(*root);
+    take([options, settings = checked_settings(*options)](standalone_workplace& at) {
       try {
         return run_worker(*options, settings, at);
       } catch (const usage_error& error) {
