@@ -35,7 +35,7 @@
 #
 # TROUPE_PLUGIN_DIR: where the library is built; TROUPE_PLUGIN_TESTS=OFF leaves the tests out;
 # TROUPE_PLUGIN_INSTALL=OFF makes no rule that installs it beside the others; TROUPE_PLUGIN_PCH:
-# headers to precompile for each plugin, worth their time from some ten sources on.
+# headers to precompile once for each plugin and its tests.
 
 include("${CMAKE_CURRENT_LIST_DIR}/TroupeRequire.cmake")
 include("${CMAKE_CURRENT_LIST_DIR}/TroupeStructs.cmake")
@@ -378,7 +378,11 @@ function(_troupe_add_plugin_tests name)
   endif()
   target_compile_options(${tests} PRIVATE ${TROUPE_TEST_OPTIONS})
   if(TROUPE_PLUGIN_PCH)
-    target_precompile_headers(${tests} PRIVATE ${TROUPE_PLUGIN_PCH} <catch2/catch.hpp>)
+    # A compiler accepts the plugin's precompiled header only with the options that made it.
+    target_precompile_headers(${tests} REUSE_FROM plugin_${name}_code)
+    target_compile_definitions(${tests}
+                               PRIVATE "$<TARGET_PROPERTY:plugin_${name}_code,COMPILE_DEFINITIONS>")
+    target_compile_options(${tests} PRIVATE -fPIC -fvisibility=hidden -fvisibility-inlines-hidden)
   endif()
   set_property(GLOBAL APPEND PROPERTY TROUPE_PLUGIN_TEST_PROGRAMS ${tests})
   _troupe_add_cases(${tests} "plugin:${name}:" unit)
