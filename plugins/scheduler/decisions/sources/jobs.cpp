@@ -45,7 +45,8 @@ void check_key(const std::string& key) {
 /// A tenant that only looks like another one would get turns of its own, and escape its deletion.
 bool has_invisible_bytes(std::string_view tenant) {
   return tenant.starts_with(' ') || tenant.ends_with(' ') ||
-         std::ranges::any_of(tenant, [](unsigned char byte) { return byte < 0x20; });
+         std::ranges::any_of(tenant,
+                             [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });
 }
 
 void check_backlog_options(book& with, const run_request& request) {
