@@ -302,6 +302,38 @@ class Restore(BacklogCase):
         self.assertEqual(job.execute(4), ["a", "missed", "b", "other"])
         self.assertIn("runs and missed fire times are held", restore.stderr)
 
+    def test_followed_runs_and_repairs_that_were_pending_begin_held(self) -> None:
+        first = Submitter(self.api, "extract")
+        follower = Submitter(self.api, "load", follows=["extract"], max_active=1)
+        repaired = Submitter(self.api, "repair", max_active=1, worker_grace_ms=100)
+        for key in "ab":
+            for job, state in ((first, "succeeded"), (repaired, "failed")):
+                job.start(key).ok()
+                job.execute(1, state=state)
+        self.troupe("tasks", "rerun", "repair", "--failed")
+
+        def is_active(job: Submitter, run: str) -> bool:
+            reply = self.api.call("tasks", "describe_run", job=job.job, run=run)
+            return reply.status == 200 and reply.json["summary"]["state"] == "active"
+
+        for job in (follower, repaired):
+            wait_until(lambda: is_active(job, "k-a"), "the first run")
+            self.assertFalse(is_active(job, "k-b"))
+        self.troupe("backup", "save", "saved")
+        self.server.stop()
+        self.troupe("backup", "restore", "saved", "--replace",
+                    "--data-dir", str(self.server.data_dir))
+        self.server.start()
+        wait_until(self.api.serves, "the HTTP port")
+        for job in (follower, repaired):
+            job.worker = None  # A backup has no sessions.
+            self.troupe("tasks", "release", job.job, "k-a")
+            self.assertEqual(job.execute(1), ["a"])
+            wait_until(lambda: is_active(job, "k-b"), "the pending run")
+            self.assertIn("it is held", job.call("describe_run", run="k-b")["waiting"])
+            self.troupe("tasks", "release", job.job)
+            self.assertEqual(job.execute(1), ["b"])
+
 
 class Privacy(RecipeAccessCase):
 

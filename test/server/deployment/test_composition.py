@@ -117,9 +117,15 @@ class SharedState(CompositionCase):
             "scratch": "tree.znode, wires: { storage: memory }",
             "alone": "broadcast.local, wires: { storage: memory, tree: scratch }"})
 
-    def test_shared_links_get_a_warning_and_shared_audit_files_an_error(self):
-        self.expect("warning", "second", 'both use "peers"', **ENSEMBLE,
-                    native=RECIPE_HOST["native"], second=RECIPE_HOST["native"])
+    def test_only_one_gateway_of_a_member_hosts_recipes(self):
+        closed = "gateway.rpc, accept_connections: false"
+        member = {**ENSEMBLE, **RECIPE_HOST, "native": closed, "second": closed,
+                  "locks": "recipe.lock, mount: /locks, wires: { host: native }"}
+        self.expect_nothing(**member)
+        self.expect("error", "second", 'both host recipes, but "peers" forwards', **member,
+                    queues="recipe.queue, mount: /queues, wires: { host: second }")
+
+    def test_audit_logs_share_no_file(self):
         self.expect("error", "second", "the same file", first="audit.file", second="audit.file")
         self.expect_nothing(first="audit.file", second="audit.file, path: other.log")
 

@@ -120,6 +120,17 @@ class Copies(CopyCase):
         self.assertEqual(self.copy("--keep", 1, "--copy-only", folder="c"), names[-1])
         self.assertEqual(self.copies(), {names[-1]})
 
+    def test_a_late_copy_counts_warn_after_from_the_backup(self) -> None:
+        def allowed_age_ms() -> int:
+            return int(self.troupe("get", "/zookeeper/backup").stdout)
+
+        self.serve()
+        self.troupe("backup", "rotate", "all", "--warn-after", "2h")
+        self.copy("--copy-only")
+        self.assertEqual(allowed_age_ms(), 7_200_000)
+        self.copy("--copy-only", "--warn-after", "1h")
+        self.assertIn(allowed_age_ms(), range(1, 3_600_000))
+
     def test_a_copy_that_reads_back_wrong_displaces_nothing_and_is_a_finding(self) -> None:
         self.serve()
         good = self.copy()

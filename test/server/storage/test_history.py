@@ -98,16 +98,23 @@ class History(BackupCase):
         self.troupe("tasks", "define", "old.yaml")
         self.assertEqual(self.troupe("tasks", "show", "report").stdout, definition)
 
-    def test_a_copy_of_a_queue_names_what_it_lacks(self):
+    def test_a_copy_that_would_lack_a_recipes_private_data_is_refused(self):
         self.serve()
         self.troupe("queue", "put", "mail", "later", "--delay", "1h")
-        exported = self.troupe("tree-export", "/troupe/queues/mail")
-        (self.home / "mail").write_text(exported.stdout)
-        imports = [self.troupe("tree-import", "mail", "--to", target)
-                   for target in ("/troupe/queues/copy", "/plain")]
-        for done in (exported, *imports):
-            self.assertRegex(done.stderr, "mail has data of the recipe queues.* lacks .*delayed")
-        self.assertNotIn("recipe", self.troupe("tree-export", "/plain").stderr)
+        self.troupe("backup", "save", "b")
+        for words in (["/troupe/queues/mail"], ["/troupe/queues/mail", "--from", "b"],
+                      ["/troupe/queues"]):
+            refused = self.troupe("tree-export", *words, code=3)
+            self.assertRegex(refused.stderr, "would lack .*private data.*'troupe backup'")
+            self.assertEqual(refused.stdout, "")
+        whole = self.troupe("tree-export", "/troupe/queues", "--from", "b").stdout
+        self.assertIn("/mail/delayed/", whole)
+        for lines in (whole, '{"path": "/troupe/queues/mail"}'):
+            self.assertIn("private data", self.troupe("tree-import", "-", "--to", "/plain",
+                                                      stdin=lines, code=3).stderr)
+        self.troupe("stat", "/plain", code=3)
+        self.troupe("tree-export", "/")
+        self.troupe("tree-export", "/troupe/locks")
 
     def test_every_kind_of_wrong_point_is_explained(self):
         server = self.serve()
