@@ -305,11 +305,13 @@ class Restore(BacklogCase):
     def test_followed_runs_and_repairs_that_were_pending_begin_held(self) -> None:
         first = Submitter(self.api, "extract")
         follower = Submitter(self.api, "load", follows=["extract"], max_active=1)
-        repaired = Submitter(self.api, "repair", max_active=1, worker_grace_ms=100)
+        repaired = Submitter(self.api, "repair", max_active=1)
         for key in "ab":
             for job, state in ((first, "succeeded"), (repaired, "failed")):
                 job.start(key).ok()
                 job.execute(1, state=state)
+        repaired.worker.delete("/sessions").ok()
+        repaired.worker = None
         self.troupe("tasks", "rerun", "repair", "--failed")
 
         def is_active(job: Submitter, run: str) -> bool:
@@ -326,7 +328,6 @@ class Restore(BacklogCase):
         self.server.start()
         wait_until(self.api.serves, "the HTTP port")
         for job in (follower, repaired):
-            job.worker = None  # A backup has no sessions.
             self.troupe("tasks", "release", job.job, "k-a")
             self.assertEqual(job.execute(1), ["a"])
             wait_until(lambda: is_active(job, "k-b"), "the pending run")
