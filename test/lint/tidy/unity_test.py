@@ -17,7 +17,7 @@ include("{Path(__file__).resolve().parents[3]}/runtime/tooling/cmake/unity.cmake
 set(TROUPE_MAX_EDITED_SOURCES 2)
 troupe_unity_build(sample)
 """
-TREE, HTTP = "actors_tree_module", "actors_gateway_http_module"
+TREE, HTTP = "data", "gateways"
 
 
 class Modules(unittest.TestCase):
