@@ -48,7 +48,7 @@ struct clock_world : scheduler_tests::simulated::world {
   /// Runs become history soon, so that no node of theirs keeps them from beginning again.
   explicit clock_world(std::uint64_t seed)
       : scheduler_tests::simulated::world(seed, 3, ", keep_runs: 1s"),
-        farthest(seed % 2 == 0 ? 30'000 : 7'200'000) {
+        farthest(seed % 2 == 0 ? 30'000 : 7'200'000), has_wildcard(seed % 4 < 2) {
     set_clocks(midnight + 1'000 - follow_time);
     ensemble.run_for(troupe::milliseconds{follow_time});
     job_definition job;
@@ -58,7 +58,7 @@ struct clock_world : scheduler_tests::simulated::world {
     job.schedule = "@every 5s";
     define(job);
     job.name = "berlin";
-    job.schedule = "*/30 * * * *";
+    job.schedule = has_wildcard ? "*/30 * * * *" : "0,30 0-23 * * *";
     job.zone = "Europe/Berlin";
     job.misfire = {misfire_policy::fire_all, 100, 60'000, 0};
     define(job);
@@ -113,6 +113,7 @@ struct clock_world : scheduler_tests::simulated::world {
   }
 
   const std::uint64_t farthest;  ///< that a clock jumps, in milliseconds
+  const bool has_wildcard;       ///< The schedule of the job "berlin" has a wildcard hour.
 };
 
 std::vector<instant> day_in_steps_of(duration step) {
@@ -134,11 +135,14 @@ std::vector<std::string> wrong(std::vector<instant> found, const std::vector<ins
   return names;
 }
 
-/// None is dropped by the job's policy; the hour that comes twice counts once.
-void check_berlin(const std::vector<instant>& done) {
+/// None is dropped by the job's policy; the hour that comes twice counts once, unless the
+/// schedule has a wildcard hour.
+void check_berlin(const std::vector<instant>& done, bool has_wildcard) {
   auto wanted = day_in_steps_of(half_an_hour);
-  std::erase_if(wanted,
-                [](instant one) { return one >= two_again && one < two_again + 2 * half_an_hour; });
+  if (!has_wildcard) {
+    std::erase(wanted, two_again);
+    std::erase(wanted, two_again + half_an_hour);
+  }
   CHECK(wrong(done, wanted) == std::vector<std::string>{});
 }
 
@@ -172,7 +176,7 @@ void live_through_the_day(std::uint64_t seed) {
   REQUIRE((bytes && decode(*bytes, dropped)));
   for (const char* each : {"a", "b"}) {
     CAPTURE(each);
-    check_berlin(w.done("berlin", each));
+    check_berlin(w.done("berlin", each), w.has_wildcard);
     check_often(w.done("often", each), dropped);
   }
 }

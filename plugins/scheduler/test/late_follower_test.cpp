@@ -89,6 +89,8 @@ TEST_CASE("a follower starts although the key of a faster job has expired", "[fo
 
 TEST_CASE("a follower does not use the runs of a key's earlier round", "[follows]") {
   following_mount mount{{"fast", "slow"}};
+  // From level 9, the key of a cancelled run cannot start another round.
+  mount.tree.ensemble_level = {troupe::min_level};
   const bool was_followed = GENERATE(false, true);
   mount.start("slow");
   mount.end("slow");

@@ -310,7 +310,8 @@ TEST_CASE("a failed run stays for seven days, and the newest run until the next"
     CHECK(f.record(f.name("a")).fence == 2);
     CHECK(f.node_names("/tasks/eu/history/j/" + day_of(1'700'000'000'000)).contains("k-1"));
   }
-  SECTION("an event with its key replaces it") {
+  SECTION("at level 8, an event with its key replaces it") {
+    f.tree.ensemble_level = {troupe::min_level};
     f.put_node("/tasks/eu/events/j/1", "");
     f.decide([](book& with) { fire(with, "j"); });
     CHECK(f.end() == run_state::active);

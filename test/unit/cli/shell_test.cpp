@@ -9,6 +9,7 @@
 #include "runtime/program/cli/shell/acl_words.hpp"
 #include "runtime/program/cli/shell/shell.hpp"
 #include "runtime/program/cli/shell/words.hpp"
+#include "runtime/program/commands/invocation.hpp"
 
 using namespace troupe;
 using namespace troupe::cli;
@@ -180,7 +181,9 @@ struct terminal {
                    sessions.push_back(servers);
                    return std::make_unique<visit>(tree);
                  },
-                 as_json ? static_cast<printer&>(json) : text, out, err} {}
+                 as_json ? static_cast<printer&>(json) : text, out, err} {
+    this_invocation().prints_json = as_json;
+  }
 
   int operator()(const std::string& line) {
     out.str("");
