@@ -5,6 +5,7 @@
 #include <ostream>
 #include <span>
 
+#include <troupe/base/text_hash.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -31,13 +32,19 @@ struct arguments {
   consumer_options consumer;
 };
 
+/// A line's id includes its hash, so that another line at the same position is no duplicate.
+std::string dedup_id_of(const arguments& given, const cli::input_message& input) {
+  if (given.dedup_id.empty() || input.line == 0) return given.dedup_id;
+  return cli::id_of_line(given.dedup_id, input.line) + "-" + troupe::text_hash(input.data);
+}
+
 json_value new_message(const recipe_client& client, const arguments& given,
                        const cli::input_message& input) {
   auto message = cli::data_field(input.data, client.at);
   message.update({{"priority", given.priority},
                   {"delay_ms", cli::to_milliseconds(given.delay_s)},
                   {"ttl_ms", cli::to_milliseconds(std::max(given.ttl_s, 0.0))},
-                  {"dedup_id", cli::id_of_line(given.dedup_id, input.line)},
+                  {"dedup_id", dedup_id_of(given, input)},
                   {"group", given.group}});
   return message;
 }

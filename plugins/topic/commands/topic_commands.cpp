@@ -5,6 +5,7 @@
 #include <span>
 
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text_hash.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
 #include <troupe/commands/recipe_commands.hpp>
@@ -26,12 +27,18 @@ struct arguments {
   bool create = false;
 };
 
+/// A line's id includes its hash, so that another line at the same position is no duplicate.
+std::string dedup_id_of(const arguments& given, const cli::input_message& input) {
+  if (given.dedup_id.empty() || input.line == 0) return given.dedup_id;
+  return cli::id_of_line(given.dedup_id, input.line) + "-" + troupe::text_hash(input.data);
+}
+
 void publish_batch(recipe_client& client, const arguments& given,
                    std::span<const cli::input_message> batch) {
   auto messages = json_value::array();
   for (const auto& input : batch) {
     messages.push_back(cli::data_field(input.data, client.at));
-    messages.back()["dedup_id"] = cli::id_of_line(given.dedup_id, input.line);
+    messages.back()["dedup_id"] = dedup_id_of(given, input);
   }
   auto params = batch.size() == 1 ? messages.front() : json_value::object({{"messages", messages}});
   params["topic"] = given.topic;
