@@ -7,6 +7,7 @@
 #include "core/runs/upgrade_changes.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/calls/task_details.hpp"
+#include "decisions/sources/equal_parameters.hpp"
 #include "decisions/sources/start_list.hpp"
 #include "decisions/surveys.hpp"
 
@@ -38,6 +39,37 @@ TEST_CASE("a key refuses other parameters from level 9", "[stated_work]") {
   CHECK_FALSE(key_holder(mount, {"default", "one"}).empty());
   mount.tree.ensemble_level = {troupe::min_level};
   CHECK(key_holder(mount, {"trip", "Oslo"}).empty());
+}
+
+TEST_CASE("a key accepts the same JSON value in another spelling", "[stated_work]") {
+  backlog_desk mount{1};
+  if (GENERATE(false, true)) mount.start("first");  // The next run waits in the backlog.
+  mount.start({"j", {"trip", R"({"a":1,"b":2})"}});
+  CHECK(key_holder(mount, {"trip", R"({"b": 2, "a": 1})"}).empty());
+  CHECK_FALSE(key_holder(mount, {"trip", R"({"b": 1, "a": 2})"}).empty());
+}
+
+TEST_CASE("JSON parameters are compared as exact values", "[stated_work]") {
+  using scheduler::are_equal_parameters;
+  CHECK(are_equal_parameters(R"([{"a":"\/","b":{}}])", R"( [{"b": {}, "a": "/"}] )"));
+  CHECK(are_equal_parameters("[150,0,-0.05]", "[1.50E+2,-0.0,-5e-2]"));
+  const std::vector<std::string> distinct{
+      "", "a", " a", "null", R"("null")", "[]", "{}", "[1,2]", "[2,1]", "[[1],2]", "[[1,2]]",
+      R"({"":1})", "[1]", R"({"a":1,"a":2})", R"({"a":2})", "1", "-1", "10", "1 2", "1 3",
+      // The members of each pair round to the same double.
+      "9007199254740993", "9007199254740992.0", "18446744073709551616", "18446744073709551617",
+      "0.1", "0.10000000000000000001", "0", "1e-99999999999", std::string{"1\0a", 3},
+      std::string{"1\0b", 3}};
+  for (const auto& left : distinct) {
+    for (const auto& right : distinct) {
+      CAPTURE(left, right);
+      CHECK(are_equal_parameters(left, right) == (left == right));
+    }
+  }
+  for (const std::size_t depth : {64U, 65U, 30'000U}) {
+    const auto nested = std::string(depth, '[') + std::string(depth, ']');
+    CHECK(are_equal_parameters(nested, nested + " ") == (depth == 64));
+  }
 }
 
 TEST_CASE("a list compares a key with the run that it has just created", "[stated_work]") {

@@ -17,6 +17,7 @@
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/start_times.hpp"
+#include "decisions/sources/equal_parameters.hpp"
 #include "decisions/sources/following.hpp"
 #include "decisions/sources/triggers.hpp"
 
@@ -132,13 +133,15 @@ bool has_other_parameters(book& with, const run_request& request, const std::str
                           key_place place) {
   const auto& given = request.inputs;
   if (given.takes_job_parameters()) return false;
-  if (place == key_place::runs) return with.run_parameters(request.job, run) != given.parameters;
+  if (place == key_place::runs)
+    return !are_equal_parameters(given.parameters, with.run_parameters(request.job, run));
   const auto waiting =
       place == key_place::backlog ? find_in_backlog(with, request.job, run) : std::nullopt;
   if (!waiting) return false;
-  return given.parameters != (waiting->inputs.takes_job_parameters()
-                                  ? newest_definition(with, request.job).parameters
-                                  : waiting->inputs.parameters);
+  return !are_equal_parameters(given.parameters,
+                               waiting->inputs.takes_job_parameters()
+                                   ? newest_definition(with, request.job).parameters
+                                   : waiting->inputs.parameters);
 }
 
 /// Returns why the key's run cannot stand for this start, and what to do. Returns "" if it can, or
