@@ -230,6 +230,9 @@ private:
           (present == nullptr && path.find('*') < path.size() - 1))
         return refuse(line_, "the path of a quota must be a valid znode path below /; only its "
                              "last character may be `*`");
+      if (present == nullptr && limits.pattern && path.find_first_of("{}[]") != std::string::npos)
+        return refuse(line_, "the pattern of a quota has no braces or brackets, only a final `*`",
+                      "write one quota for each alternative");
       if (!quotas_.emplace(path, limits).second)
         return refuse(line_, "the file has another quota on " + path, "remove one of the two");
     }

@@ -182,6 +182,12 @@ error_code change_limits(const std::string& path, const read_result& old, const 
 
 int set_quota(const quota_wish& wish, workplace& at) {
   const bool has_star = wish.path.ends_with('*') && is_valid_path(wish.path);
+  if (has_star && wish.path.find_first_of("{}[]") != std::string::npos &&
+      at.with.read(exists_op{limits_of(wish.path)}).error == error_code::no_node) {
+    return refused(at, wish.path, error_code::bad_arguments,
+                   "a pattern has no braces or brackets, only a final *; set one quota for each "
+                   "alternative");
+  }
   limits fresh;
   if (has_star)
     fresh.extensions = pattern_key;
