@@ -241,14 +241,14 @@ constexpr const char* lock_footer =
     "has a signing key, COMMAND also gets "
     "TROUPE_LOCK_SIGNED_TOKEN, except for a read lock. COMMAND keeps the terminal, with Ctrl-C and "
     "Ctrl-Z.\n\n"
-    "A supervisor process tracks the descendants of COMMAND, including daemons:\n"
-    "  The lock is lost: all get SIGTERM, and SIGKILL after 5 seconds.\n"
-    "  troupe gets SIGHUP, SIGINT, SIGQUIT or SIGTERM: it forwards the signal and keeps the lock\n"
-    "    until COMMAND exits. While waiting, it leaves the queue, which can take up to --timeout.\n"
-    "  COMMAND exits after such a signal, or is killed: the descendants are ended as above.\n"
-    "  COMMAND exits normally: the lock is held until its last background process ends, except\n"
-    "    for those that have started a session of their own (setsid), which keep running.\n"
-    "  troupe gets SIGKILL: all get SIGKILL, and the lock ends when the session expires.\n\n"
+    "A supervisor process tracks the descendants of COMMAND, including daemons. If the lock is "
+    "lost, all get SIGTERM, and SIGKILL after 5 seconds. If COMMAND exits normally, the lock is "
+    "held until its last background process ends, except for those that have started a session of "
+    "their own (setsid), which keep running.\n\n"
+    "If troupe gets SIGHUP, SIGINT, SIGQUIT or SIGTERM, it forwards the signal and keeps the lock "
+    "until COMMAND exits. While waiting, it leaves the queue, which can take up to --timeout. If "
+    "COMMAND exits after such a signal, or is killed, the descendants are ended as for a lost "
+    "lock. If troupe gets SIGKILL, all get SIGKILL, and the lock ends when the session expires.\n\n"
     "Work can outlive the lock if the supervisor is killed, if troupe is stopped (SIGSTOP), if it "
     "may not signal a process (sudo) or cannot find it (no /proc), or if the work runs in a "
     "service manager, a container engine or another host. Protect writes with the token, as "
@@ -271,6 +271,7 @@ void add_flock_options(command_spec& command, lock_wish& wish) {
       ->excludes(short_wait)
       ->only_before_program();
   command.add_option("-c", wish.script, "Run this text with /bin/sh -c, instead of COMMAND")
+      ->not_empty()
       ->excludes(command.get_option("COMMAND"))
       ->only_before_program();
 }

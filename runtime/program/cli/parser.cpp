@@ -30,9 +30,13 @@ std::string without_leading_zeros(std::string word) {
   return word;
 }
 
-/// CLI11 would read an empty word as 0, and clamp a number that has more than 64 bits.
+/// CLI11 would read an empty word as 0.
+std::string check_number_is_written(const std::string& word) {
+  return word.empty() ? "the value is empty; write a number" : "";
+}
+
+/// CLI11 would clamp a number that has more than 64 bits.
 std::string check_number(const std::string& word) {
-  if (word.empty()) return "the value is empty; write a number";
   errno = 0;
   static_cast<void>(std::strtoll(word.c_str(), nullptr, 10));
   return errno == ERANGE ? word + " is out of range; write a number with fewer digits" : "";
@@ -354,6 +358,7 @@ private:
     // A positional list takes all remaining words; an option takes one each time.
     if (is_list) option->expected(1)->take_all()->allow_extra_args(option->get_positional());
     if (is_number) option->transform(without_leading_zeros);
+    if (is_number) option->check(CLI::Validator{check_number_is_written, ""});
     if (std::holds_alternative<std::int64_t*>(into) ||
         std::holds_alternative<std::optional<std::int64_t>*>(into))
       option->check(CLI::Validator{check_number, ""});

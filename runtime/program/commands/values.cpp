@@ -1,7 +1,6 @@
 #include <troupe/commands/values.hpp>
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -48,11 +47,6 @@ public:
   }
 
   [[nodiscard]] bool is_stdin() const { return path_ == "-"; }
-  /// An empty stream usually means that its writer has failed.
-  [[nodiscard]] bool is_stream() const {
-    struct ::stat status{};
-    return is_stdin() || (::fstat(file_.get(), &status) == 0 && S_ISFIFO(status.st_mode));
-  }
   [[nodiscard]] std::string name() const { return is_stdin() ? "stdin" : path_; }
 
   /// Returns the bytes that have arrived, and waits only if there are none. An empty result is the
@@ -193,7 +187,8 @@ std::string read_value(const value_source& source, std::ostream& err) {
   std::string bytes;
   for (auto chunk = input.read_chunk(); !chunk.empty(); chunk = input.read_chunk())
     check_value_size((bytes += chunk).size(), input.name());
-  if (bytes.empty() && input.is_stream())
+  // An empty input usually means that its writer has failed.
+  if (bytes.empty())
     throw usage_error{formatted("{} is empty; check the command that writes to it, or pass '' for "
                                 "an empty value",
                                 input.name())};
