@@ -439,8 +439,10 @@ A failed command's error has the end of its stderr. `troupe tasks logs` shows bo
 The environment has TROUPE_JOB, TROUPE_RUN, TROUPE_TASK, TROUPE_ATTEMPT, TROUPE_FENCE,
 TROUPE_KEY, TROUPE_TENANT, TROUPE_FIRE_TIME, TROUPE_DATE, TROUPE_PARAMETERS, TROUPE_ITEM,
 TROUPE_UPSTREAM_DIR (one file per upstream result), and the task's `env` and `secrets`.
+A value with a zero byte is unset; read it from TROUPE_PARAMETERS_FILE or TROUPE_ITEM_FILE.
 Output shows a secret as ***.
 A task ends with its last process, except for those that start a session of their own (setsid).
+As in a shell, only the command's own exit code counts, not that of a background process.
 With --shell, the worker also has the label user-ACCOUNT, for the account that it runs as.
 SIGTERM or Ctrl-C lets running tasks finish; a second signal stops them.)");
   command.callback([take = host.take_standalone, root = &host.root, options] {

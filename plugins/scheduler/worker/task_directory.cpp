@@ -47,11 +47,6 @@ std::optional<masked_text> read_output_file(const std::string& path, std::size_t
   return masked_text{std::move(contents), masker.has_masked()};
 }
 
-/// An environment variable cannot hold a zero byte. The file beside it has the data in any case.
-std::string as_variable(const std::string& data) {
-  return data.find('\0') == std::string::npos ? data : std::string{};
-}
-
 }  // namespace
 
 task_directory::task_directory(const assignment_text& task, const task_inputs& inputs)
@@ -86,18 +81,20 @@ void task_directory::write_inputs(const assignment_text& task, const task_inputs
     write_input_file((upstream / fs::path{name}.filename()).string(), result);
   variables_ = {{"TROUPE_JOB", task.task.job},
                 {"TROUPE_RUN", task.task.run},
-                {"TROUPE_KEY", as_variable(inputs.key)},
-                {"TROUPE_TENANT", as_variable(inputs.tenant)},
+                {"TROUPE_KEY", inputs.key},
+                {"TROUPE_TENANT", inputs.tenant},
                 {"TROUPE_TASK", task.task.task},
                 {"TROUPE_ATTEMPT", std::to_string(task.attempt)},
                 {"TROUPE_FENCE", std::to_string(task.fence)},
-                {"TROUPE_PARAMETERS", as_variable(inputs.parameters)},
+                {"TROUPE_PARAMETERS", inputs.parameters},
                 {"TROUPE_PARAMETERS_FILE", parameters},
-                {"TROUPE_ITEM", as_variable(task.item)},
+                {"TROUPE_ITEM", task.item},
                 {"TROUPE_ITEM_FILE", item},
                 {"TROUPE_UPSTREAM_DIR", upstream.string()},
                 {"TROUPE_RESULT_FILE", path_ + "/result"},
                 {"TROUPE_ITEMS_FILE", items}};
+  // An environment variable cannot hold a zero byte, and an empty one would pass for the value.
+  std::erase_if(variables_, [](const auto& variable) { return variable.second.contains('\0'); });
   // An assignment that a release before 0.4.0 has stored has neither.
   if (!task.fire_time.empty()) variables_.emplace_back("TROUPE_FIRE_TIME", task.fire_time);
   if (!task.date.empty()) variables_.emplace_back("TROUPE_DATE", task.date);

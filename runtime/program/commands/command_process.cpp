@@ -35,9 +35,13 @@ iovec buffer_of(std::string_view text) { return {const_cast<char*>(text.data()),
 
 void cannot_run(const std::string& what, int error) {
   const char* const reason = ::strerrordesc_np(error);  // Unlike `strerror`, it takes no lock.
+  // `exec` also reports ENOENT for a script whose interpreter is missing.
+  const std::string_view hint =
+      error == ENOENT ? "; check its path, and for a script the interpreter in its #! line\n"
+                      : "; check its path and permissions, and the process limits\n";
   const std::array parts{buffer_of("troupe: the command could not be run: "), buffer_of(what),
                          buffer_of(": "), buffer_of(reason != nullptr ? reason : "unknown error"),
-                         buffer_of("; check its path and permissions, and the process limits\n")};
+                         buffer_of(hint)};
   [[maybe_unused]] const auto written = ::writev(STDERR_FILENO, parts.data(), parts.size());
   ::_exit(error == ENOENT ? 127 : 126);
 }
