@@ -4,6 +4,8 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import os
+import unittest.mock
 
 from support.case import main
 from support.python_package import DEADLINE_S, PythonCase, troupe, wait_for_claims
@@ -38,6 +40,18 @@ class Nesting(PythonCase):
         with self.client.election("primary"), self.expect_deadlock():
             with self.connect().election("primary"):
                 pass
+
+    def test_the_lock_of_an_enclosing_command_is_a_deadlock(self) -> None:
+        # An ExitStack hides the holder from the inner blocks, as another process would.
+        with contextlib.ExitStack() as command:
+            held = command.enter_context(self.connect().lock("cron"))
+            with unittest.mock.patch.dict(os.environ, TROUPE_LOCK_ENCLOSING=f"1 {held.token} "):
+                with self.expect_deadlock(), self.client.lock("cron"):
+                    pass
+                with self.client.lock("other"):
+                    command.close()
+                with self.client.lock("cron"):
+                    pass
 
     def test_a_pool_enters_in_one_thread_and_leaves_in_another(self) -> None:
         """Web frameworks run a generator's dependency in this way."""

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import functools
 import math
+import os
 import threading
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -242,9 +243,22 @@ async def _take_back(session: Session, claim: Claim, method: str, request: Json,
     await HeldLock(session, claim, granted.json()["locks"][0])._send_release()
 
 
+async def _is_held_by_ancestor(session: Session, claim: Claim) -> bool:
+    """Whether a `troupe lock` that has started this process, at any depth, still holds the lock."""
+    tokens = os.environ.get("TROUPE_LOCK_ENCLOSING", "").split()
+    if tokens and claim.permits is None:
+        with contextlib.suppress(Error):  # The acquire reports what is wrong.
+            listed = await session.call(claim.component, "claims", {"path": claim.path})
+            return any(other["holds"] and str(other["token"]) in tokens
+                       for other in listed.json()["claims"])
+    return False
+
+
 async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Json:
     """Returns the grant. After an exception, the claim is gone or is being withdrawn."""
-    deadline = time.monotonic() + (math.inf if timeout is None else timeout)
+    # An ancestor releases its lock only after this process has ended, so waiting cannot help.
+    is_nested = timeout is None and await _is_held_by_ancestor(session, claim)
+    deadline = time.monotonic() + (0 if is_nested else math.inf if timeout is None else timeout)
     # An owner of its own makes each block exclude the session's other blocks.
     request: Json = {"owner": unique_key(), "data": claim.data}
     if claim.permits is None:
@@ -268,6 +282,10 @@ async def _acquire(session: Session, claim: Claim, timeout: float | None) -> Jso
                 raise
             if error.code not in ("busy", "timed_out", "cancelled"):
                 raise
+            if is_nested:
+                raise Error(f"an enclosing `troupe lock` holds the lock {claim.path} until this "
+                            "program has ended; take the lock in only one of them",
+                            {"code": "deadlock"}) from None
             if timeout is not None and (wait_ms == 0 or time.monotonic() >= deadline):
                 raise LockTimeout(f"the lock {claim.path} did not become free within "
                                   f"{timeout:g} s") from None
