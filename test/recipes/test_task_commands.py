@@ -90,8 +90,8 @@ class ParametersAndResults(ShellCase):
         self.define(self.job, {"name": "a", "command": 'printf %s "$TROUPE_PARAMETERS"'},
                     parameters="all")
         (self.home / "empty").touch()
-        cases = [((), "all"), (("--parameters", ""), ""), (("--file", "empty"), ""),
-                 (("--parameters", "one"), "one")]
+        self.troupe("tasks", "run", self.job, "--file", "empty", code=2)
+        cases = [((), "all"), (("--parameters", ""), ""), (("--parameters", "one"), "one")]
         for key, (options, result) in enumerate(cases):
             self.troupe("tasks", "run", self.job, f"--key={key}", "--wait", *options)
             self.assertEqual(self.troupe("tasks", "result", self.job, str(key), "a").stdout, result)

@@ -99,6 +99,14 @@ class OneServer(WorkerCase):
         expected = "key: -----BEGIN KEY-----\nkey: ***\nkey: ***\n"
         self.assertIn(expected, self.troupe("tasks", "logs", self.label, "1", "a").stdout)
 
+    def test_parameters_with_a_zero_byte_are_only_in_their_file(self):
+        self.job({"name": "a", "command":
+                  'echo "${TROUPE_PARAMETERS-unset}"; wc -c < "$TROUPE_PARAMETERS_FILE"'})
+        self.worker()
+        (self.home / "binary").write_bytes(b"a\0b")
+        self.start("--wait", "--file", "binary")
+        self.assertEqual(self.result("a"), "unset\n3\n")
+
     def test_inputs_reach_the_command_as_data(self):
         self.job({"name": "a", "command": 'printf %s "$TROUPE_PARAMETERS"; cat', "payload": "!"},
                  {"name": "b", "depends_on": "a", "command":

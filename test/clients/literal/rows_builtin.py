@@ -54,6 +54,10 @@ WRITES = (
       for option, left in (("nodes", "count=-1,bytes=22"), ("bytes", "count=11,bytes=-1"),
                            ("hard-nodes", "byteHardLimit=44;countHardLimit=-1"),
                            ("hard-bytes", "byteHardLimit=-1;countHardLimit=33"))),
+    *(Refused(f"quota-set /$N{pattern} [--nodes 5]", "no braces or brackets", code=3)
+      for pattern in ("{a,z}/*", "x[1*")),
+    *(Refused(f"{line} [--version '']", EMPTY, before=ZNODE)
+      for line in ("set /$N new", "delete /$N")),
     Refused("quota-set /$N* [--nodes 5]", "only the znode with a", code=3,
             before=["create /$N*", "create -p /zookeeper/quota/$N*/zookeeper_limits count=1"]),
 )

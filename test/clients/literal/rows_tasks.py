@@ -18,6 +18,7 @@ ROWS = (
     *(Refused(f"lock $N [{option}]", "requires COMMAND or -c")
       for option in ("--wait 60s", "-w 60", "-n", "--kind read", "--owner ann", "--data text",
                      "--file text")),
+    Refused("lock $N [-c '']", "the value is empty"),
     Refused("lock $N [--force] -- true", "requires --revoke"),
     Refused("lock $N [--revoke 1] -- true", "excludes"),
     Refused("lock $N [--revoke 1] -c true", "excludes"),

@@ -161,6 +161,7 @@ class Reading(FileCase):
                 ("  troupe:", "the server's own znodes"),
                 ("  web: { owns: apps/web }", "a path begins with /"),
                 ("  web: { owns: /a*b }", "teams.yaml:5:16: error", "last character"),
+                ("quotas: { '/{a,z}/*': { nodes: 5 } }", "no braces or brackets"),
                 ("  wéb:", "teams.yaml:5:3: error", "1 error;"),
                 ("  root:", "would lock out its caller, user root"),
                 ("users: { billing: }", "already has a user"),

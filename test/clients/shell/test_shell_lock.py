@@ -273,6 +273,16 @@ class Locks(unittest.TestCase):
         code, _, err = self.run_it("/locks/k", "--")
         self.assertEqual(code, 2)
         self.assertIn("a COMMAND is missing", err)
+        self.assertNotIn("SIGKILL", err)  # The help's notes would bury the error.
+
+    def test_a_missing_interpreter_is_named_as_a_cause(self):
+        script = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "script")
+        with open(script, "w", encoding="utf-8") as file:
+            file.write("#!/no/such\n")
+        os.chmod(script, 0o700)
+        code, _, err = self.run_it("/locks/k", "--", script)
+        self.assertEqual(code, 127)
+        self.assertIn("interpreter", err)
 
 
 if __name__ == "__main__":

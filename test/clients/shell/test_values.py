@@ -47,8 +47,9 @@ class Values(CommandCase):
                 for value in (BINARY, b"\0", b"caf\xe9"):
                     self.assertEqual(output(write, read, value), value)
                 self.assertEqual(output(write, read, "café".encode()), "café\n".encode())
-                for value in (b"text", b""):
-                    self.assertEqual(output(write, [*read, "--raw"], value), value)
+                self.assertEqual(output(write, [*read, "--raw"], b"text"), b"text")
+                self.troupe(*write, "")
+                self.assertEqual(output(write, [*read, "--raw"]), b"")
         # Several messages stay apart.
         self.assertEqual(output(write, [*read, "-n", "2"], b"\xfe", b"\xff"), b"\xfe\n\xff\n")
 
@@ -58,13 +59,14 @@ class Values(CommandCase):
                 self.troupe(*write, "--file", "-", stdin=str(write))
                 self.assertEqual(self.json(*read)["data"], str(write))
 
-    def test_a_dash_and_an_empty_pipe_are_refused(self) -> None:
+    def test_a_dash_and_an_empty_input_are_refused(self) -> None:
+        (self.home / "blank").touch()
         for write, read in self.stores("dash"):
             with self.subTest(write):
                 self.assertIn("use --file -", self.troupe(*write, "-", stdin="x", code=2).stderr)
-                for pipe in ("-", "/dev/stdin"):
-                    self.assertIn("stdin is empty",
-                                  self.troupe(*write, "--file", pipe, code=2).stderr)
+                for file, name in (("-", "stdin"), ("/dev/stdin", "stdin"), ("blank", "blank")):
+                    self.assertIn(f"{name} is empty",
+                                  self.troupe(*write, "--file", file, code=2).stderr)
                 self.troupe(*write, "--file", "-", stdin="-")
                 self.assertEqual(self.json(*read)["data"], "-")
         self.assertIn("stdin is empty", self.troupe("config", "set", "blank", code=2).stderr)
@@ -108,6 +110,14 @@ class Values(CommandCase):
             self.assertEqual(self.troupe(*words, stdin="a\n\nc").stdout.count("\n"), 3)
             self.assertEqual(self.troupe(*read[:3], "-n", "3").stdout, "a\n\nc\n")
 
+    def test_a_new_line_is_no_duplicate_of_the_line_that_had_its_number(self) -> None:
+        for write, read in self.stores("changed")[-2:]:
+            with self.subTest(write):
+                for content in (b"a\na\n", b"c\na\n", b"c\na\n"):
+                    self.send_list(write, content, "--dedup-id", "id")
+                self.troupe(*write, "end")
+                self.assertEqual(self.messages(read, 4), [b"a", b"a", b"c", b"end"])
+
     def test_an_empty_id_is_refused(self) -> None:
         for write, _ in self.stores("unnamed")[-2:]:
             done = self.troupe(*write, "--dedup-id", "", stdin="a", code=2)
@@ -135,8 +145,8 @@ class Values(CommandCase):
                 with self.subTest(write):
                     self.send_list(write, content, "--dedup-id", "id")
                     self.assertEqual(self.messages(read, len(expected)), expected)
-                    last_id = f"id-{len(expected)}"
-                    self.assertEqual(self.json(*write, "x", "--dedup-id", last_id)["duplicates"], 1)
+                    again = self.send_list(write, b"\n".join(expected), "--dedup-id", "id")
+                    self.assertEqual(again.stderr.count("is a duplicate"), len(expected))
 
     def test_a_list_in_utf_16_is_refused(self) -> None:
         done = self.send_list(["queue", "put", "wide"], "ann\r\n".encode("utf-16"), code=2)
@@ -161,7 +171,7 @@ class Values(CommandCase):
         for write, read in self.stores("refused")[-2:]:
             with self.subTest(write):
                 # From the tenth line on, the id is one byte too long.
-                done = self.send_list(write, b"x\n" * 20, "--dedup-id", "i" * 254, code=3)
+                done = self.send_list(write, b"x\n" * 20, "--dedup-id", "i" * 237, code=3)
                 self.assertIn("stopped at line 10; the lines before it were sent", done.stderr)
                 self.assertEqual(done.stdout.count("\n"), 9)
                 self.troupe(*write, "end")
@@ -170,7 +180,8 @@ class Values(CommandCase):
     def test_each_line_reports_whether_it_is_a_duplicate(self) -> None:
         for write, _ in self.stores("mixed")[-2:]:
             with self.subTest(write):
-                second = self.json(*write, "b", "--dedup-id", "id-2")
+                earlier = self.send_list(["--json", *write], b"x\nb\n", "--dedup-id", "id")
+                second = json.loads(earlier.stdout.splitlines()[1])
                 done = self.send_list(["--json", *write], b"a\nb\nc\n", "--dedup-id", "id")
                 results = [json.loads(line) for line in done.stdout.splitlines()]
                 self.assertEqual([result["duplicates"] for result in results], [0, 1, 0])
