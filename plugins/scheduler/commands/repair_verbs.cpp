@@ -136,7 +136,7 @@ std::uint32_t dismiss_in_job(const task_wish& wish, const std::string& job, bool
   return reply.tasks;
 }
 
-/// Most of the runs that had started or were in line may not have ended, so they stay held.
+/// Runs that had started, were in line or are booked for later may not have run, so they stay held.
 void dismiss_missed_times(const task_wish& wish, const tasks::job_facts& job, task_door& door,
                           workplace& at) {
   auto dismissed = stored_trigger(wish.mount, job.job, at).held.size();
@@ -144,8 +144,11 @@ void dismiss_missed_times(const task_wish& wish, const tasks::job_facts& job, ta
   // The job's count includes its held runs.
   if (job.held_fire_times <= dismissed) return;
   at.err << "troupe: the job " << job.job << " keeps "
-         << count_of(job.held_fire_times - dismissed, "held run") << "; `troupe tasks release "
-         << job.job << "` lets them run\n";
+         << count_of(job.held_fire_times - dismissed, "held run")
+         << formatted(", because --all drops only the work whose time the restore has skipped; "
+                      "`troupe tasks explain {}` lists them, `troupe tasks dismiss {}` cancels "
+                      "them, and `troupe tasks release {}` lets them run\n",
+                      job.job, job.job, job.job);
 }
 
 std::uint32_t release_in_job(const task_wish& wish, const std::string& job, task_door& door) {

@@ -385,7 +385,7 @@ void add_beginnings(declarer& to) {
   auto& dismiss = to.about(to.add("dismiss", "Drop the fire times and runs that a restore has held",
                                   dismiss_fire_times, "etl"),
                            0, 2);
-  dismiss.add_flag("--all", to.wish().all, "Drop the held fire times and bookings of all jobs")
+  dismiss.add_flag("--all", to.wish().all, "Drop all jobs' held fire times and missed bookings")
       ->excludes(dismiss.get_option("JOB"));
   auto& release = to.about(
       to.add("release", "Let the runs that a restore has held go on", release_restored_runs, "etl"),

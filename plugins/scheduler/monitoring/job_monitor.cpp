@@ -257,8 +257,9 @@ void job_monitor::add_run_findings(std::vector<std::pair<std::string, std::strin
   add_job_finding(
       facts,
       {"scheduler_runs_held", "jobs with work that may have run before a restore",
-       "check whether they ran. `troupe tasks dismiss` drops them, `troupe tasks release` lets "
-       "held runs continue, and `troupe tasks backfill` starts held fire times"},
+       "check whether they ran; `troupe tasks explain JOB` lists them. `troupe tasks dismiss JOB "
+       "[RUN]` drops them, `troupe tasks release JOB [RUN]` lets held runs continue, and `troupe "
+       "tasks backfill` starts held fire times"},
       "has work that may have run before a restore", holding);
 }
 

@@ -243,7 +243,7 @@ TEST_CASE("explain gives the length, the tenants, and the slots that max_active 
                               Contains("leaves 6 slots idle"));
 }
 
-TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
+TEST_CASE("a backfill releases the held start times of its range", "[backlog]") {
   backlog_desk f{1};
   f.start("active");
   const auto saved = f.tree.now().ms;
@@ -254,9 +254,14 @@ TEST_CASE("a restore holds the start times of its lost interval", "[backlog]") {
   auto restored = f.tree.contents();
   restored.last_zxid = troupe::zxid::of(7, 1).value;
   f.tree.restore(std::move(restored));
-  f.decide([&](book& with) { handle_restore(with, {.epoch = 7, .time = f.tree.now()}, {}); });
+  const troupe::restore_info info{.epoch = 7, .time = f.tree.now()};
+  std::string position;
+  do {
+    position = f.decide([&](book& with) { return handle_restore(with, info, position); });
+  } while (!position.empty());
   f.ring();
-  CHECK((f.status().held == 151 && f.status().scheduled == 1));
+  CHECK((f.status().held == 152 && f.status().scheduled == 0));
+  CHECK(f.decide([](book& with) { return release_held_runs(with, "j", "k-future"); }) == 1);
   CHECK(f.decide([](book& with) { return release_held_runs(with, "j", "k-active"); }) == 1);
   CHECK(f.execute(9).size() == 1);
   CHECK_THAT(f.summary("late").waiting,

@@ -103,6 +103,7 @@ TEST_CASE("a restore holds the runs that had started", "[restore]") {
   f.start("new");
   CHECK(f.execute(9) == run_keys{"new"});
   CHECK_THAT(f.health().held, Contains("301 runs"));
+  CHECK_THAT(f.explain(), Contains("held: k-assigned k-r0 ") && Contains(" and 201 more\n"));
   CHECK_THAT(f.summary("assigned").waiting, Contains("`troupe tasks release j k-assigned`"));
   CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "k-r0"); }) == 1);
   CHECK(f.summary("r0").state == run_state::cancelled);
@@ -153,7 +154,35 @@ TEST_CASE("a restore holds the runs of pending events, until all are released", 
   CHECK(f.execute(9) == run_keys{"2"});
 }
 
-TEST_CASE("a restore holds the postponed runs that came due in its lost interval", "[restore]") {
+TEST_CASE("a restore holds a future booking, and a release keeps its start time", "[restore]") {
+  restorable_job f;
+  f.start_later("delayed", 2 * hour);
+  f.start_later("dated", 0, f.tree.now().ms + 4 * hour);
+  f.start_later("dropped", 9 * hour);
+  f.pass(hour);
+  f.restore();
+  CHECK_THAT(f.explain(), Contains("held: k-delayed k-dated k-dropped\n"));
+  CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "", held_scope::booked); }) ==
+        0);
+  CHECK(f.decide([](book& with) { return dismiss_held_runs(with, "j", "k-dropped"); }) == 1);
+  CHECK(f.summary("dropped").due > f.tree.now().ms);
+  f.pass(2 * hour);
+  f.ring();
+  CHECK(f.execute(9).empty());
+  if (GENERATE(false, true)) {
+    f.release_all();
+  } else {
+    f.release("k-delayed");
+    f.release("k-dated");
+  }
+  CHECK(f.execute(9) == run_keys{"delayed"});
+  CHECK(f.health().held.empty());
+  f.pass(hour);
+  f.ring();
+  CHECK(f.execute(9) == run_keys{"dated"});
+}
+
+TEST_CASE("a restore holds the postponed runs, and a release keeps their times", "[restore]") {
   restorable_job f;
   for (const auto* const key : {"a1", "a2", "a3", "b1"})
     f.postpone(key, hour);
@@ -163,7 +192,10 @@ TEST_CASE("a restore holds the postponed runs that came due in its lost interval
   f.restore();
   f.ring();
   CHECK(f.execute(9).empty());
-  CHECK_THAT(f.health().held, Contains("4 runs"));
+  CHECK_THAT(f.health().held, Contains("5 runs"));
+  CHECK_THAT(f.explain(), Contains("5 runs held") && Contains("held: k-a1 k-a2 k-a3 k-b1 k-a4\n"));
+  CHECK(f.release("k-a4") == 1);
+  CHECK(f.execute(9).empty());
   CHECK_THAT(f.explain(), Contains("4 runs held") && Contains("1 active run waiting"));
   CHECK_THAT(f.decide([](book& with) {
     return status_of_run(with, "j", load_outcome(with, "j", "k-a1"), {}).waiting;

@@ -98,7 +98,8 @@ struct backlog_run {
   std::uint64_t sequence = 0;          ///< The order of submission.
   std::int32_t rank = least_priority;  ///< The priority at which it waits.
   run_inputs inputs = {};              ///< The key is empty unless the run's name is a hash.
-  bool was_in_line = false;            ///< It is held, and did not wait for a start time.
+  /// It is held, and had no start time in the lost interval: it was in line, or booked for later.
+  bool was_in_line = false;
   bool operator==(const backlog_run&) const = default;
 };
 

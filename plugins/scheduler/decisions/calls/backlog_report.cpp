@@ -194,6 +194,10 @@ std::string explain_backlog(book& with, const std::string& job) {
         "`troupe tasks release {} [RUN]` lets them run, and `troupe tasks dismiss {} [RUN]` "
         "cancels them\n",
         backlog_count(held, "run"), job, job);
+    constexpr std::size_t max_names = 100;
+    const auto names = list_held_runs(with, job, max_names);
+    text += troupe::formatted("held: {}", troupe::joined(names, " "));
+    text += held > names.size() ? troupe::formatted(" and {} more\n", held - names.size()) : "\n";
   }
   if (const auto tenants = largest_tenants_text(status); !tenants.empty())
     text += troupe::formatted("backlog: {}\n", tenants);

@@ -157,14 +157,17 @@ void remove_from_backlog(book& with, const std::string& job, const backlog_run& 
 
 void move_in_backlog(book& with, const std::string& job, backlog_run run, backlog_state to,
                      instant time) {
-  TROUPE_CHECK(run.state != to && to != backlog_state::scheduled, "a start time comes only once");
+  TROUPE_CHECK(run.state != to &&
+                   (to != backlog_state::scheduled || run.state == backlog_state::held),
+               "a start time comes only once");
   with.common().touched->queues.insert(job);
   backlog_orders orders{with, job};
   orders.erase(run);
-  run.was_in_line = run.state == backlog_state::in_line;
+  run.was_in_line = to == backlog_state::held &&
+                    (run.state == backlog_state::in_line || time > with.mount_trigger().lost_until);
   run.state = to;
   run.time = time;
-  run.is_date = to == backlog_state::held;
+  run.is_date = to != backlog_state::in_line;
   orders.insert(run);
   const auto path = with.paths().backlog_run(job, run.run);
   must(with.tree().set_data(path, encode(run), troupe::any_version), "write", path);
@@ -251,6 +254,16 @@ std::optional<postponed_run> oldest_due_run(book& with, const std::string& job) 
   auto index = index_of_backlog(with, job);
   const auto lane = index.first<backlog_keys::due_lane>();
   const auto first = lane ? index.first<backlog_keys::postponed>(lane->value) : std::nullopt;
+  if (!first) refuse_unreadable(index.path());
+  return postponed_run_at(first->key, first->value);
+}
+
+std::optional<postponed_run> next_sleeping_run(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.postponed == 0) return std::nullopt;
+  auto index = index_of_backlog(with, job);
+  const auto lane = index.first<backlog_keys::sleeping_lane>();
+  if (!lane) return std::nullopt;
+  const auto first = index.first<backlog_keys::postponed>(lane->value);
   if (!first) refuse_unreadable(index.path());
   return postponed_run_at(first->key, first->value);
 }

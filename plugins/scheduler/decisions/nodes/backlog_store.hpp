@@ -39,7 +39,7 @@ std::size_t size_in_backlog(const backlog_run& run);
 /// Gives the run its `sequence`, and stores it.
 void add_to_backlog(book& with, const std::string& job, backlog_run run);
 void remove_from_backlog(book& with, const std::string& job, const backlog_run& run);
-/// Puts a run in line since the elapsed time `time`, or holds it with the start date `time`.
+/// Puts a run in line since the elapsed time `time`, or holds or books it with the date `time`.
 void move_in_backlog(book& with, const std::string& job, backlog_run run, backlog_state to,
                      instant time);
 
@@ -71,6 +71,8 @@ using run_in_line = std::variant<backlog_run, postponed_run>;
 run_in_line take_next_in_line(book& with, const std::string& job);
 /// Returns the postponed run that has been due for the longest time.
 std::optional<postponed_run> oldest_due_run(book& with, const std::string& job);
+/// Returns the earliest postponed run of the lanes that take no turns yet. It is never a held one.
+std::optional<postponed_run> next_sleeping_run(book& with, const std::string& job);
 /// Removes and returns that run, out of turn. There must be one.
 postponed_run take_oldest_due(book& with, const std::string& job);
 /// Notes the turn of a run that starts without having been in line.

@@ -1,6 +1,7 @@
 #include "decisions/nodes/held_runs.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
@@ -39,14 +40,23 @@ instant held_date(const postponement& place) {
   return place.until - held_due_base;
 }
 
+void release_unstarted(book& with, const std::string& job, backlog_run run) {
+  if (const auto date = date_of(with, run); date > with.now())
+    move_in_backlog(with, job, std::move(run), backlog_state::scheduled, date);
+  else
+    move_in_backlog(with, job, std::move(run), backlog_state::in_line, with.elapsed());
+}
+
 void hold_postponed(book& with, const std::string& job, const postponed_run& run) {
   set_due_time(with, job, run, held_due_base + run.place.until + with.clock_offset());
 }
 
 void release_postponed(book& with, const std::string& job, const postponed_run& run) {
-  // A clock step backwards must not delay the run.
-  set_due_time(with, job, run,
-               std::min(held_date(run.place) - with.clock_offset(), with.elapsed()));
+  const auto date = held_date(run.place);
+  const auto due = date - with.clock_offset();
+  // A clock step backwards must not delay a run that was due already.
+  const bool was_due = date <= with.mount_trigger().lost_until;
+  set_due_time(with, job, run, was_due ? std::min(due, with.elapsed()) : due);
 }
 
 std::optional<postponed_run> first_held_postponed(book& with, const std::string& job,
@@ -115,6 +125,23 @@ std::uint32_t count_held_runs(book& with, const std::string& job) {
   if (!may_have_hold_marks(with)) return runs;
   if (const auto marks = with.tree().node(hold_marks_path(with, job)))
     runs += static_cast<std::uint32_t>(marks->stat.num_children);
+  return runs;
+}
+
+std::vector<std::string> list_held_runs(book& with, const std::string& job, std::size_t limit) {
+  std::vector<std::string> runs;
+  if (has_hold(with, job)) runs = first_marked_runs(with, job, limit);
+  if (runs.size() < limit && trigger_of(with, job).backlog.held > 0) {
+    auto index = index_of_backlog(with, job);
+    for (const auto& entry : index.scan_from(backlog_keys::held{{0, 0}}, limit - runs.size()))
+      runs.push_back(entry.value);
+  }
+  if (runs.size() < limit && count_held_postponed(with, job) > 0) {
+    auto index = index_of_backlog(with, job);
+    const backlog_keys::held_postponed first{{held_due_base, 0}};
+    for (const auto& [key, lane] : index.scan_from(first, limit - runs.size()))
+      if (const auto run = index.find(backlog_keys::postponed{lane, key.due})) runs.push_back(*run);
+  }
   return runs;
 }
 

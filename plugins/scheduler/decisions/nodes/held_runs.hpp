@@ -18,6 +18,9 @@ bool is_held_by_restore(const postponement& place);
 /// Returns the due time of a postponed run that a restore holds.
 instant held_date(const postponement& place);
 
+/// Puts a held run that has not started in line, or books it again if its start time is ahead.
+void release_unstarted(book& with, const std::string& job, backlog_run run);
+
 /// These change the run's entry in the backlog, and its record if that is readable.
 void hold_postponed(book& with, const std::string& job, const postponed_run& run);
 void release_postponed(book& with, const std::string& job, const postponed_run& run);
@@ -44,6 +47,8 @@ std::vector<std::string> first_marked_runs(book& with, const std::string& job, s
 
 /// Counts the held runs of all kinds.
 std::uint32_t count_held_runs(book& with, const std::string& job);
+/// Returns the names of up to `limit` of them.
+std::vector<std::string> list_held_runs(book& with, const std::string& job, std::size_t limit);
 
 std::string why_run_is_held(const std::string& job, const std::string& run);
 

@@ -79,7 +79,7 @@ void create_out_of_turn(book& with, const std::string& job, const backlog_run& r
 
 /// A future start time stays in `due`, so that no repair starts the run early.
 void create_as_cancelled(book& with, const std::string& job, const backlog_run& run) {
-  const bool is_booked = run.state == backlog_state::scheduled;
+  const bool is_booked = run.state != backlog_state::in_line;
   create_out_of_turn(with, job, run, is_booked ? date_of(with, run) : due_at_start(with, run));
   cancel_run(with, job, run.run, reason::cancel_requested);
 }
@@ -266,7 +266,7 @@ void apply_held_decision(book& with, const std::string& job) {
     } else if (is_cut_off(with, job, *run)) {
       remove_from_backlog(with, job, *run);
     } else if (!decided.dismisses) {
-      move_in_backlog(with, job, std::move(*run), backlog_state::in_line, with.elapsed());
+      release_unstarted(with, job, std::move(*run));
     } else if (may_leave_in_decision(with, job)) {
       create_as_cancelled(with, job, *run);
     } else {

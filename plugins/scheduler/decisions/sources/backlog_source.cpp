@@ -50,7 +50,7 @@ void advance_backlog(book& with, const std::string& job, std::size_t free_slots)
 bool release_one_held_run(book& with, const std::string& job, const std::string& run) {
   if (auto found = find_in_backlog(with, job, run)) {
     if (found->state != backlog_state::held) return false;
-    move_in_backlog(with, job, std::move(*found), backlog_state::in_line, with.elapsed());
+    release_unstarted(with, job, std::move(*found));
     return true;
   }
   const bool had_started = release_started_run(with, job, run);

@@ -17,7 +17,7 @@ void feed_class(book& with, const class_record& kind, std::size_t free_slots);
 
 enum class held_scope : std::uint8_t {
   all,
-  booked,  ///< Only the runs that waited for their start time.
+  booked,  ///< Only the runs whose start time lies in a lost interval.
 };
 
 /// Drops the held fire time, or cancels the held run, that `run` names. If it is empty, that

@@ -125,8 +125,8 @@ bool hold_started_runs(book& with, const std::string& job, restore_cursor& curso
   return false;
 }
 
-/// Holds the runs that may have left the backlog in the lost interval. The recipe has served no
-/// call since then, so that includes all runs in line. Returns false if that needs another step.
+/// Holds all runs of the backlog: a user may have started or cancelled even one whose time is still
+/// ahead. The recipe has served no call since the restore. Returns false if more remain.
 bool hold_backlog(book& with, const std::string& job) {
   const auto& mount = with.mount_trigger();
   const auto lost_until = mount.lost_until - mount.gaps.clock_offset;  // In elapsed time.
@@ -137,10 +137,17 @@ bool hold_backlog(book& with, const std::string& job) {
     if (auto run = first_run_in_line(with, job)) {
       const auto date = std::min(run->time, lost_until) + with.clock_offset();
       move_in_backlog(with, job, std::move(*run), backlog_state::held, date);
+    } else if (const auto next = next_start_time(with, job)) {
+      auto booked = stored_in_backlog(with, job, next->run);
+      if (!booked || booked->state != backlog_state::scheduled)
+        refuse_unreadable(with.paths().backlog_run(job, next->run));
+      const auto date = date_of(with, *booked);
+      move_in_backlog(with, job, std::move(*booked), backlog_state::held, date);
     } else if (!wake_next_lane(with, job)) {
-      const auto due = oldest_due_run(with, job);
-      if (!due || due->place.until > lost_until) return true;
-      hold_postponed(with, job, *due);
+      auto postponed = oldest_due_run(with, job);
+      if (!postponed) postponed = next_sleeping_run(with, job);
+      if (!postponed) return true;
+      hold_postponed(with, job, *postponed);
     }
   }
   return false;

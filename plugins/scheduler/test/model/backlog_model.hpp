@@ -105,12 +105,12 @@ public:
     }
   }
 
-  /// A restore holds all runs that may have left in its lost interval, which ends `now`.
-  void hold_restored(instant now) {
+  /// A restore holds all runs, also those whose time is ahead.
+  void hold_restored() {
     for (auto& run : runs)
-      if (run.state == in_line) run.state = held;
+      run.state = held;
     for (auto& run : postponed)
-      if (run.since <= now) run.since += never;
+      if (run.since < never) run.since += never;
     sort_postponed();
     due_.clear();
     drop_empty_lanes();
@@ -128,7 +128,8 @@ public:
     for (auto run : std::vector{runs}) {
       if (run.state != held || run.since < from || run.since / 1'000 > until / 1'000) continue;
       remove(run.name);
-      run.since = now;
+      run.since = std::max(run.since, now);
+      run.state = scheduled;
       add(std::move(run), now);
     }
     for (const auto& run : std::vector{postponed}) {
@@ -136,7 +137,7 @@ public:
       if (date < from || date / 1'000 > until / 1'000) continue;
       std::ranges::find(postponed, run.name, &waiting_run::name)->since = date;
       sort_postponed();
-      review_lane(lane_of(run), now);
+      if (first_postponed(lane_of(run))->name == run.name) review_lane(lane_of(run), now);
     }
   }
 

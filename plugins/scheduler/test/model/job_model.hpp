@@ -175,7 +175,7 @@ public:
   /// A restore without --run-missed. Commands of lost runs may execute for `stop_time`.
   void restore(scheduler::duration stop_time) {
     lost_until = clock;
-    backlog.hold_restored(clock);
+    backlog.hold_restored();
     if (is_exclusive()) lost_runs_until_ = std::max(lost_runs_until_, clock + stop_time);
   }
 

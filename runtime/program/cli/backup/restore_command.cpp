@@ -38,7 +38,8 @@ std::string further_restore_text(const restore_info& record) {
 
 std::string access_text(const offline::restore_report& report) {
   const auto& kept = report.revocations;
-  std::string text = "  - Users and grants that were removed since are back; remove them again.\n";
+  std::string text = "  - Users and grants that were removed since are back, also with --replace.\n"
+                     "    Check `troupe user list`, and remove them again.\n";
   text += kept ? formatted("  - Tokens that the replaced data had revoked stay revoked ({}).\n",
                            kept->tokens)
                : "  - Tokens that were revoked since are valid again; revoke them.\n";
@@ -61,6 +62,7 @@ std::string consequences_text(const offline::restore_report& report, bool keeps_
                 "(--run-missed).\n"
               : "  - Unfinished runs and missed fire times are held, because they may have run.\n"
                 "    So are all counters, until you set or release them; see `troupe doctor`.\n";
+  text += "  - Runs that were submitted since are unknown, so their keys start them again.\n";
   text += "  - Messages can be delivered again. Sequence numbers, message ids and offsets can "
           "repeat.\n  - A lock's holder from that time works on until it reconnects or its session "
           "times out.\n  - The states of entities go back, and their alarms that ended since fire "
