@@ -124,6 +124,7 @@ class AfterRestore(CommandCase):
         for key in "abc":
             self.troupe("tasks", "run", "bill", "--key", key)
         self.troupe("tasks", "run", "bill", "--key", "booked", "--in", "3s")
+        self.troupe("tasks", "run", "bill", "--key", "later", "--in", "24h")
         self.back_up()
         was_booked = "its start time" in self.troupe("tasks", "explain", "bill", "booked").stdout
         saved = time.time()
@@ -131,12 +132,12 @@ class AfterRestore(CommandCase):
         self.restore()
         wait_until(lambda: ", and " in self.held_finding(), "both kinds of held work", poll_s=0.2)
         dismissal = self.troupe("tasks", "dismiss", "--all").stderr
-        self.assertRegex(dismissal, "keeps . held runs")
+        self.assertRegex(dismissal, "keeps . held runs, because .*`troupe tasks dismiss bill`")
         if was_booked:  # A slow backup may already have the run in line.
             self.assertIn("cancelled 1 held run\n", dismissal)
         explanation = self.troupe("tasks", "explain", "bill").stdout
         self.assertNotRegex(explanation, "no run .*it is held")
-        self.assertRegex(explanation, "backlog: . runs held")
+        self.assertRegex(explanation, "backlog: . runs held.*\nheld: .*k-b .*k-later")
         self.assertRegex(self.troupe("tasks", "dismiss", "bill").stderr, "cancelled . held runs")
 
     def test_the_finding_says_that_a_dropped_fire_time_may_have_run(self):
