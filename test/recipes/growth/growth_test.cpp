@@ -164,6 +164,19 @@ private:
     ensemble_.run_for(round_length);
     ensemble_.restore(backup);
     site_.heal();
+    release_holds();
+  }
+
+  /// A restore holds all counters and unfinished runs. A job without such runs answers `no_node`.
+  void release_holds() {
+    expect(careful_.run_as_administrator("sync release_counters {}"));
+    for (auto* owner : {&careful_, &careless_}) {
+      for (const std::string job : {"tick", "order", "later"}) {
+        const auto released = owner->run_as_administrator(
+            R"(tasks control {"action": "release_held", "job": "${team}-)" + job + R"("})");
+        if (released.error != error_code::no_node) expect(released);
+      }
+    }
   }
 
   void let_days_pass() {

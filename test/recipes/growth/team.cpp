@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <stdexcept>
+#include <utility>
 
 namespace troupe::test::growth {
 
@@ -33,6 +34,14 @@ team::outcome team::run(const std::string& step, const std::string& name) {
                                           : call(component, method, params);
   return {result.error, name_ + ": " + step.substr(0, second) + ": " +
                             std::string{to_string(result.error)} + " " + result.text};
+}
+
+team::outcome team::run_as_administrator(const std::string& step) {
+  const std::vector<identity> administrator{{"super", ""}};
+  auto own = std::exchange(caller_, std::make_shared<const std::vector<identity>>(administrator));
+  auto result = run(step, {});
+  caller_ = std::move(own);
+  return result;
 }
 
 team::outcome team::call(const std::string& component, const std::string& method,

@@ -34,6 +34,7 @@ public:
   /// The leader changes during the call that follows so many others.
   void lose_leader_after(std::uint64_t calls) noexcept { fault_at_ = requests_ + calls + 1; }
   outcome run(const std::string& step, const std::string& name = {});
+  outcome run_as_administrator(const std::string& step);
 
 private:
   [[nodiscard]] std::string value_of(const std::string& placeholder, const std::string& name) const;
