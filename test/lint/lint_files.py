@@ -17,7 +17,7 @@ LANGUAGES = {".cpp": "c++", ".hpp": "c++", ".h": "c++", ".py": "python", ".sh": 
              ".ts": "typescript", ".go": "go", ".java": "java"}
 SHELL_SHEBANG = re.compile(rb"#!.*\b(ba|da)?sh\b")
 IGNORED_FOLDERS = {"build", "data", "test/frozen"}
-TEST_SUPPORT_FOLDERS = {"kubernetes", "libraries", "permissions", "support", "steps"}
+TEST_SUPPORT_FOLDERS = {"kubernetes", "libraries", "literal", "permissions", "support", "steps"}
 
 # Runs a command in a folder and returns its findings.
 Runner = Callable[[Path, list[str]], str]

@@ -17,7 +17,7 @@ run_request start_with_id(const std::string& key, std::uint64_t start_id, durati
 TEST_CASE("start ids: a run knows its start wherever it is", "[start_id]") {
   backlog_desk desk{1};
   desk.tree.ensemble_level = {troupe::min_level};  // Other starts then get the cancelled run too.
-  const bool has_ids = GENERATE(true, false);  // Runs from below level 8 have none.
+  const bool has_ids = GENERATE(true, false);      // Runs from below level 8 have none.
   const std::vector starts{start_with_id("active", 1), start_with_id("in:line", 2),
                            start_with_id("booked", 3, 60'000), start_with_id("cancelled", 4)};
   for (auto start : starts) {

@@ -306,20 +306,20 @@ void worker::start(attempt_id id) {
   const auto key = table_.inputs(id).key;
   log_.started(table_.assignment(id), key);
   outbox_.started(id, table_.assignment(id));
-  tasks_.add(
-      commands_
-          .run(table_.assignment(id), table_.inputs(id), new_signal(stops_[id]),
-               [this, id](std::string_view bytes) { add_output(id, bytes); })
-          .then([this, id, key](report_text&& outcome) {
-            log_.ended(table_.assignment(id), key, table_.was_stopped(id) ? nullptr : &outcome);
-            if (table_.is_hung(id))
-              report(troupe::formatted("task {} is no longer hung, so its slot is free again",
-                                       describe(id)));
-            stops_.erase(id);
-            outbox_.ended(id);
-            table_.ended(id, std::move(outcome));
-            advance();
-          }));
+  tasks_.add(commands_
+                 .run(table_.assignment(id), table_.inputs(id), new_signal(stops_[id]),
+                      [this, id](std::string_view bytes) { add_output(id, bytes); })
+                 .then([this, id, key](report_text&& outcome) {
+                   log_.ended(table_.assignment(id), key,
+                              table_.was_stopped(id) ? nullptr : &outcome);
+                   if (table_.is_hung(id))
+                     report(troupe::formatted(
+                         "task {} is no longer hung, so its slot is free again", describe(id)));
+                   stops_.erase(id);
+                   outbox_.ended(id);
+                   table_.ended(id, std::move(outcome));
+                   advance();
+                 }));
 }
 
 void worker::stop(attempt_id id) {

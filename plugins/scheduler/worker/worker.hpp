@@ -29,7 +29,7 @@ struct worker_settings {
   worker_record record;
   std::optional<troupe::nanoseconds> max_outage = std::nullopt;  ///< Empty for no limit.
   std::string takeover_key = {};  ///< Without it, a new session waits for the lost one to expire.
-  duration kill_after = 0;  ///< The time from the stop of a command to its kill.
+  duration kill_after = 0;        ///< The time from the stop of a command to its kill.
 };
 
 /// Receives the events that an operator wants to see.
