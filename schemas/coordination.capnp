@@ -251,7 +251,10 @@ enum EventKind {
 # it to this one. The same calls, with what an answer of Cap'n Proto has no place for.
 interface Recipe {
   # `method` is its ordinal, `params` and `results` are the structs of that method.
-  call @0 (interface :UInt64, method :UInt16, params :AnyPointer) -> (outcome :CallOutcome);
+  # `repeated` says that an earlier attempt with the same request id may still arrive. Once this
+  # attempt is answered, that one has no effect. Servers below feature level 9 ignore it.
+  call @0 (interface :UInt64, method :UInt16, params :AnyPointer, repeated :Bool)
+      -> (outcome :CallOutcome);
 }
 
 struct CallOutcome {

@@ -42,6 +42,7 @@ struct RecipeCall {
   cancelled @16 :Bool;           # The sender repeats a cancelled call, and `cancel` follows.
   # The client has loopback privileges at the sender. The leader demands it from feature level 9 on.
   privileged @17 :Bool;
+  repeated @18 :Bool;            # An earlier attempt of the client or the sender may still arrive.
 }
 
 struct RecipeCaller {

@@ -263,6 +263,7 @@ struct KeyedScript {
   key @0 :UInt64;
   fingerprint @1 :UInt64;
   steps @2 :List(WriteOp);
+  repeated @3 :Bool;           # An earlier attempt may still arrive. Counts also with the key 0.
 }
 
 struct WriteOp {
