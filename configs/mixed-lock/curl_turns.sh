@@ -8,11 +8,12 @@ exec 3<>"/dev/tcp/127.0.0.1/$5"
 
 # call ROUTE [CURL_OPTION...]: repeats the request on the next member until one of them decides it.
 call() {
-  local attempt response
+  local attempt response retry=()
   for ((attempt = 0; attempt < 300; attempt++)); do
     kill -0 $$ 2>/dev/null || exit # A subshell must not outlive the script.
-    response=$(curl -s -w '%{http_code}' "${members[attempt % ${#members[@]}]}/v1/$1" "${@:2}") ||
-      response=000
+    response=$(curl -s -w '%{http_code}' "${members[attempt % ${#members[@]}]}/v1/$1" "${@:2}" \
+      "${retry[@]}") || response=000
+    retry=(-H 'Troupe-Retry: 1') # A delayed earlier attempt must not act after the next answer.
     case ${response: -3} in
       000 | 429 | 503 | 504) sleep 0.05 ;;
       2??) echo "${response%???}" && return ;;

@@ -19,6 +19,9 @@ var (
 // overlap has the open attempts of one request. A silent attempt stays open beside its successor.
 // The call may just be slow, and the server cancels a waiting call, which loses its place, as soon
 // as the call has no open attempt.
+//
+// Only the newest attempt's response ends a write. An earlier attempt may have changed nothing and
+// left no record, so its successor could still take effect.
 type overlap struct {
 	transport *transport
 	open      []*attempt // The oldest first.
@@ -27,6 +30,7 @@ type overlap struct {
 
 type attempt struct {
 	transfer
+	waitEnd time.Time // Until then, the server may delay the response on purpose.
 	cancel  context.CancelFunc
 	dropped chan struct{}
 	answer  *response
@@ -37,9 +41,9 @@ func (t *transport) newOverlap() *overlap {
 	return &overlap{transport: t, ended: make(chan *attempt)}
 }
 
-// attempt starts an attempt, and returns its result or that of an earlier one. It also reports how
-// many copies of the request may have reached the member.
-func (o *overlap) attempt(ctx context.Context, member route, r request) (*response, int32, error) {
+// attempt starts an attempt, and returns its result or, for a read, that of an earlier one. It also
+// reports whether the request may have reached the member.
+func (o *overlap) attempt(ctx context.Context, member route, r request) (*response, bool, error) {
 	t := o.transport
 	if r.silence != 0 {
 		return t.openStream(ctx, member, r)
@@ -49,8 +53,9 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 	}
 	newest, start := o.start(ctx, member, r), time.Now()
 	overdue, check := time.NewTimer(member.plan.timeout+r.Wait), time.NewTicker(checkInterval)
-	defer overdue.Stop()
+	defer func() { overdue.Stop() }()
 	defer check.Stop()
+	isExpected := false // An earlier attempt has shown when the newest one's response is due.
 	for isAborted := false; ; {
 		select {
 		case ended := <-o.ended:
@@ -60,9 +65,16 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 			if ended == newest && ended.err != nil && !isRefused && (isAborted || ctx.Err() != nil) {
 				ended.err = errSilent
 			}
-			// An earlier refusal of a write proves nothing, as a later attempt may still take effect.
-			if ended == newest || ended.err == nil || !r.isWrite() && isRefused && problem.isFinal() {
-				return ended.answer, ended.copies.Load(), ended.err
+			isAnswer := ended.err == nil || isRefused && problem.isFinal()
+			if ended == newest || isAnswer && !r.isWrite() {
+				return ended.answer, ended.wasSent.Load(), ended.err
+			} else if isAnswer {
+				lag := start.Sub(ended.waitEnd)
+				if lag < 0 {
+					lag = 0
+				}
+				overdue.Stop()
+				overdue, isExpected = time.NewTimer(lag+member.plan.timeout), true
 			}
 		case <-overdue.C:
 			if o.isReceiving(member.plan.timeout) {
@@ -70,8 +82,8 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 				continue
 			}
 			t.failOver(member, true)
-			if !r.isWrite() || newest.copies.Load() > 0 {
-				return nil, newest.copies.Load(), errSilent
+			if !r.isWrite() || newest.wasSent.Load() {
+				return nil, newest.wasSent.Load(), errSilent
 			}
 			newest.cancel() // A write that is still connecting need not leave the call in doubt.
 			isAborted = true
@@ -82,8 +94,8 @@ func (o *overlap) attempt(ctx context.Context, member route, r request) (*respon
 			// A proxy may end a long request, and a firewall may forget its connection.
 			isDue := r.Wait > idleWait && since(start) >= shorter(3*t.timeout, maxRenewal) ||
 				r.idle != nil && r.idle.Err() != nil
-			if r.isRepeatable() && !isAborted && (isDue || t.members.hasLeft(member, r.Wait > 0)) {
-				return nil, 1, errSuperseded
+			if r.isRepeatable() && !isAborted && !isExpected && (isDue || t.members.hasLeft(member, r.Wait > 0)) {
+				return nil, true, errSuperseded
 			}
 			// No server acknowledges a wait, so the evidence is the success of a much later request.
 			if confirmed := t.confirmed.Load(); confirmed != nil && confirmed.Sub(start) >= t.timeout {
@@ -108,7 +120,7 @@ func (o *overlap) isReceiving(maxPause time.Duration) bool {
 
 func (o *overlap) start(parent context.Context, member route, r request) *attempt {
 	ctx, cancel := context.WithCancel(parent)
-	a := &attempt{cancel: cancel, dropped: make(chan struct{})}
+	a := &attempt{waitEnd: time.Now().Add(r.Wait), cancel: cancel, dropped: make(chan struct{})}
 	o.open = append(o.open, a)
 	go func() {
 		a.answer, a.err = o.transport.exchange(ctx, &o.transport.http, member, r, &a.transfer)

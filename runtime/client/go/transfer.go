@@ -8,7 +8,7 @@ import (
 
 // transfer records how far one attempt has come.
 type transfer struct {
-	copies   atomic.Int32              // Of the request, which may have reached the member.
+	wasSent  atomic.Bool               // The request may have reached the member.
 	received atomic.Pointer[time.Time] // When the last part of the response has arrived.
 }
 

@@ -120,18 +120,17 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 		member, begun := t.members.pick(), time.Now()
 		member.plan.timeout = shorter(share, r.Wait+r.limit-since(start)+maxBackoff)
 		next.isRetry = inDoubt
-		answer, copies, err := open.attempt(ctx, member, next)
+		answer, wasSent, err := open.attempt(ctx, member, next)
 		if r.idle != nil {
 			r.idle, r.Wait = nil, shorter(r.Wait, since(start))
 		}
 		if err == nil {
-			answer.isRepeated = next.isRetry || copies > 1
+			answer.isRepeated = next.isRetry
 			return answer, nil
 		} else if errors.Is(err, errSuperseded) && since(start) < r.Wait+r.limit {
 			inDoubt = inDoubt || isWrite
 			continue
 		}
-		inDoubt = inDoubt || isWrite && copies > 1 // The error is only that of the last copy.
 		problem, status := (*Error)(nil), 0
 		if errors.As(err, &problem) {
 			status = problem.Status
@@ -147,14 +146,14 @@ func (t *transport) send(ctx context.Context, r request) (*response, error) {
 					member.url, err)
 			}
 		}
-		if !t.hasConnected.Load() && copies > 0 && !errors.Is(err, errSilent) {
+		if !t.hasConnected.Load() && wasSent && !errors.Is(err, errSilent) {
 			if brokenAttempts++; brokenAttempts == t.members.count() {
 				if wrong := checkPorts(ctx, t.members.urls); wrong != nil {
 					return nil, wrong
 				}
 			}
 		}
-		inDoubt = inDoubt || isWrite && copies > 0 && status != 408 && status != 429 && status != 503
+		inDoubt = inDoubt || isWrite && wasSent && status != 408 && status != 429 && status != 503
 		if status != 429 && ctx.Err() == nil {
 			t.failOver(member, false)
 		} else if problem == nil && r.Wait == 0 && t.members.unansweredFor(member, begun) >= share {
@@ -205,7 +204,7 @@ func (t *transport) failOver(failed route, isSilent bool) {
 }
 
 // openStream makes one attempt. The stream ends when any request finds its member silent.
-func (t *transport) openStream(parent context.Context, member route, r request) (*response, int32, error) {
+func (t *transport) openStream(parent context.Context, member route, r request) (*response, bool, error) {
 	ctx, cancel := join(parent, member.heard)
 	timer := time.AfterFunc(member.plan.timeout, func() { t.failOver(member, true); cancel() })
 	defer timer.Stop()
@@ -215,31 +214,35 @@ func (t *transport) openStream(parent context.Context, member route, r request) 
 			err = errSilent
 		}
 		cancel()
-		return nil, 0, err
+		return nil, false, err
 	}
 	answer.stream = &timedReader{answer.stream, timer, r.silence}
-	return answer, 0, nil
+	return answer, false, nil
 }
 
-// exchange sends a request, and counts the copies that may have reached the member. net/http sends
-// another one by itself when a reused connection breaks.
+// exchange makes one attempt, and records its progress in state.
 func (t *transport) exchange(ctx context.Context, pool *http.Transport, member route, r request,
 	state *transfer) (*response, error) {
 	ctx = httptrace.WithClientTrace(context.WithValue(ctx, dialPlan{}, member.plan),
-		&httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { state.copies.Add(1) }})
+		&httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { state.wasSent.Store(true) }})
 	out, err := http.NewRequestWithContext(ctx, r.Method, member.url+r.Target, bytes.NewReader(r.Body))
 	if err != nil {
 		return nil, newError(ErrBadRequest, "%w", err)
 	}
 	authorization, sent := *t.login.header.Load(), time.Now()
-	for name, value := range map[string]string{"Authorization": authorization, "Idempotency-Key": r.key,
-		"Troupe-Session": r.session, "User-Agent": t.userAgent, "Content-Type": "application/json"} {
+	for name, value := range map[string]string{"Authorization": authorization, "Troupe-Session": r.session,
+		"User-Agent": t.userAgent, "Content-Type": "application/json"} {
 		if value != "" {
 			out.Header.Set(name, value)
 		}
 	}
 	if zxids := t.seen.since(r.seenSince); r.session != "" && zxids != "" {
 		out.Header.Set("Troupe-Last-Zxid", zxids)
+	}
+	if r.key != "" {
+		// With the canonical spelling, net/http would repeat the write by itself when a reused
+		// connection breaks, and that repetition would lack Troupe-Retry.
+		out.Header["idempotency-key"] = []string{r.key}
 	}
 	if r.isRetry {
 		out.Header.Set("Troupe-Retry", "1")

@@ -26,7 +26,7 @@ func relayTo(c *Client) http.Handler {
 	return httputil.NewSingleHostReverseProxy(must(url.Parse(c.options.Servers)))
 }
 
-func TestRepetitionByNetHTTPKeepsWriteInDoubt(t *testing.T) {
+func TestLostResponseKeepsWriteInDoubt(t *testing.T) {
 	ctx, direct := connect(t)
 	relay := relayTo(direct)
 	var puts, laterStatus atomic.Int64

@@ -20,13 +20,13 @@ class LateResponses(PythonCase):
         self.late = self.connect(self.link.url, session_timeout=SESSION_S)
         self.name = self._testMethodName
 
-    def suspend_during(self, target, seconds):
-        """Moves the sessions' clock ahead as soon as a request with this target has been sent."""
+    def suspend_during(self, target, seconds, module="session"):
+        """Moves a module's clock ahead as soon as a request with this target has been sent."""
         def now():
             has_passed = any(target in chunk for chunk in self.link.requests)
             return earlier() + (seconds if has_passed else 0)
         earlier = troupe._core.session.now
-        self.enterContext(mock.patch("troupe._core.session.now", now))
+        self.enterContext(mock.patch(f"troupe._core.{module}.now", now))
 
     def test_a_lock_does_not_enter_its_block(self):
         self.suspend_during(b"/acquire", SESSION_S)
@@ -48,6 +48,12 @@ class LateResponses(PythonCase):
             self.suspend_during(target, SESSION_S)
             self.assertTrue(call())
             self.assertTrue(session.lost)
+
+    def test_a_write_is_not_repeated_after_a_suspend_beyond_the_retry_window(self):
+        self.link.drops[b"/put"] = 1
+        self.suspend_during(b"/put", 600, "transport")
+        with self.assertRaises(troupe.OutcomeUnknown):
+            self.late.queue(self.name).put("once")
 
     def test_a_keepalive_revives_no_session(self):
         session = self.late.session

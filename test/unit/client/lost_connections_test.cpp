@@ -136,6 +136,20 @@ TEST_CASE("client session: the refusal of a repeated call leaves its outcome unk
   CHECK(told(true, api::ErrorCode::FENCED) == fault::fenced);
 }
 
+TEST_CASE("client session: a call is marked as repeated once an attempt is in doubt") {
+  fake_world world{17};
+  world.server.answers_recipes = false;
+  world.server.refuses_recipe = api::ErrorCode::NOT_LEADER;
+  auto locks = client::recipe<api::Locks>(*world.session, "/locks");
+  const auto task = locks.acquireRequest().send().ignoreResult().eagerlyEvaluate(nullptr);
+  world.until([&] { return world.server.recipe_calls == 2; });
+  CHECK(world.server.repeated_calls == 0);
+  world.server.refuses_recipe = api::ErrorCode::THROTTLED;
+  world.server.cut();
+  world.until([&] { return world.server.recipe_calls == 4; });
+  CHECK(world.server.repeated_calls == 2);
+}
+
 TEST_CASE("client streams: one that found its session moved begins in the next connection") {
   fake_world world{11};
   world.server.refuses_streams = api::ErrorCode::SESSION_MOVED;

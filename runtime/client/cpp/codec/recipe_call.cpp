@@ -52,12 +52,14 @@ bool is_held(capnp::InterfaceSchema::Method method) {
 }  // namespace
 
 kj::Promise<recipe_answer> call_recipe(capnp::Capability::Client what, std::uint64_t interface_id,
-                                       std::uint16_t method, capnp::AnyPointer::Reader params) {
+                                       std::uint16_t method, capnp::AnyPointer::Reader params,
+                                       bool repeated) {
   auto size = params.targetSize();
   size.wordCount += capnp::sizeInWords<api::Recipe::CallParams>();
   auto request = what.castAs<api::Recipe>().callRequest(size);
   request.setInterface(interface_id);
   request.setMethod(method);
+  request.setRepeated(repeated);
   request.getParams().set(params);
   return request.send();
 }
@@ -96,7 +98,8 @@ recipe_call::recipe_call(std::string mount, const recipe_method& method, std::ui
 }
 
 kj::Promise<recipe_answer> recipe_call::send(capnp::Capability::Client to, monotonic_time now,
-                                             std::optional<milliseconds> wait, bool takes_back) {
+                                             std::optional<milliseconds> wait, bool takes_back,
+                                             bool repeated) {
   if (method_.options) {
     const auto spent = std::chrono::duration_cast<milliseconds>(now - begun_);
     auto left = wait.value_or(timeout_);
@@ -104,7 +107,8 @@ kj::Promise<recipe_answer> recipe_call::send(capnp::Capability::Client to, monot
     options_.setTimeoutMs(left.count());
     options_.setTakesBack(takes_back);
   }
-  return call_recipe(kj::mv(to), method_.interface_id, method_.ordinal, params_.asReader());
+  return call_recipe(kj::mv(to), method_.interface_id, method_.ordinal, params_.asReader(),
+                     repeated);
 }
 
 }  // namespace troupe::client::codec

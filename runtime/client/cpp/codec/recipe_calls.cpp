@@ -141,12 +141,13 @@ kj::Promise<recipe_calls::response> recipe_calls::send(attempt& one) {
   one.sent_in = generation_;
   auto& mount = reach(one.call->mount());
   const bool takes_back = one.takes_back || (one.again && one.call->is_detached());
-  if (mount.known) return one.call->send(*mount.known, now(), one.wait, takes_back);
+  const bool repeated = one.takes_back || one.again;
+  if (mount.known) return one.call->send(*mount.known, now(), one.wait, takes_back, repeated);
   // All who wait go on right after it is known, so no later call comes before them.
-  return mount.asked.addBranch().then([this, call = one.call, wait = one.wait,
-                                       back = takes_back](capnp::Capability::Client&& to) {
+  return mount.asked.addBranch().then([this, call = one.call, wait = one.wait, back = takes_back,
+                                       repeated](capnp::Capability::Client&& to) {
     if (host_ == nullptr) kj::throwFatalException(over());
-    return call->send(kj::mv(to), now(), wait, back);
+    return call->send(kj::mv(to), now(), wait, back, repeated);
   });
 }
 

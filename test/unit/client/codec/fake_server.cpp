@@ -24,6 +24,7 @@ public:
 
   kj::Promise<void> call(CallContext context) override {
     ++of_.recipe_calls;
+    if (context.getParams().getRepeated()) ++of_.repeated_calls;
     if (of_.refuses_recipe != api::ErrorCode::UNKNOWN) {
       context.getResults().initOutcome().initRefused().setCode(
           std::exchange(of_.refuses_recipe, api::ErrorCode::UNKNOWN));

@@ -50,6 +50,7 @@ struct fake_server {
   void cut();
 
   int opened = 0, resumed = 0, closed = 0;
+  int repeated_calls = 0;  ///< The recipe calls that were marked as repetitions.
   /// Each is answered at once, with a lease, behind an event; but nothing is ever taken away.
   int recipe_calls = 0;
   bool answers_recipes = true;                              ///< else none is answered

@@ -13,13 +13,14 @@ from .._log import log
 from .._task_errors import PermanentError, RetryLater
 from .._values import Json, unique_key
 from .calls import POLL_S, Calls, milliseconds
+from .clock import now
 from .holdings import (MAX_STALL_S, Delivery, Extension, Holdings, Phase, Release, Request,
                        Settings, Take, Turn)
 from .idling import idling
 from .messages import MAX_BATCH, Message, release
 from .port import Event, Result, Work
 from .runner import Runner
-from .session import Session, Sessions, now
+from .session import Session, Sessions
 
 CHECK_S = 0.25  # A stop and the loss of a session wake no loop.
 ABORT_WAIT_S = 3.0  # How long an interrupted consumer waits for its calls and handlers.

@@ -143,13 +143,13 @@ class Queue:
                        terms: tuple[object, ...]) -> None:
         """Repeats a cancelled take with its key, which returns whatever that take has received."""
         try:
-            entries = [Unclaimed(terms, message)
-                       for message in await self._take(session, request, 0, key)]
+            results = await self._call.repeat(session, "take", request | {"wait_ms": 0}, key)
         except Error as error:
             log.info("a cancelled take may hide a message of the queue %s until its visibility "
                      "timeout: %s", self.name, error)
             return
-        if entries:
+        if entries := [Unclaimed(terms, Message(self._call, fields))
+                       for fields in results["messages"]]:
             self._unclaimed += entries
             self._port.spawn(self._port.clean_up(self._return(entries, Origin())), "troupe-queue")
 

@@ -15,6 +15,7 @@ from .._fork import Origin, PerProcess
 from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json, unique_key, wait_seconds
+from .clock import now
 from .grants import is_grant
 from .idling import prolonged
 from .own_job import with_own_job_flag
@@ -24,12 +25,6 @@ CLOSE_TIMEOUT_S = 3.0
 SPARE_KEEPALIVES = 10  # At most so many start in the second half of a session's timeout.
 KEEPALIVE = Request("POST", "/v1/sessions/keepalive", is_write=False)
 EPHEMERAL = re.compile(rb'"ephemeral": ?true')  # In the body of a transaction.
-
-
-def now() -> float:
-    """Reads a clock that runs on while the machine is suspended, as the server's does."""
-    clock = getattr(time, "CLOCK_BOOTTIME", None)
-    return time.monotonic() if clock is None else time.clock_gettime(clock)
 
 
 @functools.lru_cache

@@ -17,6 +17,7 @@ from .._login import Login
 from .._tls import rejection
 from .._user_agent import user_agent
 from .._values import Json, encode_json
+from .clock import now
 from .connections import Connections
 from .http1 import Head, Headers, ResponseParser, encode_request
 from .port import Connection, Event, Member, Port
@@ -81,6 +82,14 @@ class Response:
         return document
 
 
+@dataclasses.dataclass(frozen=True)
+class EarlierAnswer:
+    """The final answer to an attempt that has a successor."""
+
+    response: Response | None  # None for the refusal of a write.
+    delay: float  # The seconds that it took beyond the attempt's wait.
+
+
 class Attempts:
     """Decides whether, when and on which member a failed request is repeated."""
 
@@ -100,7 +109,8 @@ class Attempts:
                                  else min(urls, MEMBERS_PER_TIMEOUT))
         self._backoff = FIRST_BACKOFF_S
         self._in_doubt = False  # An attempt may have changed something.
-        self._attempt_start = time.monotonic()
+        self._attempt_start = now()
+        self._window_end = math.inf  # The server may then have forgotten the attempt in doubt.
         self._origin = Origin()
         self._broken_attempts = 0  # They were sent, and got no HTTP response.
 
@@ -108,7 +118,7 @@ class Attempts:
         """Returns the seconds that a member gets for the next attempt, beside the wait."""
         if self._origin.is_inherited:
             raise Closed("the request belongs to the parent process")
-        return max(min(self._share, self._deadline - time.monotonic()), MAX_BACKOFF_S)
+        return max(min(self._share, self._remaining()), MAX_BACKOFF_S)
 
     def request(self) -> Request:
         """Returns the next attempt, marked if an earlier one may still arrive."""
@@ -125,10 +135,13 @@ class Attempts:
 
     def renew(self) -> None:
         """Prepares a successor of the last attempt, which has not failed."""
-        if time.monotonic() >= self._deadline:
-            raise TimeoutError("timed out")
         self._end_idle_wait()
         self._unconfirmed()
+        if self._remaining() <= 0:
+            raise TimeoutError("timed out")
+
+    def _remaining(self) -> float:
+        return min(self._deadline - time.monotonic(), self._window_end - now())
 
     def _end_idle_wait(self) -> None:
         if self._request.stop is not None and (unused := self._wait_end - time.monotonic()) > 0:
@@ -140,8 +153,8 @@ class Attempts:
         """Records that the last attempt may have arrived."""
         if self._request.is_write:
             self._in_doubt = True
-            self._deadline = min(self._deadline,
-                                 self._attempt_start + self._request.wait + RETRY_WINDOW_S)
+            self._window_end = min(self._window_end,
+                                   self._attempt_start + self._request.wait + RETRY_WINDOW_S)
 
     async def _check_ports(self) -> None:
         """Probes the ports once, when each address has had an attempt."""
@@ -189,14 +202,14 @@ class Attempts:
                                  f"repeat: {error}") from error
         pause = random.uniform(self._backoff / 2, self._backoff)
         self._backoff = min(2 * self._backoff, MAX_BACKOFF_S)
-        if time.monotonic() + pause >= self._deadline:
+        if pause >= self._remaining():
             kind = OutcomeUnknown if self._in_doubt else Unavailable
             hint = "" if self._transport.connections.has_answered else address_hint(member)
             raise kind(f"no member served {what} within {self._limit:.3g} s; "
                        f"the last error, from {member.url}, was: {reason}{hint}") from error
         if await self._transport.port.wait(self._cancel, pause):
             raise Closed("the request was cancelled", {"in_doubt": self._in_doubt}) from None
-        self._attempt_start = time.monotonic()
+        self._attempt_start = now()
 
 
 class Transport:
@@ -281,6 +294,9 @@ class Overlap:
 
     A silent attempt stays open beside its successor. The call may just be slow, and the server
     cancels a waiting call, which loses its place, as soon as the call has no open attempt.
+
+    Only the newest attempt's response ends a write. An earlier attempt may have changed nothing and
+    left no record, so its successor could still take effect.
     """
 
     def __init__(self, transport: Transport, request: Request) -> None:
@@ -295,9 +311,11 @@ class Overlap:
         if len(self._open) > MAX_EARLIER_ATTEMPTS:
             self._open.pop(1).close()  # The oldest is the most likely to have arrived.
         earlier = self._open.copy()
-        if response := await self._response_of(earlier):
-            return response
+        is_write = self._request.is_write
+        if not is_write and (answered := await self._response_of(earlier)):
+            return answered.response
         self._open.append(exchange)
+        is_expected = False  # An earlier attempt has shown when this one's response is due.
         try:
             with exchange.noting_cancellation(timeout):
                 await exchange.send(timeout)
@@ -305,9 +323,12 @@ class Overlap:
                 while (remaining := overdue - time.monotonic()) > 0:
                     if await exchange.responds_within(min(remaining, CHECK_S)):
                         return await self._finish(exchange)
-                    if response := await self._response_of(earlier):
-                        return response
-                    if self._needs_successor(exchange):
+                    if answered := await self._response_of(earlier):
+                        if not is_write:
+                            return answered.response
+                        overdue = max(time.monotonic(), exchange.start + answered.delay) + timeout
+                        is_expected = True
+                    if not is_expected and self._needs_successor(exchange):
                         return None
                     if self._has_arrived(exchange):
                         self._drop(earlier)
@@ -330,18 +351,25 @@ class Overlap:
         """No server acknowledges a wait, so the evidence is the success of a much later request."""
         return self._transport.confirmed_at >= exchange.start + self._transport.timeout
 
-    async def _response_of(self, earlier: list["Exchange"]) -> Response | None:
-        """Ignores the refusal of a write, because a later attempt may still take effect."""
+    async def _response_of(self, earlier: list["Exchange"]) -> EarlierAnswer | None:
+        """Removes the attempts that have ended. Raises the refusal of a read."""
         for exchange in earlier.copy():
+            response, failure = None, None
             try:
-                if await exchange.responds_within(0):
-                    return await self._finish(exchange)
+                if not await exchange.responds_within(0):
+                    continue
+                response = await exchange.response()
             except FAILURES as error:
-                earlier.remove(exchange)
-                self._drop([exchange])
-                if (isinstance(error, Error) and not self._request.is_write
-                        and error.problem.get("status") not in RETRIED_STATUSES):
-                    raise
+                failure = error
+            earlier.remove(exchange)
+            self._drop([exchange])
+            if isinstance(failure, Error) and failure.problem.get("status") not in RETRIED_STATUSES:
+                if not self._request.is_write:
+                    raise failure
+            elif failure is not None:
+                continue
+            delay = time.monotonic() - exchange.start - exchange.request.wait
+            return EarlierAnswer(response, delay)
         return None
 
     async def _finish(self, exchange: "Exchange") -> Response:

@@ -20,8 +20,10 @@ namespace troupe::client::codec {
 using recipe_answer = capnp::Response<api::Recipe::CallResults>;
 
 /// A call of a recipe's capability.
+/// @param repeated whether an earlier attempt of the call may still arrive.
 kj::Promise<recipe_answer> call_recipe(capnp::Capability::Client what, std::uint64_t interface_id,
-                                       std::uint16_t method, capnp::AnyPointer::Reader params);
+                                       std::uint16_t method, capnp::AnyPointer::Reader params,
+                                       bool repeated = false);
 
 /// What a schema says of a method. To find it out takes longer than to make the call.
 struct recipe_method {
@@ -65,8 +67,9 @@ public:
   /// The call, perhaps again.
   /// @param wait how long at most, if that is not what is left of its own time.
   /// @param takes_back the value of `CallOptions.takesBack`.
+  /// @param repeated whether an earlier attempt may still arrive.
   kj::Promise<recipe_answer> send(capnp::Capability::Client to, monotonic_time now,
-                                  std::optional<milliseconds> wait, bool takes_back);
+                                  std::optional<milliseconds> wait, bool takes_back, bool repeated);
   [[nodiscard]] const std::string& mount() const noexcept { return mount_; }
 
 private:

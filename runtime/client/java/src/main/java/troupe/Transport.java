@@ -188,6 +188,9 @@ final class Transport {
    * The open attempts of one request. A silent attempt stays open beside its successor. The call
    * may just be slow, and the server cancels a waiting call, which loses its place, as soon as the
    * call has no open attempt.
+   *
+   * <p>Only the newest attempt's response ends a write. An earlier attempt may have changed nothing
+   * and left no record, so its successor could still take effect.
    */
   private final class Overlap implements AutoCloseable {
     private final Request request;
@@ -199,8 +202,8 @@ final class Transport {
     }
 
     /**
-     * Returns any attempt's response, or null if the next attempt is due without a failure. A
-     * response may outlast {@code limit} unless it pauses for {@code maxPause}.
+     * Returns the response, or null if the next attempt is due without a failure. A response may
+     * outlast {@code limit} unless it pauses for {@code maxPause}, or if an earlier one was as slow.
      */
     Response await(Exchange newest, BooleanSupplier isDue, Duration maxPause, Duration limit)
         throws IOException {
@@ -209,18 +212,22 @@ final class Transport {
       }
       open.add(newest);
       newest.response.whenComplete((response, error) -> ended.add(newest));
+      boolean isExpected = false; // An earlier attempt has shown when the response is due.
       for (var overdue = Deadline.after(limit); ; ) {
         Exchange next = nextEnded(Deadline.min(overdue.remaining(), CHECK_INTERVAL));
         if (next == newest) return next.await(Duration.ZERO);
         if (next != null) {
-          Response response = responseOfEarlier(next);
-          if (response != null) return response;
+          if (!isAnswered(next)) continue;
+          if (request.effect() == Request.Effect.HARMLESS) return next.await(Duration.ZERO);
+          long lagNanos = Math.max(newest.sent.nanos() - next.waitEnd.nanos(), 0);
+          overdue = Deadline.after(maxPause.plusNanos(lagNanos));
+          isExpected = true;
         } else if (open.stream().anyMatch(each -> !each.transfer.untilSilent(maxPause).isZero())) {
           // On a slow link, a further attempt would only delay this response.
           if (overdue.hasPassed()) overdue = Deadline.after(CHECK_INTERVAL);
         } else if (overdue.hasPassed()) {
           throw new HttpTimeoutException("no response in time");
-        } else if (isDue.getAsBoolean() || needsSuccessor(newest)) {
+        } else if (!isExpected && (isDue.getAsBoolean() || needsSuccessor(newest))) {
           return null;
         } else if (confirmed.nanos() - newest.sent.plus(timeout).nanos() >= 0) {
           // No server acknowledges a wait, so the evidence is the success of a much later request.
@@ -250,16 +257,13 @@ final class Transport {
               || exchange.renewal.hasPassed());
     }
 
-    /** Ignores the refusal of a write, because a later attempt may still take effect. */
-    private Response responseOfEarlier(Exchange earlier) {
+    /** Whether an attempt has ended with a result or a final refusal. */
+    private boolean isAnswered(Exchange earlier) {
       try {
-        return earlier.await(Duration.ZERO);
+        earlier.await(Duration.ZERO);
+        return true;
       } catch (IOException | TroupeException error) {
-        if (error instanceof TroupeException refusal && isFinal(refusal)
-            && request.effect() == Request.Effect.HARMLESS) {
-          throw refusal;
-        }
-        return null;
+        return error instanceof TroupeException refusal && isFinal(refusal);
       }
     }
   }
@@ -272,6 +276,7 @@ final class Transport {
     private final String member;
     private final String credentials = authorization;
     private final Deadline sent = Deadline.now();
+    private final Deadline waitEnd; // Until then, the server may delay the response on purpose.
     private final Deadline renewal; // When the attempt gets a successor.
 
     /** Opens a stream on the current member. It ends when any request finds the member silent. */
@@ -285,6 +290,7 @@ final class Transport {
         Members.Route route) {
       this.route = route;
       member = route.url();
+      waitEnd = sent.plus(request.waitTime());
       // A proxy may end a long request, and a firewall may forget its connection.
       renewal = sent.plus(request.waitTime().compareTo(Session.IDLE_WAIT) <= 0 ? Deadline.FOREVER
           : Deadline.min(timeout.multipliedBy(3), MAX_RENEWAL));
