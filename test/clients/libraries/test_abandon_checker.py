@@ -105,6 +105,11 @@ class QueuesAndCounters(unittest.TestCase):
         self.assertEqual(self.takes("m2", 3, 0, 0), [("wrong total",)])
         self.assertEqual(self.takes("m2", 3, 2, 0), [("wrong total",)])
 
+    def test_a_purge_deletes_nothing_after_its_end(self):
+        purge = call("a", "purge", 1, 2, result="0")
+        self.assertEqual(found(purge, queues={"x": QueueTotals(1, 1, 0)}), [])
+        self.assertEqual(found(purge, queues={"x": QueueTotals(1, 0, 0)}), [("late effect", "a")])
+
     def test_each_add_counts_once(self):
         self.assertEqual(self.adds("2", 2), [])
         self.assertEqual(self.adds("3", 3), [("doubled effect",)])

@@ -22,14 +22,14 @@ class Call:
 
     name: str
     client: str
-    kind: str  # One of LOCK_KINDS, "take" or "add".
+    kind: str  # One of LOCK_KINDS, "take", "add" or "purge".
     target: str  # The lock's path, or the name of the queue or counter.
     count: int = 1  # The number of permits.
     began: float = math.inf
     granted: float = math.inf
     releasing: float = math.inf
     ended: float = math.inf
-    result: str | None = None  # The token, the message's id or the counter's new value.
+    result: str | None = None  # The token, the message's id, the counter's value or a count.
     other_results: list = dataclasses.field(default_factory=list)  # From duplicate attempts.
     replayed_result: str | None = None  # The result of a copy sent after the call's end.
     is_cancelled: bool = False
@@ -165,6 +165,16 @@ def _queues(history):
             yield Violation("wrong total", f"{queue} has {totals} after {len(acked)} acks")
 
 
+def _late_purges(history):
+    """Each purge has an empty queue of its own, which gets a message after the call's end."""
+    for call in history.calls.values():
+        if call.kind == "purge" and call.result is not None:
+            totals = history.queues[call.target]
+            if totals.ready != totals.put:
+                yield Violation("late effect", f"a purge that had returned has left {call.target} "
+                                f"with {totals}", (call.name,))
+
+
 def _counters(history):
     for counter, calls in _calls_by_target(history, "add").items():
         for value, names in _shared_results(calls).items():
@@ -184,8 +194,8 @@ def _failures(history):
 
 def violations(history):
     """Returns each violation once."""
-    checks = (_second_holders, _lost_locks, _surplus_claims, _differing_results, _queues, _counters,
-              _failures)
+    checks = (_second_holders, _lost_locks, _surplus_claims, _differing_results, _queues,
+              _late_purges, _counters, _failures)
     return list(dict.fromkeys(found for check in checks for found in check(history)))
 
 

@@ -10,7 +10,7 @@ import socketserver
 import threading
 
 # Cap'n Proto also has texts as they are.
-TARGET = re.compile(rb"(exclusive|read-write|election|semaphore|queue|counter)-\d")
+TARGET = re.compile(rb"(exclusive|read-write|election|semaphore|queue|counter|purge)-\d")
 CALL = re.compile(rb"call-\d+")
 CONTENT_LENGTH = re.compile(rb"(?i)\r\ncontent-length: *(\d+)")
 ABANDONED_SHARE = 0.4  # The share of attempts that the proxy abandons.

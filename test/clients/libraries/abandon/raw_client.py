@@ -16,6 +16,7 @@ from support.case import Worker
 from .proxy import ABANDONED_SHARE, dial, recipe_of
 
 RETRIED = (429, 503, 504)
+REPETITION_HEADER = b"Troupe-Retry: 1\r\n"
 
 
 def read_response(connection):
@@ -29,12 +30,14 @@ def read_response(connection):
 
 
 def result_in(response):
-    """Returns the token, message id or counter value of a response, or None."""
+    """Returns the token, message id, counter value or purged number of a response, or None."""
     if response is None or response.status != 200:
         return None
     fields = response.json
     if "value" in fields:
         return str(fields["value"])
+    if isinstance(fields.get("messages"), int):
+        return str(fields["messages"])
     return next((entry.get("token") or entry["id"]
                  for entry in fields.get("locks") or fields.get("messages") or ()), None)
 
@@ -112,20 +115,23 @@ class RawClient:
     def _add(self, _, counter, data):
         return result_in(self._call(data, "sync/add", name=counter))
 
+    def _purge(self, _, queue, data):
+        return result_in(self._call(data, "queues/purge", queue=queue))
+
     def _call(self, call, method, /, **parameters):
-        """Returns the first success of any attempt. `call` is None for a release."""
-        trial, body = self._trial, json.dumps(parameters)
+        """Returns the response of the newest attempt. `call` is None for a release."""
+        body = json.dumps(parameters)
         request = (f"POST /v1/recipes/{method} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                    f"Troupe-Session: {self._session}\r\nIdempotency-Key: {uuid.uuid4()}\r\n"
                    f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
                    f"{body}").encode()
-        if call:
-            trial.copies[call].append(request)
+        repetition = request.replace(b"\r\n", b"\r\n" + REPETITION_HEADER, 1)
         attempts, deadline = [], time.monotonic() + DEADLINE_S
         try:
             while time.monotonic() < deadline:
                 if response := self._attempt(call, request, attempts):
                     return response
+                request = repetition
             raise Refused("unavailable", f"no member served {method}")
         finally:
             for connection in attempts:
@@ -141,24 +147,24 @@ class RawClient:
         except OSError:
             return None  # The member is being restarted.
         trial.note(call, f"sends an attempt to member {member}")
-        attempts.append(newest)
+        if call:
+            trial.copies[call].append(request)
         patience_s = trial.pause(3) if trial.random.random() < ABANDONED_SHARE else DEADLINE_S
-        while ready := select.select(attempts, [], [], patience_s)[0]:
-            attempts.remove(ready[0])
-            response = read_response(ready[0])
+        if select.select([newest], [], [], patience_s)[0]:
+            response = read_response(newest)
             if response and response.status == 200:
                 return response
-            trial.note(call, f"gets {response.outcome if response else 'no response'} for "
-                       f"{'its newest' if ready[0] is newest else 'an earlier'} attempt")
-            if ready[0] is newest:
-                if response and response.status not in RETRIED:
-                    raise Refused(response.json["code"], response.json["detail"])
-                trial.delay(2)
-                return None
+            trial.note(call, f"gets {response.outcome if response else 'no response'}")
+            if response and response.status not in RETRIED:
+                raise Refused(response.json["code"], response.json["detail"])
+            trial.delay(2)
+            return None
         trial.count(self.language, recipe_of(request), "abandoned")
         if trial.random.random() < 0.6:
-            attempts.pop().close()
+            newest.close()
             trial.note(call, f"closes its connection to member {member}")
+        else:
+            attempts.append(newest)
         return None
 
     def _drain(self, call, connection):

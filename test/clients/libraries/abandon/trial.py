@@ -17,7 +17,7 @@ from support.servers import wait_until
 from .history import (CLEANUP_S, LOCK_KINDS, PERMITS, Call, Claim, History, Listing, QueueTotals,
                       is_orphan)
 from .proxy import Proxy, dial, recipe_of
-from .raw_client import RETRIED, RawClient, read_response, result_in
+from .raw_client import REPETITION_HEADER, RETRIED, RawClient, read_response, result_in
 
 SYNC_MS = 20
 SESSION_TIMEOUT_S = 40
@@ -28,9 +28,10 @@ CANCELLED_SHARE = 0.15
 REPLAYED_SHARE = 0.25
 
 CLIENTS = ("http", "python", "aio", "go", "java", "cpp", "cpp-lease")
-#: The kinds of calls of each recipe. A recipe has the targets NAME-0 and NAME-1.
+#: The kinds of calls of each recipe. A recipe has the targets NAME-0 and NAME-1, but each purge
+#: has a queue of its own.
 RECIPES = {"exclusive": ["exclusive"], "read-write": ["read", "write"], "election": ["leader"],
-           "semaphore": ["permits"], "queue": ["take"], "counter": ["add"]}
+           "semaphore": ["permits"], "queue": ["take"], "counter": ["add"], "purge": ["purge"]}
 #: The calls that a library can cancel with a promise to leave nothing behind.
 CANCELLABLE = {"aio": ("exclusive", "read", "write", "leader", "take"),
                "go": ("exclusive", "read", "write", "leader"),
@@ -44,6 +45,8 @@ def plan(count, clients, chance):
     for number in range(count):
         recipe = list(RECIPES)[number // len(clients) % len(RECIPES)]
         kind, target = chance.choice(RECIPES[recipe]), f"{recipe}-{chance.randrange(2)}"
+        if kind == "purge":
+            target += f"-call-{number}"  # A proxy recognises the call by this name.
         yield Call(f"call-{number}", clients[number % len(clients)], kind,
                    f"/troupe/locks/{target}" if kind in LOCK_KINDS else target,
                    chance.randint(1, 2) if kind == "permits" else 1)
@@ -59,6 +62,7 @@ def _command(call):
                                 "wait_ms": WAIT_MS}),
         "take": ("take", {"queue": call.target, "visibility_ms": 3_600_000, "wait_ms": WAIT_MS}),
         "add": ("add", {"counter": call.target}),
+        "purge": ("purge", {"queue": call.target}),
     }.get(call.kind, ("lock", {"path": call.target, "kind": call.kind}))
     return op, fields | name
 
@@ -166,8 +170,14 @@ class Trial:
             if self._is_over.is_set():
                 return
             self._perform(driver, call)
-            if call.result and self.copies[call.name] and self.random.random() < REPLAYED_SHARE:
-                self._replay(call)
+            copies = self.copies[call.name]
+            if call.result and call.kind == "purge":
+                self._put(call.target, 1)
+                # A call that changed nothing leaves a record only if it was repeated.
+                if any(REPETITION_HEADER.lower() in copy.lower() for copy in copies):
+                    self._replay(call, copies[0])
+            elif call.result and copies and self.random.random() < REPLAYED_SHARE:
+                self._replay(call, self.random.choice(copies))
             self._count_for(call, "calls")
             with self._mutex:
                 self._finished += 1
@@ -178,6 +188,8 @@ class Trial:
     def _perform(self, driver, call):
         if call.target == FULL_QUEUE:
             self._put(FULL_QUEUE, 1)
+        elif call.kind == "purge":
+            self._create_empty_queue(call.target)
         op, fields = _command(call)
         call.began = self.now()
         command = driver.send(op, **fields)
@@ -194,7 +206,7 @@ class Trial:
                 call.releasing = self.now()
                 command.send("stop")
             event = self._next_event(command)
-        elif event["event"] == "done" and call.kind == "add":
+        elif event["event"] == "done" and call.kind in ("add", "purge"):
             call.result, call.granted = event["result"], self.now()
         elif event["event"] == "done" and call.is_cancelled:
             self._count_for(call, "cancelled")
@@ -223,13 +235,13 @@ class Trial:
             self._is_over.set()
             return {"event": f"no event for {DEADLINE_S} s, so the trial stops"}
 
-    def _replay(self, call):
-        """Delivers a copy of an attempt after the release, as a slow network could."""
+    def _replay(self, call, request):
+        """Delivers a copy of an attempt after the call's end, as a slow network could."""
         self.delay(3)
         member = self.random.choice(list(self.ensemble.members))
         with contextlib.suppress(OSError), \
                 dial(self.ensemble.members[member].http_port) as connection:
-            connection.sendall(self.random.choice(self.copies[call.name]))
+            connection.sendall(request)
             self.note(call.name, f"has a late copy sent to member {member}")
             self._count_for(call, "replayed")
             response = read_response(connection)
@@ -240,6 +252,10 @@ class Trial:
         self.admin.call("queues/put", queue=name, messages=[{"data": "x"}] * count)
         with self._mutex:
             self._puts[name] += count
+
+    def _create_empty_queue(self, name):
+        self.admin.call("queues/put", queue=name, data="x")
+        self.admin.call("queues/purge", queue=name)
 
     def _list_locks(self):
         """Records all claims, and returns them by their znodes."""
@@ -286,5 +302,8 @@ class Trial:
             if is_last or not is_busy:
                 break
             time.sleep(0.1)  # polling
+        self.history.queues |= {call.target: totals(call.target)
+                                for call in self.history.calls.values()
+                                if call.kind == "purge" and call.result is not None}
         self.history.counters = {name: self.admin.call("sync/get_counter", name=name)["value"]
                                  for name in ("counter-0", "counter-1")}

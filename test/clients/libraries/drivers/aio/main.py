@@ -86,6 +86,9 @@ class Command:
     async def put(self, queue, data):
         return await self.client.queue(queue).put(data)
 
+    async def purge(self, queue):
+        return str(await self.client.queue(queue).purge())
+
     async def publish(self, topic, data):
         await Topics(self.client).publish(topic=topic, messages=[NewMessage(data=data.encode())])
 

@@ -134,6 +134,8 @@ private:
     const auto op = text("op");
     if (op == "add")
       return std::to_string(server.call(troupe::sync::add{.name = text("counter")}).value);
+    if (op == "purge")
+      return std::to_string(server.call(troupe::queues::purge{.queue = text("queue")}).messages);
     if (op == "check")
       return server.client.state() == native::session_state::lost ? "lost" : "held";
     if (op == "take") {

@@ -109,6 +109,9 @@ func (c *command) run(ctx context.Context) (any, error) {
 		return string(node.Data), err
 	case "put":
 		return client.Queue(c.Queue).Put(ctx, data)
+	case "purge":
+		purged, err := api.NewQueues(client).Purge(ctx, api.QueuesPurgeParams{Queue: c.Queue})
+		return fmt.Sprint(purged.Messages), err
 	case "publish":
 		_, err := api.NewTopics(client).Publish(ctx, api.TopicsPublishParams{Topic: c.Topic, Data: data})
 		return nil, err

@@ -103,6 +103,10 @@ public final class Driver {
       case "put" -> {
         return client.queue(text("queue")).put(data());
       }
+      case "purge" -> {
+        var purged = new Queues(client).purge(new Queues.PurgeParams().queue(text("queue")));
+        return Long.toString(purged.messages());
+      }
       case "leader" -> {
         return client.leader(text("path")).orElse("");
       }

@@ -83,6 +83,9 @@ class Command:
     def put(self, queue, data):
         return self.client.queue(queue).put(data)
 
+    def purge(self, queue):
+        return str(self.client.queue(queue).purge())
+
     def publish(self, topic, data):
         self.client.recipe("topics").publish(topic=topic, messages=[{"data": data}])
 
