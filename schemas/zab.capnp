@@ -38,6 +38,7 @@ struct ZabMessage {
     countedEnd @34 :UInt64;     # a snapshotEnd after so many chunks
     watchQuery @37 :WatchQuery;
     watchAnswer @38 :WatchAnswer;
+    leaderComplaint @40 :LeaderComplaint;  # Only to a program of level 9.
   }
   # Of pong and leaderAccepted: nanoseconds for which the sender is bound to a leader by its lease.
   bound @25 :UInt64;
@@ -59,6 +60,22 @@ struct QuorumProof {
   learnerTime @0 :Int64;       # Nanoseconds of the learner's monotonic clock, when it sent a message.
   remaining @1 :UInt64;        # Nanoseconds for which the leader's proof lasts.
   last @2 :UInt64;             # The leader's last zxid. The ping may have overtaken transactions.
+}
+
+# Followers agree to replace a slow leader (docs/internals/replication.md).
+struct LeaderComplaint {
+  kind @0 :Kind;
+  leader @1 :UInt32;           # The slow server's id.
+  askedAt @2 :Int64;           # Nanoseconds of the asking server's clock. An answer returns them.
+  epoch @3 :UInt32;            # The asking server's newest promise.
+  doublings @4 :UInt8;         # In a replacement: how often the next wait is doubled.
+
+  enum Kind {
+    question @0;
+    disagreement @1;
+    agreement @2;
+    replacement @3;
+  }
 }
 
 struct WatchQuery {

@@ -67,6 +67,9 @@ sections:
     not_a_member:
       meaning: The committed member list does not contain this server, so it serves no clients.
       action: Stop the server, or add it.
+    slow_leader:
+      meaning: This member leaves its leader, because a quorum [replaces it](../concepts/guarantees.md#a-slow-leader).
+      action: Check the links and the load of the server that `reason` names.
     snapshot_received:
       meaning: This member lagged beyond the leader's log and received a snapshot.
     quorum_unproven:

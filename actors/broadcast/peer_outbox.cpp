@@ -6,9 +6,11 @@
 
 namespace troupe::broadcast {
 
-void peer_outbox::link_up(server_id peer, std::uint64_t link, bool takes_tails) {
+void peer_outbox::link_up(server_id peer, std::uint64_t link, bool takes_tails,
+                          feature_level level) {
   TROUPE_CHECK(queued_.empty(), "no message that is meant for an old link leaves on a new one");
   links_[peer] = link;
+  levels_[peer] = level;
   takes_tails_ = takes_tails;
 }
 
@@ -24,6 +26,8 @@ bool peer_outbox::is_current(server_id peer, std::uint64_t link) const {
 }
 
 void peer_outbox::add(server_id to, zab::message&& message, bool is_urgent) {
+  const bool is_complaint = std::holds_alternative<zab::leader_complaint>(message.body);
+  if (is_complaint && levels_[to] < feature_level::v0_9) return;
   auto& [messages, tails, urgent] = queued_[to];
   if (is_urgent) return urgent.push_back(codec::encode(message));
   if (!std::holds_alternative<zab::entries>(message.body))

@@ -19,13 +19,15 @@ public:
   /// A message with several writes or verdicts is split if it exceeds `max_message_bytes`.
   explicit peer_outbox(std::size_t max_message_bytes) : max_message_bytes_(max_message_bytes) {}
 
-  /// See `role::peer::link_up` for `takes_tails`.
-  void link_up(server_id peer, std::uint64_t link, bool takes_tails = false);
+  /// See `role::peer::link_up` for `takes_tails` and `level`.
+  void link_up(server_id peer, std::uint64_t link, bool takes_tails = false,
+               feature_level level = program_level);
   /// Returns false, and changes nothing, if `link` is not the current link to `peer`.
   [[nodiscard]] bool link_down(server_id peer, std::uint64_t link);
   [[nodiscard]] bool is_current(server_id peer, std::uint64_t link) const;
   [[nodiscard]] const std::map<server_id, std::uint64_t>& links() const noexcept { return links_; }
 
+  /// Drops a message that the receiver's program does not know.
   void add(server_id to, zab::message&& message, bool is_urgent = false);
   /// Ends the step: calls `send` for each linked server with messages, and drops the others.
   template <class Send>
@@ -52,8 +54,9 @@ private:
 
   const std::size_t max_message_bytes_;
   std::map<server_id, std::uint64_t> links_;
-  std::map<server_id, queued_batch> queued_;  ///< Empty between steps.
-  bool takes_tails_ = false;                  ///< One component has all the links.
+  std::map<server_id, feature_level> levels_;  ///< Of the programs behind the newest links.
+  std::map<server_id, queued_batch> queued_;   ///< Empty between steps.
+  bool takes_tails_ = false;                   ///< One component has all the links.
 };
 
 }  // namespace troupe::broadcast

@@ -28,12 +28,13 @@ zab_actor::zab_actor(caf::actor_config& config, sdk::reactor_unit& home,
       server_(context.deployment.server), settings_(std::move(settings)),
       member_requests_(server_, context.options.boolean("reconfig")),
       log_(settings_.keep_bytes + context.options.bytes("max_unlogged_bytes")),
-      metrics_(context.metrics), clocks_(context), recipes_(context.deployment.mounts) {}
+      metrics_(context.metrics), clocks_(context, settings_.sync_limit),
+      recipes_(context.deployment.mounts) {}
 
 template <class Event>
 void zab_actor::step(Event event) {
   if (phase_ != phase::running) return;
-  deadline_.step(ports_.clock.now());
+  deadline_.step(ports_.clock.uptime());
   core_->at(deadline_.last_step());
   event();
   carry_out_effects();
@@ -69,7 +70,7 @@ caf::behavior zab_actor::make_behavior() {
       [this](role::tree::digested& m) { step([&] { core_->digested(m.zxid, m.digest); }); },
       [this](role::peer::membership& m) { members(m); },
       [this](role::peer::link_up& m) {
-        outbox_.link_up(m.peer, m.link, m.takes_tails);
+        outbox_.link_up(m.peer, m.link, m.takes_tails, m.level);
         step([&] { core_->link_up(m.peer); });
       },
       [this](role::peer::link_down& m) { link_down(m); },
@@ -145,7 +146,7 @@ void zab_actor::members(const role::peer::membership& message) {
 void zab_actor::start_core_if_ready() {
   if (!identity_ || !recovery_.complete() || core_) return;
   const auto epochs = to_core(recovery_.end().epochs);
-  core_.emplace(settings_, recovery_.take_history(), epochs, ports_.clock.now());
+  core_.emplace(settings_, recovery_.take_history(), epochs, ports_.clock.uptime());
   core_->loaded_members(recovery_.members());
   core_->require_level(
       recover_required_level(recovery_.end(), recovery_.required_level(), settings_.offer));
@@ -236,7 +237,7 @@ void zab_actor::carry_out_effects() {
   // Writes that wait for a larger batch must not wait for the next regular tick.
   const auto due = core_->proposes_by();
   if (!due) return early_tick_timer_.reset();
-  if (!early_tick_timer_) early_tick_timer_ = tick_after(*due - ports_.clock.now());
+  if (!early_tick_timer_) early_tick_timer_ = tick_after(*due - ports_.clock.uptime());
 }
 
 void zab_actor::carry_out(zab::any_effect& any) {
@@ -291,7 +292,7 @@ void zab_actor::carry_out(zab::any_effect& any) {
         if (leaving_) return;
         if (!e.eligible) recipes_.withdrew(deadline_.last_step());
         election_.send(
-            role::election::look{e.current_epoch, e.last, e.eligible, e.votes, e.founder});
+            role::election::look{e.current_epoch, e.last, e.eligible, e.votes, e.founder, e.avoid});
       },
       [this](effect::settled& e) {
         election_.send(role::election::settled{e.leader, e.epoch});
@@ -323,7 +324,7 @@ void zab_actor::set_serving(effect::serving now) {
     writes_.leader_lost();
     return announce();
   }
-  serving_.begin(now.leads, ports_.clock.now());
+  serving_.begin(now.leads, ports_.clock.uptime());
   // The ensemble cannot have continued without a server that is a quorum by itself.
   if (core_->members().is_dynamic() || !settings_.voters.is_quorum(std::vector{server_}))
     deadline_.watch(now.leads, now.proof_until);
@@ -474,7 +475,7 @@ void zab_actor::attach(const api::listener& listener) {
 }
 
 api::inspection zab_actor::inspect(std::uint64_t token) {
-  const auto now = ports_.clock.now();
+  const auto now = ports_.clock.uptime();
   if (core_) core_->at(now);
   auto view = status_.inspect(token, core_if_started(), serving_, now);
   if (serving_.announced() && deadline_.lacks_proof(now))

@@ -157,9 +157,9 @@ void fast_actor::look(const role::election::look& message) {
     looking_since_ = clock_.now();
     complain_after(first_complaint);
   }
-  core_.look(
-      {message.current_epoch, message.last, message.eligible, !message.votes, message.founder},
-      clock_.now());
+  core_.look({message.current_epoch, message.last, message.eligible, !message.votes,
+              message.founder, message.avoid},
+             clock_.now());
   log::info("election_begins", {{"round", core_.round()},
                                 {"epoch", message.current_epoch},
                                 {"last_zxid", to_string(message.last)},

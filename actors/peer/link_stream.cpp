@@ -13,14 +13,16 @@ namespace {
 using status = sdk::byte_stream::status;
 using phase = connection::phase;
 
-/// Bytes given to the socket at once: some sockets copy what they are given. The kernel keeps about
-/// as many unsent bytes, because an urgent message cannot overtake those.
+/// Bytes given to the socket at once: some sockets copy what they are given.
 constexpr std::size_t most_written_bytes = 64 * 1024;
+/// An urgent message cannot overtake the kernel's unsent bytes. The kernel takes a write while it
+/// has fewer than these, and a link that is backed up writes only so many at once.
+constexpr std::size_t max_kernel_backlog_bytes = chunk_backlog::max_chunk_bytes;
 /// How long the end of a conversation may take.
 constexpr std::chrono::milliseconds farewell_time{500};
 
 kj::Own<kj::AsyncIoStream> with_short_send_queue(kj::Own<kj::AsyncIoStream> socket) {
-  const int limit = most_written_bytes;
+  const int limit = max_kernel_backlog_bytes;
   // A simulated socket has no options. Without this one, a link only delays pings for longer.
   static_cast<void>(kj::runCatchingExceptions(
       [&] { socket->setsockopt(IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit); }));
@@ -96,12 +98,14 @@ void link_stream::read() {
 
 void link_stream::write() {
   while (!done() && !waits_to_write_ && !state_->output().empty()) {
-    const auto bytes = state_->offer(most_written_bytes);
+    const auto bytes = state_->offer(is_backed_up_ ? max_kernel_backlog_bytes : most_written_bytes);
     const auto wrote = socket_->write(bytes);
     if (wrote.what == status::done) {
       state_->sent(wrote.bytes);
+      // Only here, because a write that follows a wait must begin with the same bytes.
+      is_backed_up_ = has_waited_ = has_waited_ && !state_->output().empty();
     } else if (wrote.what == status::wait) {
-      waits_to_write_ = true;
+      waits_to_write_ = has_waited_ = true;
     } else {
       state_->broken(socket_->error());
       owner_.changed(*this);

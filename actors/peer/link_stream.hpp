@@ -71,6 +71,8 @@ private:
   bool input_ended_ = false;
   bool output_ended_ = false;
   bool waits_to_write_ = false;
+  bool has_waited_ = false;    ///< A write has had to wait since the output was last empty.
+  bool is_backed_up_ = false;  ///< `has_waited_`, as it was after the last successful write.
   std::optional<monotonic_time> closing_since_;
   std::unique_ptr<sdk::byte_stream> socket_;
 };

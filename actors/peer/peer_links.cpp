@@ -137,7 +137,10 @@ void peer_actor::link_is_up(link_stream& stream) {
                              {"link", state.number()},
                              {"address", stream.address}});
   clients_[static_cast<std::size_t>(state.on())].send(
-      role::peer::link_up{.peer = server, .link = state.number(), .takes_tails = true});
+      role::peer::link_up{.peer = server,
+                          .link = state.number(),
+                          .takes_tails = true,
+                          .level = state.other().level});
   reports_.link_up(state);
   // Where one channel gets through, the others do as well.
   dial_now(server);

@@ -182,6 +182,7 @@ troupe_robustness_test(disks SERIAL TIER long)
 troupe_robustness_test(failover BUSY)
 troupe_robustness_test(kept_sessions SERIAL TIER long SPLIT default ShortBurst)
 troupe_robustness_test(load_generator SERIAL TIER long)
+troupe_robustness_test(slow_leader SERIAL TIER long)
 troupe_robustness_test(partitions SERIAL SPLIT long test_everything_at_random
                        test_load_generator_while_others_are_isolated)
 troupe_robustness_test(processes SERIAL SPLIT long test_everything_at_random)

@@ -148,6 +148,23 @@ void put_body(builder into, const zab::sessions_moved& m) {
 }
 void put_body(builder into, const zab::watch_query& m) { put(into.initWatchQuery(), m); }
 void put_body(builder into, const zab::watch_answer& m) { put(into.initWatchAnswer(), m); }
+void put_body(builder into, const zab::leader_complaint& m) {
+  auto complaint = into.initLeaderComplaint();
+  complaint.setKind(static_cast<wire::LeaderComplaint::Kind>(m.kind));
+  complaint.setLeader(m.leader.value);
+  complaint.setAskedAt(m.asked_at.since_start.count());
+  complaint.setEpoch(m.epoch);
+  complaint.setDoublings(m.doublings);
+}
+
+zab::leader_complaint get_complaint(wire::LeaderComplaint::Reader from) {
+  if (from.getKind() > wire::LeaderComplaint::Kind::REPLACEMENT)
+    throw not_understood{"unknown kind of complaint about the leader"};
+  // The bound keeps the time's age from overflowing.
+  const nanoseconds asked_at{std::max(from.getAskedAt(), -(std::int64_t{1} << 62))};
+  return {static_cast<zab::complaint_kind>(from.getKind()), server_id{from.getLeader()},
+          monotonic_time{asked_at}, from.getEpoch(), from.getDoublings()};
+}
 
 zab::epoch_promised get(wire::EpochPromised::Reader from) {
   zab::epoch_promised said{from.getEpoch(),  from.getAgain(),       from.getCurrentEpoch(),
@@ -312,6 +329,8 @@ zab::body get_body(reader from) {
     return codec::get(from.getWatchQuery());
   case wire::ZabMessage::WATCH_ANSWER:
     return codec::get(from.getWatchAnswer());
+  case wire::ZabMessage::LEADER_COMPLAINT:
+    return get_complaint(from.getLeaderComplaint());
   }
   throw not_understood{"unknown kind of message"};
 }

@@ -155,6 +155,7 @@ void fast_election::consider(monotonic_time now) {
 
 void fast_election::decide(std::vector<server_id> support) {
   TROUPE_CHECK(voters_.is_quorum(support), "election 1: a quorum of the voters decides");
+  TROUPE_CHECK(vote_.leader != own_.avoid, "election 5: an avoided leader does not win");
   // A server that joins an existing leader compares no histories, and may have newer members.
   if (!joined_) {
     TROUPE_CHECK(may_vote_for(vote_.leader), "election 2: the winner is a reachable voter");
@@ -189,7 +190,7 @@ bool fast_election::has_vote(const ballot& cast) const {
 bool fast_election::everyone_heard() const {
   const bool first_start = license_ == license::all_empty;
   return std::all_of(links_.begin(), links_.end(), [&](server_id peer) {
-    if (!counts(peer)) return true;
+    if (!counts(peer) || avoids(peer)) return true;
     const auto heard = ballots_.find(peer);
     return heard != ballots_.end() &&
            !(first_start && heard->second.blank && heard->second.choice.leader == server_id{});
@@ -210,8 +211,13 @@ bool fast_election::abstains() const {
   return !counts(self_) || (own_.blank && license_ == license::none);
 }
 
+bool fast_election::avoids(server_id server) const {
+  return server == own_.avoid && stage_ != stage::settled;
+}
+
 bool fast_election::may_vote_for(server_id candidate) const {
-  return voters_.is_voter(candidate) && (candidate == self_ || links_.contains(candidate));
+  return voters_.is_voter(candidate) && !avoids(candidate) &&
+         (candidate == self_ || links_.contains(candidate));
 }
 
 // ------------------------------------------------------------------ telling

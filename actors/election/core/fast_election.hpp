@@ -66,6 +66,11 @@ enum class stage : std::uint8_t {
 /// wants that any more. If a quorum without it has settled with another leader meanwhile, it is
 /// told so, and joins.
 ///
+/// The invariant: a quorum of the voters supports each decision. Unless the server joins an
+/// existing leader, the winner is reachable, and its history is at least as new as the server's.
+/// The winner is never the slow leader that the server avoids. That one may have the newest
+/// history, but a quorum without it has every committed transaction, as it would after a crash.
+///
 /// Servers that do not vote (observers) look and decide in the same way, but are heard by nobody.
 /// A voter without an identity has no vote either, with two exceptions: all are empty, which is the
 /// first start; or it hears the founder, whom it may vote for, which is how one server grows.
@@ -130,6 +135,8 @@ protected:
   [[nodiscard]] virtual bool counts(server_id server) const;
   /// Whether this server has no vote of its own in this round.
   [[nodiscard]] virtual bool abstains() const;
+  /// Whether this server treats the other one as unreachable until it has a leader.
+  [[nodiscard]] virtual bool avoids(server_id server) const;
 
   [[nodiscard]] const quorum_system& voters() const noexcept { return voters_; }
 

@@ -23,6 +23,7 @@ void fast_election::receive(server_id from, const notification& heard, monotonic
     ++refused_;
     return;
   }
+  if (avoids(from)) return;
   if (heard.stance == stance::settled) return hear_settled(from, heard);
   hear_looking(from, heard, now);
 }

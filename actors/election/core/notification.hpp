@@ -46,6 +46,7 @@ struct candidacy {
   bool stands = true;       ///< it may lead
   bool blank = false;       ///< no identity: it must not vote
   bool founder = false;     ///< all that was ever committed was committed by it alone
+  server_id avoid = {};     ///< A slow leader that must not win, or zero.
 
   /// It has nothing that could be lost, or that others could lack.
   [[nodiscard]] constexpr bool empty() const noexcept { return epoch == 0 && last == zxid{}; }

@@ -20,7 +20,7 @@ std::uint32_t size_in(std::string_view header) noexcept {
 
 bool is_kind(unsigned char byte) noexcept {
   return byte >= static_cast<unsigned char>(frame_kind::hello) &&
-         byte <= static_cast<unsigned char>(frame_kind::pong);
+         byte <= static_cast<unsigned char>(frame_kind::last_chunk);
 }
 
 }  // namespace

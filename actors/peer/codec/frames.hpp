@@ -13,16 +13,18 @@ namespace troupe::peer {
 inline constexpr std::string_view stream_magic{"\xf2troupe\x01", 8};
 
 enum class frame_kind : std::uint8_t {
-  hello = 1,       ///< a greeting (schemas/peer.capnp)
-  proof = 2,       ///< of the one who dialed: 32 bytes
-  welcome = 3,     ///< of the one who was dialed: 32 bytes, and the link is up
-  refusal = 4,     ///< why there will be no link (schemas/peer.capnp)
-  message = 5,     ///< somebody's bytes
-  keep_alive = 6,  ///< nothing, to be heard
-  report = 7,      ///< A `MemberReport`, or if it is empty the request for one.
-  clients = 8,     ///< A `ClientExchange`.
-  ping = 9,        ///< The instance number of a second process with the receiver's id: 8 bytes.
-  pong = 10,       ///< The payload of the ping that it answers.
+  hello = 1,        ///< a greeting (schemas/peer.capnp)
+  proof = 2,        ///< of the one who dialed: 32 bytes
+  welcome = 3,      ///< of the one who was dialed: 32 bytes, and the link is up
+  refusal = 4,      ///< why there will be no link (schemas/peer.capnp)
+  message = 5,      ///< somebody's bytes
+  keep_alive = 6,   ///< nothing, to be heard
+  report = 7,       ///< A `MemberReport`, or if it is empty the request for one.
+  clients = 8,      ///< A `ClientExchange`.
+  ping = 9,         ///< The instance number of a second process with the receiver's id: 8 bytes.
+  pong = 10,        ///< The payload of the ping that it answers.
+  chunk = 11,       ///< A part of a message. Frames of other kinds may precede the next part.
+  last_chunk = 12,  ///< The part that completes the message.
 };
 
 /// A frame is its payload's size (32 bits), its kind (8 bits), 24 zero bits, and the payload;

@@ -50,6 +50,8 @@ void connection::take_frame(frame_kind kind, std::string_view payload) {
   if (kind == frame_kind::message) {
     ++counts_.messages_in;
     messages_.emplace_back(payload);
+  } else if (kind == frame_kind::chunk || kind == frame_kind::last_chunk) {
+    take_chunk(payload, kind == frame_kind::last_chunk);
   } else if (kind == frame_kind::report && payload.empty()) {
     report_wanted_ = true;
   } else if (kind == frame_kind::report) {
@@ -67,6 +69,18 @@ void connection::take_frame(frame_kind kind, std::string_view payload) {
   } else if (kind != frame_kind::keep_alive) {
     fail("the other server sent a handshake on an established link");
   }
+}
+
+void connection::take_chunk(std::string_view payload, bool is_last) {
+  if (received_chunks_.size() + payload.size() > limits_.message_bytes) {
+    return fail(formatted("the other server sent invalid data: a message exceeds the limit of {}",
+                          limits_.message_bytes));
+  }
+  received_chunks_.append(payload);
+  if (!is_last) return;
+  ++counts_.messages_in;
+  messages_.emplace_back(std::string_view{received_chunks_});
+  std::string{}.swap(received_chunks_);
 }
 
 void connection::greet(frame_kind kind, std::string_view payload) {
@@ -153,6 +167,13 @@ void connection::put_message(const blob& head, std::span<const blob> tail) {
   for (const auto& chunk : tail)
     size += chunk.size();
   if (!admit_message(size)) return;
+  // A small message must not overtake the backlog.
+  if (!backlog_.empty() ||
+      (size > chunk_backlog::max_chunk_bytes && other().level >= feature_level::v0_9)) {
+    backlog_.add(head, tail);
+    backlog_.refill(output_);
+    return bound_output(size);
+  }
   put_header(frame_kind::message, size);
   output_.append(head);
   for (const auto& chunk : tail)
@@ -177,9 +198,9 @@ void connection::send_clients(const client_exchange& exchange) {
 
 void connection::bound_output(std::size_t appended) {
   longest_ = std::max(longest_, appended);
-  if (output_.size() <= limits_.unsent_bytes + longest_) return;
+  if (unsent_bytes() <= limits_.unsent_bytes + longest_) return;
   fail(formatted("the other server reads too slowly: {} unsent bytes exceed max_unsent_bytes ({})",
-                 output_.size(), limits_.unsent_bytes));
+                 unsent_bytes(), limits_.unsent_bytes));
 }
 
 void connection::tick(monotonic_time now, bool listens) {
@@ -217,6 +238,7 @@ void connection::put_header(frame_kind kind, std::size_t payload_bytes) {
 void connection::sent(std::size_t bytes) {
   counts_.bytes_out += bytes;
   output_.consume(bytes);
+  backlog_.refill(output_);
   if (output_.size() == 0) longest_ = 0;
 }
 

@@ -17,6 +17,7 @@
 #include <troupe/base/time.hpp>
 
 #include "actors/peer/core/keep_alive.hpp"
+#include "actors/peer/link/chunk_backlog.hpp"
 #include "actors/peer/link/handshake.hpp"
 #include "actors/peer/link/output_queue.hpp"
 
@@ -99,7 +100,9 @@ public:
   [[nodiscard]] std::string_view output() const noexcept { return output_.front(); }
   /// See `output_queue::offer`.
   [[nodiscard]] std::string_view offer(std::size_t max_bytes) { return output_.offer(max_bytes); }
-  [[nodiscard]] std::size_t unsent_bytes() const noexcept { return output_.size(); }
+  [[nodiscard]] std::size_t unsent_bytes() const noexcept {
+    return output_.size() + backlog_.size();
+  }
   void sent(std::size_t bytes);
 
   // ------------------------------------------------------------ to this server
@@ -128,6 +131,7 @@ public:
 
 private:
   void take_frame(frame_kind kind, std::string_view payload);
+  void take_chunk(std::string_view payload, bool is_last);
   void greet(frame_kind kind, std::string_view payload);
   void put(frame_kind kind, std::string_view payload);
   void put_urgent(frame_kind kind, std::string_view payload);
@@ -153,6 +157,8 @@ private:
   std::string why_;
   std::optional<handshake::failure> refused_;
   output_queue output_;
+  chunk_backlog backlog_;  ///< Follows `output_`, and is empty whenever that is.
+  std::string received_chunks_;  ///< The beginning of the next message that is not urgent.
   std::size_t longest_ = 0;  ///< message in output_
   std::vector<blob> messages_;
   std::optional<member_report> report_;

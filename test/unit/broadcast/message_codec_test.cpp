@@ -103,6 +103,7 @@ std::vector<message> every_message() {
           {22, zab::sessions_moved{{session_id{1}, session_id{2}}}},
           {0, zab::watch_query{7, {"/a", "/b/c"}, {{"/troupe/queues", 4096}}}},
           {0, zab::watch_answer{7, {1, 5}}},
+          {0, zab::leader_complaint{zab::complaint_kind::replacement, {3}, {nanoseconds{7}}, 2, 1}},
           {0, zab::committed_members{{zxid::of(3, 1), "server.1=a:2888\nversion=300000001"}}}};
 }
 

@@ -25,6 +25,17 @@ TEST_CASE("peer outbox: a step's messages leave together, over existing links", 
   CHECK(name_of(codec::decode(sent[0].messages[1])->body) == "ping");
 }
 
+TEST_CASE("peer outbox: a program of the previous release gets no complaint", "[zab_parts]") {
+  peer_outbox outbox{1024};
+  outbox.link_up(two, 20, true, min_level);
+  outbox.link_up(three, 30, true, feature_level::v0_9);
+  for (const auto peer : {two, three})
+    outbox.add(peer, {0, leader_complaint{}}, true);
+  std::vector<server_id> receivers;
+  outbox.flush([&](role::peer::send&& batch) { receivers.push_back(batch.to); });
+  CHECK(receivers == std::vector{three});
+}
+
 TEST_CASE("peer outbox: all learners share a large transaction, if the links take tails",
           "[zab_parts]") {
   const bool takes_tails = GENERATE(true, false);

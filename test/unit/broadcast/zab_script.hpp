@@ -23,7 +23,7 @@ inline std::string name_of(const body& said) {
       "taken",    "forward",      "touched",  "pong",    "new epoch", "cut",
       "snapshot", "chunk",        "end",      "entries", "begins",    "commit",
       "ping",     "tree differs", "leave",    "claims",  "answers",   "moved",
-      "members",  "watch query",  "watch answer"};
+      "members",  "watch query",  "watch answer", "complaint"};
   return names[said.index()];
 }
 
@@ -56,6 +56,8 @@ struct script {
     for (const auto& any : last) {
       std::string what;
       if (const auto* send = std::get_if<effect::send>(&any)) {
+        // Scripts omit most pings, so their leaders look slow.
+        if (std::holds_alternative<leader_complaint>(send->message.body)) continue;
         conversation = send->message.conversation;
         if (const auto* opening = std::get_if<join>(&send->message.body))
           asked_for_snapshot = opening->wants_snapshot;

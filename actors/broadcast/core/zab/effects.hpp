@@ -129,6 +129,7 @@ struct look {
   bool eligible = true;  ///< false: it must not lead
   bool votes = true;     ///< false: it counts as if its directory had been lost
   bool founder = false;  ///< all that was ever committed was committed by this server alone
+  server_id avoid = {};  ///< A slow leader that must not win, or zero.
 };
 /// To the election: this server has one.
 struct settled {

@@ -28,6 +28,7 @@ public:
   [[nodiscard]] std::uint32_t epoch() const noexcept { return epoch_; }
   [[nodiscard]] bool serving() const noexcept { return phase_ == phase::broadcast; }
   [[nodiscard]] monotonic_time proof_until() const noexcept { return proof_until_; }
+  [[nodiscard]] monotonic_time answered_pong_at() const noexcept { return answered_pong_at_; }
   /// Says how far it has come.
   void describe(overview& to) const;
 
@@ -44,6 +45,8 @@ public:
   /// The history is the snapshot, and so is the tree.
   outcome installed();
   outcome tick();
+  /// Logs the reason, and sends it to the leader.
+  outcome give_up(const std::string& reason);
   /// What the own tree came to.
   void digested(const tree_digest& mine);
   /// Whether pieces of a snapshot are stored that will not be completed if this ends now.
@@ -107,7 +110,6 @@ private:
     return give_up(bug_reason("the leader sent a message that only learners send"));
   }
 
-  outcome give_up(const std::string& reason);
   void say(body&& what) const { shared_.send(leader_, conversation_, std::move(what)); }
   /// For pongs and heartbeats, which may overtake forwarded writes, but never each other: a pong
   /// tells the leader that it has all earlier heartbeats.

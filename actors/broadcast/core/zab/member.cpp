@@ -185,7 +185,8 @@ void member::tell_election() {
     last = std::max(last, zxid::of(epochs_.current, 0));
   out_.emplace_back(effect::look{epochs_.current, last, stands_,
                                  epochs_.member && doubts_ != doubt::history,
-                                 epochs_.founds() && doubts_ == doubt::none});
+                                 epochs_.founds() && doubts_ == doubt::none,
+                                 slow_leader_.avoided()});
 }
 
 /// A role has ended, and the disk is full or hangs. The election would go on offering this server,
@@ -211,6 +212,25 @@ void member::withdraw_if_epoch_write_hangs() {
   shared_.note("withdrawn", "the disk has not stored the new epoch yet, so this server lets the "
                             "other voters elect a leader among themselves; check the disk");
   tell_election();
+}
+
+slow_leader_watch::standing member::standing() const {
+  const auto* const role = std::get_if<follower>(&role_);
+  return {leader_id().value_or(server_id{}), role ? role->answered_pong_at() : monotonic_time{},
+          epochs_.member && epochs_.shared && doubts_ == doubt::none && has_space_ && !disk_lags_};
+}
+
+void member::watch_leader() {
+  if (!for_good_ && slow_leader_.tick(standing())) return leave_slow_leader();
+  const auto slow = slow_leader_.avoided();
+  if (slow == server_id{} || !slow_leader_.ends_avoidance(!serves() && has_quorum_without(slow)))
+    return;
+  if (const auto* const here = std::get_if<looking>(&role_); here && here->told) tell_election();
+}
+
+void member::leave_slow_leader() {
+  if (auto* const here = std::get_if<looking>(&role_)) here->told = false;
+  with<follower>([](follower& one) { return one.give_up("a quorum replaces the slow leader"); });
 }
 
 // ------------------------------------------------------------------ inputs
@@ -241,6 +261,7 @@ void member::start_role(server_id who) {
     return;
   }
   role_.emplace<follower>(shared_, who, ++conversations_, !has_served_);
+  slow_leader_.began_to_follow(who);
   refuse(joins);
   if (links_.contains(who)) with<follower>([&](follower& one) { return one.link_up(who); });
 }
@@ -279,6 +300,10 @@ void member::received(server_id from, message what) {
   if (auto* news = std::get_if<committed_members>(&what.body)) {
     if (parse_members(news->record.text)) roster_.learn(std::move(news->record));
     return follow_members();
+  }
+  if (const auto* const complaint = std::get_if<leader_complaint>(&what.body)) {
+    if (!for_good_ && slow_leader_.received(from, *complaint, standing())) leave_slow_leader();
+    return;
   }
   if (std::holds_alternative<join>(what.body) && !std::holds_alternative<leader>(role_)) {
     // Elected for good, it wants to follow this server, which was just about to follow it.
@@ -374,16 +399,6 @@ bool member::forward_to_leader(std::vector<write_request>& requests) {
   return true;
 }
 
-void member::tell_touched(std::vector<session_id> sessions) {
-  auto* const here = std::get_if<follower>(&role_);
-  if (here && here->serving()) here->tell_touched(std::move(sessions));
-}
-
-void member::ask_claims(std::vector<session_claim> claims) {
-  auto* const here = std::get_if<follower>(&role_);
-  if (here && here->serving()) here->ask_claims(std::move(claims));
-}
-
 void member::answer_claims(server_id to, std::vector<claim_answer> answers) {
   auto* const here = std::get_if<leader>(&role_);
   if (here && here->established()) here->sessions().answer(to, std::move(answers));
@@ -446,6 +461,7 @@ void member::tick() {
   with<leader>([](leader& one) { return one.tick(); });
   if (for_good_ && *for_good_ != fixed_.self)
     with<leader>([this](leader& one) { return one.lead_for(*for_good_); });
+  watch_leader();
   elect_if_succession_stalls();
   withdraw_if_epoch_write_hangs();
   stand_down_if_held_up();
@@ -472,28 +488,6 @@ overview member::look_around() const {
   if (leads() && roster_.is_dynamic())
     all.hosts.insert(all.hosts.begin(), {server_id{}, roster_changed_at_, {}});
   return all;
-}
-
-bool member::leads() const noexcept {
-  const auto* const one = std::get_if<leader>(&role_);
-  return one && one->established();
-}
-
-bool member::serves() const noexcept {
-  const auto* const one = std::get_if<follower>(&role_);
-  return leads() || (one && one->serving());
-}
-
-monotonic_time member::proof_until() const noexcept {
-  if (const auto* const role = std::get_if<leader>(&role_)) return role->proof_until();
-  if (const auto* const role = std::get_if<follower>(&role_)) return role->proof_until();
-  return {};
-}
-
-std::optional<server_id> member::leader_id() const noexcept {
-  if (std::holds_alternative<leader>(role_)) return fixed_.self;
-  if (const auto* const one = std::get_if<follower>(&role_)) return one->leader();
-  return std::nullopt;
 }
 
 }  // namespace troupe::broadcast::zab

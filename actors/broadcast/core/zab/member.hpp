@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "actors/broadcast/core/zab/follower.hpp"
 #include "actors/broadcast/core/zab/leader.hpp"
 #include "actors/broadcast/core/zab/overview.hpp"
+#include "actors/broadcast/core/zab/slow_leader_watch.hpp"
 
 namespace troupe::broadcast::zab {
 
@@ -69,10 +71,16 @@ public:
   /// serving; then nothing is sent.
   [[nodiscard]] bool forward_to_leader(std::vector<write_request>& requests);
   /// Tells the leader which sessions were heard of here, if this server follows one.
-  void tell_touched(std::vector<session_id> sessions);
+  void tell_touched(std::vector<session_id> sessions) {
+    auto* const here = std::get_if<follower>(&role_);
+    if (here && here->serving()) here->tell_touched(std::move(sessions));
+  }
   /// Asks the leader whether these sessions live, if this server follows one and serves; otherwise
   /// nobody is asked.
-  void ask_claims(std::vector<session_claim> claims);
+  void ask_claims(std::vector<session_claim> claims) {
+    auto* const here = std::get_if<follower>(&role_);
+    if (here && here->serving()) here->ask_claims(std::move(claims));
+  }
   /// The leader's session component's answers for the learner `to`, or for this server. That a
   /// session is gone is told when a quorum has confirmed this leader. Lost if `to` is not served
   /// any more, or this server does not lead: then it asks again.
@@ -104,17 +112,31 @@ public:
   }
 
   [[nodiscard]] feature_level required_level() const noexcept { return required_level_; }
-  [[nodiscard]] bool leads() const noexcept;
+  [[nodiscard]] bool leads() const noexcept {
+    const auto* const one = std::get_if<leader>(&role_);
+    return one && one->established();
+  }
   [[nodiscard]] bool hands_over() const noexcept {
     const auto* const role = std::get_if<leader>(&role_);
     return role && role->hands_over();
   }
   [[nodiscard]] const roster& members() const noexcept { return roster_; }
-  [[nodiscard]] bool serves() const noexcept;
+  [[nodiscard]] bool serves() const noexcept {
+    const auto* const one = std::get_if<follower>(&role_);
+    return leads() || (one && one->serving());
+  }
   /// While this server serves: until when it may take clients' requests (see `quorum_proof`).
-  [[nodiscard]] monotonic_time proof_until() const noexcept;
+  [[nodiscard]] monotonic_time proof_until() const noexcept {
+    if (const auto* const role = std::get_if<leader>(&role_)) return role->proof_until();
+    if (const auto* const role = std::get_if<follower>(&role_)) return role->proof_until();
+    return {};
+  }
   [[nodiscard]] nanoseconds proof_length() const noexcept { return fixed_.proof_length(); }
-  [[nodiscard]] std::optional<server_id> leader_id() const noexcept;
+  [[nodiscard]] std::optional<server_id> leader_id() const noexcept {
+    if (std::holds_alternative<leader>(role_)) return fixed_.self;
+    if (const auto* const one = std::get_if<follower>(&role_)) return one->leader();
+    return std::nullopt;
+  }
   /// Writes wait for others, and are to leave at this time at the latest.
   [[nodiscard]] std::optional<monotonic_time> proposes_by() const {
     const auto* const role = std::get_if<leader>(&role_);
@@ -138,6 +160,9 @@ private:
   void tell_election();
   void stand_down_if_held_up();
   void withdraw_if_epoch_write_hangs();
+  [[nodiscard]] slow_leader_watch::standing standing() const;
+  void watch_leader();
+  void leave_slow_leader();
   /// Whether this server and the linked ones are a quorum without `gone`, which may be this server.
   [[nodiscard]] bool has_quorum_without(server_id gone) const;
   [[nodiscard]] bool at_rest() const noexcept {
@@ -169,6 +194,7 @@ private:
   common shared_;
   std::variant<looking, follower, leader> role_;
   std::set<server_id> links_;
+  slow_leader_watch slow_leader_{shared_, links_};
   std::map<server_id, message> early_joins_;  ///< of those who know sooner than we that we lead
   bool joins_waited_ = false;                 ///< for a tick, while this server cannot lead
   /// Counted from another number on each server: of two that follow each other in turn, neither

@@ -202,6 +202,22 @@ struct committed_members {
   membership_record record;
 };
 
+enum class complaint_kind : std::uint8_t {
+  question,      ///< The sender's leader is slow. Is the receiver overdue?
+  disagreement,  ///< The sender is not overdue, or has another leader.
+  agreement,
+  replacement,  ///< A quorum leaves that leader, or has left it. The receiver does so too.
+};
+
+/// See `slow_leader_watch`. It belongs to no conversation, and only programs of level 9 get it.
+struct leader_complaint {
+  complaint_kind kind = complaint_kind::question;
+  server_id leader;
+  monotonic_time asked_at;     ///< By the asking server's clock. An answer only returns it.
+  std::uint32_t epoch = 0;     ///< The asking server's newest promise.
+  std::uint8_t doublings = 0;  ///< In a replacement: how often the next wait is doubled.
+};
+
 /// The messages of troupe/roles/watches.hpp. The actor handles them, outside any conversation.
 struct watch_query {
   std::uint64_t round = 0;
@@ -218,7 +234,7 @@ using body =
                  snapshot_taken, forward, touched, pong, new_epoch, cut, snapshot_begin,
                  snapshot_chunk, snapshot_end, entries, new_leader, commit, ping, tree_differs,
                  leave, session_claims, session_answers, sessions_moved, committed_members,
-                 watch_query, watch_answer>;
+                 watch_query, watch_answer, leader_complaint>;
 
 using troupe::ensemble_tag;
 

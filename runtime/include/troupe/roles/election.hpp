@@ -58,6 +58,10 @@ struct look {
   /// ensemble has been led for the first time. Members without identity may vote for it, because
   /// they can have forgotten nothing: so a single server grows into an ensemble.
   bool founder = false;
+  /// Unless 0, a quorum has left this leader because its links are slow. Do not vote for it or join
+  /// it. If the others cannot do without it, another `look` follows. A component that ignores this
+  /// field stays safe, but may keep the slow leader.
+  server_id avoid = {};
 };
 
 /// This server follows or leads now, in this epoch. Those who look are told, until the next `look`.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <troupe/base/blob.hpp>
+#include <troupe/base/feature_level.hpp>
 #include <troupe/base/history_verdict.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/membership.hpp>
@@ -43,6 +44,8 @@ struct link_up {
   server_id peer;
   std::uint64_t link = 0;
   bool takes_tails = false;  ///< The component understands `send::tails`.
+  /// The level of the other server's program. A component that does not know it keeps the default.
+  feature_level level = program_level;
 };
 
 /// Nothing of that link is delivered after this. What was sent and not seen to be answered may have
