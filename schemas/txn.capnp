@@ -106,7 +106,23 @@ struct RetryRecord {
   id @2 :UInt64;
   fingerprint @3 :UInt64;
   lifetimeMs @4 :UInt32;
-  reply @5 :Data;              # A CallResults message. Null for a write to the tree.
+  # A CallResults message, or with `noEffect` a CallAnswer message or nothing. For a write to the
+  # tree it is null, or the path in the write's refusal.
+  reply @5 :Data;
+  noEffect @6 :Bool;           # From feature level 9: a repetition was refused or changed nothing.
+}
+
+# The answer to a repeated recipe call that has had no effect.
+struct CallAnswer {
+  error @0 :Int32;             # As troupe::error_code; 0: none.
+  # Without an error, a CallResults message. With one, the results that replace it, or nothing.
+  results @1 :Data;
+  reason @2 :Data;             # The other fields belong to the error.
+  path @3 :Data;
+  limit @4 :UInt64;
+  size @5 :UInt64;
+  object @6 :Data;
+  needsAdmin @7 :Bool;
 }
 
 # The flat message of a recipe's results, without the fields that are copies from znodes.
@@ -132,6 +148,7 @@ struct CallResults {
 struct AnswerResult {
   change @0 :Int32 = -1;       # counted among those that give a result; -1: nobody's path and Stat
   number @1 :Int64;
+  error @2 :Int32;             # As troupe::error_code. Only with `RetryRecord.noEffect`.
 }
 
 struct CreateNode {

@@ -207,6 +207,7 @@ void lock_actor::begin_wait(std::uint64_t call, waiting_call what, timed<Request
 
 void lock_actor::acquire(const recipe_call& call) {
   auto read = read_acquire(call);
+  read.takes_back = read.takes_back || (call.is_repeated && read.ask.request != 0);
   std::vector<troupe::required_grant> grants;
   for (const auto& lock : read.ask.locks)
     grants.push_back({lock.path, troupe::grant_write});
@@ -216,6 +217,7 @@ void lock_actor::acquire(const recipe_call& call) {
 
 void lock_actor::acquire_permits(const recipe_call& call) {
   auto read = read_acquire_permits(call);
+  read.takes_back = read.takes_back || (call.is_repeated && read.ask.request != 0);
   if (!require_grants(call.number, {{read.ask.path, troupe::grant_write}})) return;
   waiting_call what{method::acquire_permits, read.ask.path, nullptr};
   begin_wait(call.number, std::move(what), std::move(read));

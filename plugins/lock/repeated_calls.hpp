@@ -14,7 +14,8 @@
 namespace locks {
 
 /// Wraps a decision that returns a refusal or nothing. Once it has succeeded, a repetition of the
-/// call succeeds without running it. `CallOptions` must be the method's first parameter.
+/// call succeeds without running it. Once a repetition is refused, no other attempt succeeds.
+/// `CallOptions` must be the method's first parameter.
 template <class Decide>
 auto unless_repeated(const troupe::sdk::recipe_call& call, std::string mount, method called,
                      Decide run) {
@@ -25,7 +26,10 @@ auto unless_repeated(const troupe::sdk::recipe_call& call, std::string mount, me
     troupe::sdk::call_record record{tree, mount, schema, call};
     if (record.recall()) return std::nullopt;
     auto error = run(tree);
-    if (!error) record.remember(troupe::blob{std::string_view{}});
+    if (!error)
+      record.remember(troupe::blob{std::string_view{}});
+    else if (error->kind != refusal_kind::no_auth)
+      record.remember_no_effect();
     return error;
   };
 }

@@ -348,10 +348,12 @@ void put(wire::WriteRequest::Builder into, const write_request& from) {
   auto op = into.initOp();
   if (const auto* script = std::get_if<script_op>(&from.op); script && script->key == 0) {
     if (script->fingerprint != 0) into.initKeyed().setFingerprint(script->fingerprint);
+    if (script->is_repeated) into.getKeyed().setRepeated(true);
   } else if (script) {
     auto keyed = into.initKeyed();
     keyed.setKey(script->key);
     keyed.setFingerprint(script->fingerprint);
+    keyed.setRepeated(script->is_repeated);
     put_steps(keyed.initSteps(static_cast<unsigned>(script->steps.size())), script->steps);
     op.initScript(0);
     return;
@@ -379,6 +381,7 @@ write_request get(wire::WriteRequest::Reader from, const write_request* previous
     const auto keyed = from.getKeyed();
     script->key = keyed.getKey();
     script->fingerprint = keyed.getFingerprint();
+    script->is_repeated = keyed.getRepeated();
     if (script->key != 0) script->steps = get_steps(keyed.getSteps(), 0);
   }
   return request;

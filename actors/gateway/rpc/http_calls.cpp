@@ -83,7 +83,8 @@ void start_call(call_router& router, role::api::request& request, identities cal
                              .request_id = call.request_id,
                              .scope = call.scope,
                              .arrival = arrival,
-                             .is_privileged = request.is_local_admin};
+                             .is_privileged = request.is_local_admin,
+                             .is_repeated = call.is_repeated};
   router.start(http_origin(request.key), std::move(call.mount), {}, std::move(attempt),
                std::move(sink), request.certificate_ids, std::move(resume));
 }

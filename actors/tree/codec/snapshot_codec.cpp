@@ -143,14 +143,15 @@ void fields(std::string& out, const snapshot::request& r) {
 }
 
 void fields(std::string& out, feature_level r) { put(out, code_of_level(r)); }
-void fields(std::string& out, const retry_key& key, milliseconds lifetime) {
-  put(out, static_cast<std::uint8_t>(key.scope));
+constexpr unsigned no_effect_bit = 0x80;  ///< In the scope's byte.
+void fields(std::string& out, const retry_key& key, milliseconds lifetime, unsigned flags = 0) {
+  put(out, static_cast<std::uint8_t>(static_cast<unsigned>(key.scope) | flags));
   put(out, key.account);
   put(out, key.id);
   put(out, static_cast<std::uint32_t>(lifetime.count()));
 }
 void fields(std::string& out, const completed_request& r) {
-  fields(out, r.record.key, r.record.lifetime);
+  fields(out, r.record.key, r.record.lifetime, r.record.has_effect ? 0U : no_effect_bit);
   put(out, r.record.fingerprint);
   put(out, r.at.value);
   put_text(out, r.record.reply.view());
@@ -321,6 +322,9 @@ retry_record read_key(cursor& in) {
 
 completed_request read_completed(cursor& in) {
   completed_request r{read_key(in), {}};
+  const auto scope = static_cast<unsigned>(r.record.key.scope);
+  r.record.key.scope = static_cast<retry_scope>(scope & ~no_effect_bit);
+  r.record.has_effect = (scope & no_effect_bit) == 0;
   in.get(r.record.fingerprint);
   in.get(r.at.value);
   if (const auto reply = in.text(); !reply.empty()) r.record.reply = blob{reply};

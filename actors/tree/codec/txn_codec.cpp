@@ -96,6 +96,7 @@ void put(wire::Change::Builder into, const change::answered& c) {
   for (unsigned i = 0; i < c.results.size(); ++i) {
     results[i].setChange(c.results[i].change);
     results[i].setNumber(c.results[i].number);
+    results[i].setError(static_cast<std::int32_t>(c.results[i].error));
   }
 }
 
@@ -109,6 +110,7 @@ void put_message(std::uint64_t* words, std::size_t size, const retry_record& rec
   into.setId(record.key.id);
   into.setFingerprint(record.fingerprint);
   into.setLifetimeMs(static_cast<std::uint32_t>(record.lifetime.count()));
+  into.setNoEffect(!record.has_effect);
   if (!record.reply.is_null()) into.setReply(bytes_of(record.reply.view()));
   message.requireFilled();
 }
@@ -233,7 +235,8 @@ txn_change get(wire::Answered::Reader from) {
   told.remembered = from.getRemembered();
   told.results.reserve(from.getResults().size());
   for (const auto one : from.getResults())
-    told.results.push_back({one.getChange(), one.getNumber()});
+    told.results.push_back(
+        {one.getChange(), one.getNumber(), static_cast<error_code>(one.getError())});
   return told;
 }
 
@@ -242,7 +245,8 @@ retry_record get(wire::RetryRecord::Reader from) {
   return {{scope, from.getAccount(), from.getId()},
           from.getFingerprint(),
           milliseconds{from.getLifetimeMs()},
-          from.hasReply() ? blob{view_of(from.getReply())} : blob{}};
+          from.hasReply() ? blob{view_of(from.getReply())} : blob{},
+          !from.getNoEffect()};
 }
 
 txn_change get(wire::Change::Reader from) {

@@ -146,12 +146,16 @@ applier::fault applier::apply_one(const change::answered& c) {
   if (!c.results.empty()) {
     const auto by_change = std::exchange(*results_, {});
     results_->reserve(c.results.size());
+    auto error_path = c.retry ? c.retry->reply.view() : std::string_view{};
     for (const auto& one : c.results) {
       if (one.change >= static_cast<std::int32_t>(by_change.size()))
         return "the transaction's result record refers to a change that does not exist";
       auto& told = results_->emplace_back();
       if (one.change >= 0) told = by_change[static_cast<std::size_t>(one.change)];
       told.number = one.number;
+      if (one.error == error_code::ok) continue;
+      told.error = one.error;
+      told.path = std::exchange(error_path, {});
     }
   }
   if (c.remembered)
@@ -163,7 +167,7 @@ applier::fault applier::apply_one(const change::answered& c) {
   if (key.scope == retry_scope::session && !state_.sessions().find({key.account})) return nullptr;
   state_.retries().apply(
       completed_request{*c.retry, decided_->zxid,
-                        c.retry->reply.is_null() ? *results_ : std::vector<write_result>{}},
+                        needs_results(c) ? *results_ : std::vector<write_result>{}},
       state_.level().current());
   return nullptr;
 }

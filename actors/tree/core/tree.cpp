@@ -158,6 +158,11 @@ void tree::repeat(const verdict& retry) {
     answer.zxid = keyed->at;
     answer.results = keyed->results;
     answer.is_multi = true;
+  } else if (state_.retries().was_evicted_without_effect(
+                 {retry.session ? retry_scope::session : retry_scope::caller, retry.session.value,
+                  retry.repeats})) {
+    answer.results.push_back({error_code::key_reused, {}, {}, 0});
+    answer.is_multi = true;
   } else {
     // It changed nothing, or is forgotten; or the session has ended since the leader looked.
     // The number says that no further retry can help.

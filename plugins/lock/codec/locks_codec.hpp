@@ -40,7 +40,7 @@ template <class Ask>
 struct timed {
   Ask ask;
   std::int64_t timeout_ms = 0;  ///< negative: for ever; zero: not at all
-  bool takes_back = false;      ///< `CallOptions.takesBack`
+  bool takes_back = false;      ///< `CallOptions.takesBack`, or the call is a repetition.
 };
 timed<acquire_ask> read_acquire(const troupe::sdk::recipe_call& call);
 timed<permits_ask> read_acquire_permits(const troupe::sdk::recipe_call& call);

@@ -38,20 +38,29 @@ std::optional<troupe::blob> recall_results(troupe::decision_tree& tree, const se
   throw;
 }
 
-call_reply run_call(troupe::decision_tree& tree, const settings& common, const served_call& served,
-                    const troupe::sdk::recipe_call& call, const call_plan& plan,
-                    offered_step* offer, const waiter_sets& waiters) {
+call_reply run_call(troupe::decision_tree& tree, const settings& common,
+                    const planned_call& planned, const waiter_sets& waiters) {
+  const auto& served = *planned.served;
+  const auto& call = planned.call;
+  const auto& plan = planned.plan;
+  auto* const offer = planned.offer.get();
   const asked_call asked{call.session, served.keeps_results ? plan.request_id : 0};
   call_reply reply;
   reply.needs_admin = plan.needs_admin;
   troupe::sdk::call_record record{tree, common.paths.root(), served.method, call};
   auto before = served.writes ? recall_results(tree, common, record, call, plan) : std::nullopt;
   if (!before) before = answered_before(tree, common.paths, asked);
+  if (!before && planned.refusal) {
+    record.remember_refusal(*planned.refusal);
+    reply.refuses = true;
+    return reply;
+  }
   if (!before && plan.defines_job) {
     book with{tree, common, call.number};
     call_context in{with, call, plan};
     before = answer_identical_definition(in);
     reply.needs_admin = !before;
+    if (before) record.remember_no_effect();  // A delayed attempt would undo the next definition.
   }
   if (before) {
     reply.bytes = std::move(*before);
@@ -111,10 +120,7 @@ void submit_call(const term_context& term, const planned_call& planned,
   term.transact(
       planned.served->method.name,
       [common = term.shared.snapshot(), waiters = term.waiters,
-       planned](troupe::decision_tree& tree) {
-        return run_call(tree, *common, *planned.served, planned.call, planned.plan,
-                        planned.offer.get(), *waiters);
-      },
+       planned](troupe::decision_tree& tree) { return run_call(tree, *common, planned, *waiters); },
       std::move(then));
 }
 

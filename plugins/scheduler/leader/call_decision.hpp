@@ -14,6 +14,8 @@ struct planned_call {
   const served_call* served = nullptr;
   call_plan plan = {};
   std::shared_ptr<offered_step> offer = {};  ///< Only for a start or a report.
+  /// The handler has refused a repeated call, and this decision only stores that refusal.
+  std::shared_ptr<const troupe::decision_refused> refusal = {};
 };
 
 struct call_reply {
@@ -27,6 +29,7 @@ struct call_reply {
   run_checks checks = {};
   await_answers awaits = {};
   bool needs_admin = false;  ///< The call has required that grant, and so is audited.
+  bool refuses = false;      ///< The call's `refusal` is stored.
 };
 
 using call_outcome = troupe::sdk::decided<call_reply>;

@@ -1,8 +1,11 @@
 #include "leader/leader_term.hpp"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include <kj/common.h>
+#include <troupe/sdk/call_record.hpp>
 #include <troupe/sdk/log.hpp>
 
 #include "monitoring/alerts.hpp"
@@ -212,6 +215,18 @@ bool leader_term::end_offer(const planned_call& planned, const call_outcome& out
   return false;
 }
 
+/// The refusal of a repeated write is stored first, so that it also holds for earlier attempts.
+void leader_term::refuse_call(const planned_call& planned, const call_outcome& outcome) {
+  if (planned.call.is_repeated && planned.served->writes &&
+      troupe::sdk::call_record::is_final(outcome.error, outcome.about)) {
+    auto refusal =
+        std::make_shared<const troupe::decision_refused>(outcome.error, outcome.why, outcome.about);
+    return decide_call({planned.call, planned.served, planned.plan, nullptr, std::move(refusal)});
+  }
+  term_.actor.refuse(planned.call.number, outcome.error, outcome.why);
+  end_turn(planned);
+}
+
 void leader_term::decide_call(const planned_call& planned) {
   if (planned.plan.reports > 0) polls_.begin_report(planned.plan.object.name);
   submit_call(term_, planned, [this, planned](const call_outcome& outcome) {
@@ -223,13 +238,19 @@ void leader_term::decide_call(const planned_call& planned) {
     const auto number = planned.call.number;
     if (outcome.value == nullptr ? planned.plan.needs_admin : outcome.value->needs_admin)
       term_.actor.audit_as(number, planned.plan.object.path(term_.paths), true);
+    if (planned.refusal && (outcome.value == nullptr || outcome.value->refuses)) {
+      const auto& refusal = *planned.refusal;
+      if (outcome.value == nullptr)
+        term_.actor.refuse(number, outcome.error, outcome.why);
+      else
+        term_.actor.refuse(number, refusal.error(), refusal.what(), refusal.about());
+      return end_turn(planned);
+    }
     if (outcome.value == nullptr) {
       if (auto plan = plan_with_fewer_runs(planned.plan, outcome))
         return decide_call({planned.call, planned.served, std::move(*plan)});
-      if (!loop_.on_call_failed(failure_in(outcome), term_.now())) {
-        term_.actor.refuse(number, outcome.error, outcome.why);
-        return end_turn(planned);
-      }
+      if (!loop_.on_call_failed(failure_in(outcome), term_.now()))
+        return refuse_call(planned, outcome);
       advance();
       return decide_call({planned.call, planned.served, planned.plan});
     }

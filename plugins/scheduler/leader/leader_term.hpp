@@ -50,6 +50,7 @@ private:
   /// Lets further lists begin, if the call that has ended was one.
   void end_turn(const planned_call& planned);
   void decide_call(const planned_call& planned);
+  void refuse_call(const planned_call& planned, const call_outcome& outcome);
   /// Returns false if the call has failed with its assignment step, and is repeated without it.
   bool end_offer(const planned_call& planned, const call_outcome& outcome);
   void end_bulk_calls(const loop_effects::bulk_outcome& outcome);

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstring>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <capnp/any.h>
@@ -24,6 +25,8 @@ namespace {
 
 /// The longest wait of the HTTP API. A client with a connection notices its loss sooner.
 constexpr std::int64_t max_unnoticed_ms = 300'000;
+/// A larger answer without an effect is that of a read, which can run again.
+constexpr std::size_t max_no_effect_bytes = 4096;
 
 /// Calls `read` with the root of a flat message, without a copy.
 template <class Read>
@@ -206,6 +209,43 @@ blob unpack_results(decision_tree& tree, const blob& packed, const identities& c
   return blob{std::string_view{results}};
 }
 
+/// `refusal` is null for a call that has succeeded.
+blob pack_answer(const blob& results, const decision_refused* refusal) {
+  capnp::MallocMessageBuilder message;
+  auto root = message.initRoot<wire::CallAnswer>();
+  root.setResults(data_of(results.view()));
+  if (refusal != nullptr) {
+    const auto& about = refusal->about();
+    root.setError(static_cast<std::int32_t>(refusal->error()));
+    root.setReason(data_of(std::string_view{refusal->what()}));
+    root.setPath(data_of(about.path));
+    root.setLimit(about.limit);
+    root.setSize(about.size);
+    root.setObject(data_of(about.object));
+    root.setNeedsAdmin(about.needs_admin);
+  }
+  return blob{view_of(capnp::Data::Reader{capnp::messageToFlatArray(message).asBytes()})};
+}
+
+/// Returns the packed results, or throws the refusal.
+blob unpack_answer(const blob& packed) {
+  blob results;
+  read_in_place(packed, [&](capnp::AnyStruct::Reader root) {
+    const auto stored = root.as<wire::CallAnswer>();
+    results = blob{view_of(stored.getResults())};
+    if (stored.getError() == 0) return;
+    throw decision_refused{static_cast<error_code>(stored.getError()),
+                           std::string{view_of(stored.getReason())},
+                           {.path = std::string{view_of(stored.getPath())},
+                            .limit = stored.getLimit(),
+                            .size = stored.getSize(),
+                            .results = results,
+                            .object = std::string{view_of(stored.getObject())},
+                            .needs_admin = stored.getNeedsAdmin()}};
+  });
+  return results;
+}
+
 recipe::call_options call_options_of(const recipe_method& method, const recipe_call& call) {
   recipe::call_options found;
   if (!method.options_pointer) return found;
@@ -261,23 +301,66 @@ std::uint64_t call_record::fingerprint() const { return fingerprint_of_call(meth
 std::optional<blob> call_record::recall() {
   const auto first = key_ ? store_->find(*key_) : std::nullopt;
   if (!first) return std::nullopt;
-  if (first->fingerprint != fingerprint()) {
+  if (!first->is_evicted && first->fingerprint != fingerprint()) {
     txn::refuse(error_code::key_reused, "the idempotency key or request id belongs to a different "
                                         "request; use a new one for each request");
   }
-  return unpack_results(tree_, first->reply, call_.who, recalled_grants_);
+  if (first->has_effect) return unpack_results(tree_, first->reply, call_.who, recalled_grants_);
+  is_spent_ = true;
+  if (first->reply.size() == 0) return std::nullopt;
+  return unpack_results(tree_, unpack_answer(first->reply), call_.who, recalled_grants_);
+}
+
+void call_record::require_unspent() const {
+  if (!is_spent_) return;
+  txn::refuse(error_code::key_reused,
+              "another attempt with this idempotency key or request id was answered without an "
+              "effect, so this one has none either; to try again, use a new one");
+}
+
+std::span<const required_grant>
+call_record::grants_to_keep(std::span<const required_grant> grants) const {
+  if (tree_.policy().mode() != access_mode::off) return grants;
+  // The audit log still has to learn of a retry that the call has needed `admin`.
+  const auto admin = std::ranges::find(grants, grant_admin, &required_grant::wanted);
+  return {admin, admin == grants.end() ? admin : std::next(admin)};
 }
 
 void call_record::remember(const blob& results, std::span<const txn::payload> payloads,
                            std::span<const required_grant> grants) {
   if (!key_) return;
-  if (tree_.policy().mode() == access_mode::off) {
-    // The audit log still has to learn of a retry that the call has needed `admin`.
-    const auto admin = std::ranges::find(grants, grant_admin, &required_grant::wanted);
-    grants = {admin, admin == grants.end() ? admin : std::next(admin)};
-  }
-  store_->add({*key_, fingerprint(), wait_,
-               pack_results(results, find_copies(tree_, results, payloads), grants)});
+  require_unspent();
+  store_->add(
+      {*key_, fingerprint(), wait_,
+       pack_results(results, find_copies(tree_, results, payloads), grants_to_keep(grants))});
+}
+
+bool call_record::needs_no_effect_record() const {
+  return call_.is_repeated && key_ && !is_spent_ && has_level(feature_level::v0_9);
+}
+
+void call_record::add_no_effect_record(blob answer) {
+  if (answer.size() == 0 || answer.size() > max_no_effect_bytes) answer = blob{std::string_view{}};
+  store_->add({key_.value(), fingerprint(), wait_, std::move(answer), false});
+}
+
+void call_record::remember_no_effect(const blob& results, std::span<const required_grant> grants) {
+  if (!needs_no_effect_record()) return;
+  // Most methods without options are reads, and a read should see the present state.
+  if (!method_.options_pointer || results.size() == 0 || results.size() > max_no_effect_bytes)
+    return add_no_effect_record({});
+  add_no_effect_record(pack_answer(pack_results(results, {}, grants_to_keep(grants)), nullptr));
+}
+
+void call_record::remember_refusal(const decision_refused& refusal) {
+  if (needs_no_effect_record())
+    add_no_effect_record(pack_answer(refusal.about().results, &refusal));
+}
+
+bool call_record::is_final(error_code error, const refusal_facts& about) noexcept {
+  // A full disk has the code of a full tree, but no path or limit.
+  if (error == error_code::not_read_only) return about.limit != 0 || !about.path.empty();
+  return is_final_refusal(error);
 }
 
 }  // namespace troupe::sdk

@@ -108,8 +108,8 @@ public:
         false));
     headers.push_back(header_parameter("Troupe-Retry",
                                        "Set it to 1 if an earlier attempt with this key got no "
-                                       "response. If the lock recipe refuses "
-                                       "this attempt, it then refuses the earlier one too.",
+                                       "response. Once this attempt is answered, the earlier one "
+                                       "has no effect.",
                                        false));
 
     document operation;

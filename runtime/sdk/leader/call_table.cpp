@@ -59,7 +59,8 @@ open_call& call_table::add(role::recipe::call message) {
                   std::move(message.params),
                   message.request_id,
                   message.scope,
-                  message.is_privileged};
+                  message.is_privileged,
+                  message.is_repeated};
   by_caller_[{attempt.from.pointer().get(), attempt.caller_number}] = number;
   ++per_session_[attempt.counted_as.value];
   ++per_client_[attempt.client];

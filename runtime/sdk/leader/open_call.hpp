@@ -107,6 +107,10 @@ struct call_progress {
   std::vector<required_grant> grants = {};  ///< Of the last run.
   std::string note = {};                    ///< From the `run_again` of the last run.
   std::shared_ptr<line_place> place = {};   ///< Set before the first run.
+  /// An attempt was a repetition, so the outcome needs a record even if it changes nothing.
+  bool is_repeated = false;
+  /// The handler has refused a repeated call. Further runs only store that refusal.
+  std::shared_ptr<const decision_refused> refusal = {};
 };
 
 /// A call has one decision at a time, one place among the waiters, and one outcome. Only

@@ -1,10 +1,12 @@
 #include "runtime/sdk/typed/call_runner.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
+#include <troupe/sdk/call_record.hpp>
 
 namespace troupe::sdk::typed {
 
@@ -48,6 +50,7 @@ void call_runner::begin(std::uint64_t attempt, std::size_t handler, std::int64_t
     return responder_.refuse(attempt, error_code::operation_timeout,
                              "the call was cancelled, and may have taken effect before that");
   const bool may_wait = timeout_ms != 0;
+  const bool is_repeated = arrived->attempts.at(attempt).call.is_repeated;
   if (timeout_ms > 0 && timeout_ms <= max_timeout_ms) {
     arrived->attempts.at(attempt).deadline =
         actor_.start_timer(milliseconds{timeout_ms}, [this, attempt] { end_wait(attempt); });
@@ -56,11 +59,13 @@ void call_runner::begin(std::uint64_t attempt, std::size_t handler, std::int64_t
   if (earlier == nullptr) {
     arrived->progress.handler = handler;
     arrived->progress.may_wait = may_wait;
+    arrived->progress.is_repeated = is_repeated;
     if (key && may_wait) calls_.set_key(*arrived, *key);
     return run(*arrived);
   }
   calls_.join(*arrived, *earlier);
   earlier->progress.may_wait = earlier->progress.may_wait && may_wait;
+  earlier->progress.is_repeated = earlier->progress.is_repeated || is_repeated;
   // The attempt shares the next outcome. A parked call needs a run for that, which checks the
   // attempt's permissions. The call keeps its place among the waiters.
   if (earlier->state == call_state::parked && unpark(*earlier)) run(*earlier);
@@ -83,6 +88,8 @@ void call_runner::finished(std::uint64_t id, const decided<run_result>& outcome)
       failed(*call, outcome);
     else if (outcome.value->skipped)
       skipped(*call);
+    else if (outcome.value->refuses)
+      refuse_as_stored(*call);
     else
       succeeded(*call, *outcome.value);
   } else if (const auto entry = abandoned_.extract(id)) {
@@ -115,6 +122,8 @@ void call_runner::succeeded(open_call& call, const run_result& result) {
   }
   // The time has ended during the run. Only a run that may not wait stores the results.
   if (result.waits_for && progress.keeps_results) return run(call);
+  // The same holds for a repetition, which may also have joined the call during the run.
+  if (progress.is_repeated && !progress.keeps_results && !result.settles) return run(call);
   if (result.changed && progress.waits_for && progress.waits_for->how == wake::one_per_child)
     progress.waits_for.reset();  // The call has used the change that woke it.
   answer_all(call);
@@ -130,6 +139,12 @@ void call_runner::skipped(open_call& call) {
 }
 
 void call_runner::failed(open_call& call, const decided<run_result>& outcome) {
+  if (auto& progress = call.progress; progress.is_repeated && !progress.refusal &&
+                                      call_record::is_final(outcome.error, outcome.about)) {
+    progress.refusal =
+        std::make_shared<const decision_refused>(outcome.error, outcome.why, outcome.about);
+    return run(call);
+  }
   // Another attempt may have other credentials, or another temporary session.
   const bool concerns_runner =
       outcome.error == error_code::no_auth || outcome.error == error_code::session_expired;
@@ -138,11 +153,17 @@ void call_runner::failed(open_call& call, const decided<run_result>& outcome) {
     if (concerns_runner && attempt != runner) continue;
     responder_.audit_as(attempt, outcome.about.object, outcome.about.needs_admin);
     if (outcome.about.results.size() == 0)
-      responder_.refuse(attempt, outcome.error, outcome.why);
+      responder_.refuse(attempt, outcome.error, outcome.why, outcome.about);
     else
       responder_.answer(attempt, outcome.about.results);
   }
   run_if_open(id);
+}
+
+void call_runner::refuse_as_stored(open_call& call) {
+  const auto& refusal = call.progress.refusal;
+  TROUPE_CHECK(refusal != nullptr, "only a refused call stores a refusal");
+  failed(call, {refusal->error(), refusal->what(), {}, nullptr, refusal->about()});
 }
 
 // ---------------------------------------------------------------- waiting
@@ -213,8 +234,8 @@ void call_runner::end_wait(std::uint64_t attempt) {
   auto& progress = call->progress;
   progress.may_wait = false;
   if (call->state != call_state::parked) return;
-  if (!progress.keeps_results) return answer_all(*call);
-  // A last run stores the results, so that a delayed attempt does not repeat the effect.
+  if (!progress.keeps_results && !progress.is_repeated) return answer_all(*call);
+  // A last run stores the results, so that a delayed attempt has no further effect.
   wake_in_slice(*call);
 }
 

@@ -31,6 +31,8 @@ struct run_result {
   bool keeps_results = false;
   bool recalled = false;  ///< The results come from the retry store.
   bool skipped = false;   ///< The handler has not run, because the call was abandoned.
+  bool refuses = false;   ///< The handler has not run, and the call's `refusal` is stored.
+  bool settles = false;   ///< The run has ended a repeated call, with the record that this needs.
 };
 
 /// Joins attempts, runs calls, parks and wakes them, and answers all attempts of a call with one
@@ -67,6 +69,7 @@ private:
   void succeeded(leader::open_call& call, const run_result& result);
   void skipped(leader::open_call& call);
   void failed(leader::open_call& call, const decided<run_result>& outcome);
+  void refuse_as_stored(leader::open_call& call);
   void park(leader::open_call& call);
   /// Returns false if the call has ended instead, because the logins of its callers are revoked.
   [[nodiscard]] bool unpark(leader::open_call& call);

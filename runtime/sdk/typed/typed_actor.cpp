@@ -118,11 +118,13 @@ void typed_actor::begin(std::size_t method_index, const recipe_call& call) {
 
 void typed_actor::decide_call(const leader::open_call& open) {
   const auto* const method = &handlers_->methods[open.progress.handler];
+  auto attempt = open.preferred_attempt();
+  attempt.is_repeated = open.progress.is_repeated;
   transact(
       method->method.name,
-      [keep = handlers_, method, call = open.preferred_attempt(), may_wait = open.progress.may_wait,
+      [keep = handlers_, method, call = std::move(attempt), may_wait = open.progress.may_wait,
        kept_results = open.progress.keeps_results, note = open.progress.note, top = mount(),
-       place = open.progress.place, rules = versions_,
+       place = open.progress.place, refusal = open.progress.refusal, rules = versions_,
        awaits_handover = upgrader_->awaits_handover(), gate = gate()](decision_tree& tree) {
         if (!place->begin_run()) return run_result{.results = {}, .skipped = true};
         txn in{tree, top, call.session, call.who};
@@ -134,6 +136,10 @@ void typed_actor::decide_call(const leader::open_call& open) {
         if (earlier)
           return run_result{
               .results = *earlier, .grants = record.recalled_grants(), .recalled = true};
+        if (refusal) {
+          record.remember_refusal(*refusal);
+          return run_result{.results = {}, .refuses = true};
+        }
         rules->admit_call(tree, awaits_handover);
         if (call.session && !tree.is_open(call.session))
           txn::refuse(error_code::session_expired,
@@ -146,8 +152,14 @@ void typed_actor::decide_call(const leader::open_call& open) {
         result.keeps_results = kept_results || result.changed || in.keeps_results();
         result.after_commit = in.take_after_commit();
         result.grants = in.take_grants();
-        if (result.keeps_results && !result.waits_for && !result.runs_again)
-          record.remember(result.results, in.payloads(), result.grants);
+        if (result.changed) record.require_unspent();
+        if (!result.waits_for && !result.runs_again) {
+          result.settles = call.is_repeated;
+          if (result.keeps_results && !record.is_spent())
+            record.remember(result.results, in.payloads(), result.grants);
+          else if (call.is_repeated)
+            record.remember_no_effect(result.results, result.grants);
+        }
         if (!result.runs_again) place->end_run(result.waits_for);
         return result;
       },

@@ -19,19 +19,19 @@ constexpr const char* openapi_paths = R"({
       "operationId": "write_znode",
       "summary": "Creates a znode or sets its data. With acl, replaces its ACL.",
       "parameters": ["path", "parents", "ephemeral", "sequential", "acl", "czxid", "If-Match",
-                     "If-None-Match", "Idempotency-Key"],
+                     "If-None-Match", "Idempotency-Key", "Troupe-Retry"],
       "body": "NewAcl",
       "responses": {"200": "Written", "201": "Written"}},
     "delete": {
       "operationId": "delete_znode",
       "summary": "Deletes a znode that has no children.",
-      "parameters": ["path", "czxid", "If-Match", "Idempotency-Key"],
+      "parameters": ["path", "czxid", "If-Match", "Idempotency-Key", "Troupe-Retry"],
       "responses": {"204": null}}},
   "/v1/txn": {
     "post": {
       "operationId": "txn",
       "summary": "Applies all operations or none.",
-      "parameters": ["Idempotency-Key"],
+      "parameters": ["Idempotency-Key", "Troupe-Retry"],
       "body": "Txn",
       "responses": {"200": "TxnResults"}}},
   "/v1/watch/{path}": {
@@ -285,7 +285,10 @@ constexpr openapi_parameter openapi_parameters[] = {
      "expires."},
     {"Idempotency-Key", "header", "string",
      "A unique text for each request, such as a UUID. Within tree.retry_window, a retry with the "
-     "same key, session and credentials does not repeat the write."}};
+     "same key, session and credentials does not repeat the write."},
+    {"Troupe-Retry", "header", "string",
+     "Set it to 1 if an earlier attempt with this key got no response. Once this attempt is "
+     "answered, the earlier one has no effect."}};
 
 /// A field is `"name": "TYPE"`, where TYPE is a JSON type or a schema's name, perhaps with `[]`.
 constexpr const char* openapi_objects = R"({

@@ -133,8 +133,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
     throw session_required(method.name + " with an Idempotency-Key");
   const auto request_id = std::max<std::uint64_t>(
       1, has_key ? request_id_for_key(request, found->first + '/' + method.name) : random);
-  const auto params =
-      schema.encode(method, request.body, request_id, has_key && request.headers.retry.has_value());
+  const bool is_repeated = has_key && request.headers.retry.has_value();
+  const auto params = schema.encode(method, request.body, request_id, is_repeated);
   if (!params) throw mapping_error(params.error());
   // A session bounds the wait of a client that has vanished. The retry store keeps a result for
   // the limited wait only, so a longer call could take effect twice.
@@ -146,7 +146,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   api_plan plan{role::api::call{recipe.mount, method.interface_id, method.ordinal, params->message,
                                 method.has_options || recipe.uses_retry_store ? request_id : 0,
                                 temporary_session,
-                                recipe.uses_retry_store ? std::optional{scope} : std::nullopt},
+                                recipe.uses_retry_store ? std::optional{scope} : std::nullopt,
+                                is_repeated},
                 [owner = found->second, &schema, &method](const role::api::reply& reply) {
                   api_response response;
                   response.source = std::get<blob>(reply.value);

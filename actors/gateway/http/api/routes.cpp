@@ -181,6 +181,7 @@ role::api::write write_action(const api_request& request, write_op op, bool crea
   if (!key) return {std::move(op), 0, creates_ephemeral};
   const auto checksum = request_checksum(request);
   auto script = as_script(std::move(op));
+  script.is_repeated = request.headers.retry.has_value();
   // Within a session, numbers also order the writes.
   const auto number = request.headers.session ? parse_number<std::uint64_t>(*key).value_or(0) : 0;
   if (number != 0 && number >> (64 - checksum_bits) == 0) {

@@ -36,6 +36,7 @@ void put(wire::RecipeMessage::Builder into, const remote_call& from) {
   call.setArrival(from.arrival);
   call.setCancelled(from.is_cancelled);
   call.setPrivileged(from.is_privileged);
+  call.setRepeated(from.is_repeated);
   if (!from.session_password.empty()) call.setSessionPassword(bytes_of(from.session_password));
   if (!from.who) return;
   auto who = call.initWho(static_cast<unsigned>(from.who->size()));
@@ -106,7 +107,8 @@ remote_call call_of(wire::RecipeCall::Reader from) {
           std::string{view_of(from.getSessionPassword())},
           from.getArrival(),
           from.getCancelled(),
-          from.getPrivileged()};
+          from.getPrivileged(),
+          from.getRepeated()};
 }
 
 remote_answer answer_of(wire::RecipeAnswer::Reader from) {

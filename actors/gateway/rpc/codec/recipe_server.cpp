@@ -198,7 +198,7 @@ capnp::Capability::Server::DispatchCallResult
 recipe_server::dispatchCall(std::uint64_t interface_id, std::uint16_t method,
                             untyped_context context) {
   if (interface_id == capnp::typeId<api::Recipe>() && method == 0) return call_for_outcome(context);
-  auto called = call(interface_id, method, context.getParams());
+  auto called = call(interface_id, method, context.getParams(), false);
   context.releaseParams();
   auto done = called.then([this, context](recipe_outcome&& with) mutable {
     if (with.what.error != error_code::ok) fail(with.what);
@@ -211,7 +211,8 @@ recipe_server::dispatchCall(std::uint64_t interface_id, std::uint16_t method,
 capnp::Capability::Server::DispatchCallResult
 recipe_server::call_for_outcome(untyped_context context) {
   const auto params = context.getParams().getAs<api::Recipe::CallParams>();
-  auto called = call(params.getInterface(), params.getMethod(), params.getParams());
+  auto called =
+      call(params.getInterface(), params.getMethod(), params.getParams(), params.getRepeated());
   context.releaseParams();
   auto done = called.then([this, context](recipe_outcome&& with) mutable {
     auto outcome =
@@ -228,7 +229,8 @@ recipe_server::call_for_outcome(untyped_context context) {
 
 /// The interface `DetachedCalls`, which the gateway serves for every mount.
 kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
-                                                         capnp::AnyPointer::Reader params) {
+                                                         capnp::AnyPointer::Reader params,
+                                                         bool is_repeated) {
   const auto outcome = [this](role::recipe::answered&& what) {
     return recipe_outcome{link_, mount_, std::move(what), 0};
   };
@@ -237,14 +239,14 @@ kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
       if (one.mount == mount_ && one.recipe)
         return outcome({0, error_code::ok, {}, description_of(one), {}});
     // The recipe has failed to start. The refusal of a call gives the reason.
-    return call(capnp::typeId<api::DetachedCalls>(), method, params);
+    return call(capnp::typeId<api::DetachedCalls>(), method, params, is_repeated);
   }
   const auto wanted = params.getAs<api::DetachedCalls::InvokeParams>();
   if (method != detached_invoke || wanted.getInterfaceId() == capnp::typeId<api::DetachedCalls>())
     return outcome(
         refused(error_code::unimplemented, "the recipe at this mount has no such method; check "
                                            "the mount and the plugin's version"));
-  return call(wanted.getInterfaceId(), wanted.getMethod(), wanted.getParams())
+  return call(wanted.getInterfaceId(), wanted.getMethod(), wanted.getParams(), is_repeated)
       .then([](recipe_outcome&& with) {
         if (with.what.error != error_code::ok) return kj::mv(with);
         with.what.capabilities.clear();  // so that nothing releases them
@@ -254,7 +256,8 @@ kj::Promise<recipe_outcome> recipe_server::call_detached(std::uint16_t method,
 }
 
 kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std::uint16_t method,
-                                                capnp::AnyPointer::Reader params) {
+                                                capnp::AnyPointer::Reader params,
+                                                bool is_repeated) {
   const auto never = [this](role::recipe::answered&& why) {
     return recipe_outcome{link_, mount_, std::move(why), 0};
   };
@@ -266,19 +269,21 @@ kj::Promise<recipe_outcome> recipe_server::call(std::uint64_t interface_id, std:
                                                    "use that connection")
               : refused(error_code::session_expired, "the session has ended; open a new one"));
   }
-  link_->live().touch(session_);
+  if (!link_->live().touch(session_)) return kj::NEVER_DONE;
   if (!link_->recipes->mounts().contains(mount_))
     return never(refused(
         error_code::no_node,
         formatted("no recipe is mounted at {}; `troupe recipe list` shows the mounts", mount_),
         {mount_}));
-  if (interface_id == capnp::typeId<api::DetachedCalls>()) return call_detached(method, params);
+  if (interface_id == capnp::typeId<api::DetachedCalls>())
+    return call_detached(method, params, is_repeated);
   ++link_->unreported.requests;
   role::recipe::call made;
   made.interface_id = interface_id;
   made.method = method;
   made.params = copy_params(params);
   made.request_id = request_id_of(params);
+  made.is_repeated = is_repeated;
   made.session = client->first;
   made.who = client->second;
   made.is_privileged = link_->is_local_admin && !link_->live().policy().requires_admin();

@@ -29,9 +29,10 @@ public:
 private:
   using untyped_context = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;
   DispatchCallResult call_for_outcome(untyped_context context);
-  kj::Promise<recipe_outcome> call_detached(std::uint16_t method, capnp::AnyPointer::Reader params);
+  kj::Promise<recipe_outcome> call_detached(std::uint16_t method, capnp::AnyPointer::Reader params,
+                                            bool is_repeated);
   kj::Promise<recipe_outcome> call(std::uint64_t interface_id, std::uint16_t method,
-                                   capnp::AnyPointer::Reader params);
+                                   capnp::AnyPointer::Reader params, bool is_repeated);
   void take(recipe_outcome&& with, capnp::AnyPointer::Builder into);
 
   const std::shared_ptr<link_context> link_;

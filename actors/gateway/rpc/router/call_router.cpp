@@ -45,6 +45,11 @@ blob attempt_params(const call_record& call, monotonic_time now) {
   return codec::with_wait(call.request.params, waited);
 }
 
+/// An interrupted attempt may still be on its way to a member that leads again later.
+bool is_repetition(const call_record& call) {
+  return call.request.request_id != 0 && (call.request.is_repeated || call.progress.is_in_doubt());
+}
+
 }  // namespace
 
 // ------------------------------------------------------------------ callers
@@ -161,6 +166,7 @@ void call_router::run(call_record& call, monotonic_time now) {
   attempt.from = ports_.self();
   attempt.params = attempt_params(call, now);
   attempt.is_cancelled = call.progress.is_cancelled();
+  attempt.is_repeated = is_repetition(call);
   recipe.send(std::move(attempt));
   if (call.progress.is_cancelled()) send_cancel(call);
 }
@@ -170,12 +176,12 @@ void call_router::forward(call_record& call, peer_route leader, monotonic_time n
   if (call.is_release)
     return peers_.send(leader, remote_release{call.attempt_id(), call.mount, call.target});
   const auto& request = call.request;
-  peers_.send(leader,
-              remote_call{call.attempt_id(), call.mount, call.target, request.interface_id,
-                          request.method, attempt_params(call, now), request.session, request.who,
-                          request.request_id, request.scope,
-                          call.resume ? call.resume->password : std::string{}, request.arrival,
-                          call.progress.is_cancelled(), request.is_privileged});
+  peers_.send(leader, remote_call{call.attempt_id(), call.mount, call.target, request.interface_id,
+                                  request.method, attempt_params(call, now), request.session,
+                                  request.who, request.request_id, request.scope,
+                                  call.resume ? call.resume->password : std::string{},
+                                  request.arrival, call.progress.is_cancelled(),
+                                  request.is_privileged, is_repetition(call)});
   if (call.progress.is_cancelled()) send_cancel(call);
 }
 
@@ -341,10 +347,11 @@ void call_router::take(server_id from, remote_call& message) {
 
 void call_router::run_hosted(const call_record& call, remote_call&& message) {
   mounts_.recipe(call.mount)
-      .send(role::recipe::call{
-          ports_.self(), call.number(), message.target.number, message.interface_id, message.method,
-          std::move(message.params), message.session, std::move(message.who), message.request_id,
-          message.scope, message.arrival, message.is_cancelled, message.is_privileged});
+      .send(role::recipe::call{ports_.self(), call.number(), message.target.number,
+                               message.interface_id, message.method, std::move(message.params),
+                               message.session, std::move(message.who), message.request_id,
+                               message.scope, message.arrival, message.is_cancelled,
+                               message.is_privileged, message.is_repeated});
   // The recipe has ignored a cancellation that came during the check of the session.
   if (call.progress.is_cancelled()) send_cancel(call);
 }

@@ -34,9 +34,10 @@ struct remote_call {
   std::optional<retry_scope> scope = {};
   /// Unless it is empty, the call accompanies a resume, and the leader must check the session.
   std::string session_password = {};
-  std::uint64_t arrival = 0;  ///< These three are as in `role::recipe::call`.
+  std::uint64_t arrival = 0;  ///< These four are as in `role::recipe::call`.
   bool is_cancelled = false;
   bool is_privileged = false;
+  bool is_repeated = false;
 };
 struct remote_cancel {
   std::uint64_t number = 0;

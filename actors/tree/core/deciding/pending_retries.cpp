@@ -17,6 +17,8 @@ constexpr milliseconds max_retry_lifetime{0xffff'ffff};
 std::optional<retry_record> pending_retries::find(const retry_key& key) {
   if (const auto found = index_.find(request_of(key)); found != index_.end()) return *found->second;
   if (const auto* const found = committed_.retries().find(key)) return found->record;
+  if (committed_.retries().was_evicted_without_effect(key))
+    return retry_record{.key = key, .has_effect = false, .is_evicted = true};
   if (!committed_.retries().was_evicted(key)) return std::nullopt;
   throw decision_refused{error_code::operation_timeout,
                          "this request, or one with the same idempotency key, has already taken "

@@ -178,9 +178,16 @@ private:
   outcome run(const write_request& request, const decision& what, txn& into);
   /// Whether the retry store has room for a record of the draft. If not, that is reported.
   [[nodiscard]] bool has_retry_room(const retry_key& key, bool is_new_work);
-  /// Returns the answer to a script with a key, unless the script is to run.
+  /// Returns the answer to a script with a key, unless the script is to run. Sets `is_spent` if it
+  /// may run but not change anything, because another attempt was answered without an effect.
   std::optional<verdict> check_key(const write_request& request, const retry_key& key,
-                                   std::uint64_t fingerprint);
+                                   std::uint64_t fingerprint, bool& is_spent);
+  /// Turns the answer to a repeated script without an effect into a transaction that records it.
+  /// `decided` and `told` come from the script's run. Its draft must have been dropped.
+  std::variant<txn, verdict> record_no_effect(const write_request& request, verdict answer,
+                                              txn decided,
+                                              std::vector<change::answered::result> told,
+                                              wall_time now);
   std::variant<txn, verdict> prepare_script(const write_request& request, script_op& script,
                                             wall_time now);
 

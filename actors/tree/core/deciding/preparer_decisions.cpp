@@ -1,7 +1,9 @@
 // Decisions and scripts in the prepare stage.
+#include <algorithm>
 #include <exception>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "actors/tree/core/deciding/decision_run.hpp"
 #include "actors/tree/core/deciding/preparer.hpp"
@@ -11,6 +13,11 @@ namespace troupe::tree {
 namespace {
 
 constexpr std::size_t most_budgets_in_vain = 3;
+
+retry_key key_of_script(const write_request& request, std::uint64_t id) {
+  return make_retry_key(request.session ? retry_scope::session : retry_scope::caller,
+                        request.session, request.who, id);
+}
 
 }  // namespace
 
@@ -63,8 +70,10 @@ preparer::outcome preparer::run(const write_request& request, const decision& wh
       throw decision_refused{error_code::not_read_only, over->message(),
                              {over->mount, over->limit}};
     if (auto record = retries_.take_draft()) {
-      if (!has_retry_room(record->key, view.spares_reserve())) {
-        throw decision_refused{error_code::throttled,
+      if (!has_retry_room(record->key, record->has_effect && view.spares_reserve())) {
+        // Without its record, the answer to a repetition says nothing about earlier attempts.
+        throw decision_refused{record->has_effect ? error_code::throttled
+                                                  : error_code::operation_timeout,
                                "the records kept for retries have reached max_retry_bytes of "
                                "tree.znode; retry later"};
       }
@@ -105,10 +114,12 @@ bool preparer::has_retry_room(const retry_key& key, bool is_new_work) {
 }
 
 std::optional<verdict> preparer::check_key(const write_request& request, const retry_key& key,
-                                           std::uint64_t fingerprint) {
+                                           std::uint64_t fingerprint, bool& is_spent) {
   constexpr auto kind = txn_kind::multi;
   try {
     if (const auto first = retries_.find(key)) {
+      is_spent = first->is_evicted;
+      if (is_spent) return std::nullopt;
       if (first->fingerprint != fingerprint)
         return refuse(request, error_code::key_reused, 0, kind);
       return verdict{request.origin, request.session, last_proposed_, {}, kind, key.id};
@@ -121,13 +132,53 @@ std::optional<verdict> preparer::check_key(const write_request& request, const r
   return std::nullopt;
 }
 
+std::variant<txn, verdict> preparer::record_no_effect(const write_request& request, verdict answer,
+                                                      txn decided,
+                                                      std::vector<change::answered::result> told,
+                                                      wall_time now) {
+  const auto& script = std::get<script_op>(request.op);
+  const auto id = script.key != 0 ? script.key : decided.request_id;
+  const auto failed = std::ranges::find_if(
+      answer.results, [](const write_result& result) { return result.error != error_code::ok; });
+  const bool is_refused = failed != answer.results.end();
+  // Only a full tree or mount refuses a script with `not_read_only`.
+  const bool is_final =
+      !is_refused || is_final_refusal(failed->error) || failed->error == error_code::not_read_only;
+  if (id == 0 || !is_final || level_.status().level < feature_level::v0_9 ||
+      (request.session && !overlay_.is_open(request.session)))
+    return answer;
+
+  auto recording = begin(request, txn_kind::multi, now);
+  retry_record record{
+      .key = key_of_script(request, id), .fingerprint = script.fingerprint, .has_effect = false};
+  if (!has_retry_room(record.key, false)) {
+    overlay_.drop();
+    return refuse(request, error_code::operation_timeout, 0, txn_kind::multi);
+  }
+  if (is_refused) {
+    record.reply = blob{std::string_view{failed->path}};
+    told.clear();
+    for (const auto& result : answer.results)
+      told.push_back({-1, result.number, result.error});
+  } else {
+    recording.changes = std::move(decided.changes);  // The results refer to these checks.
+  }
+  retries_.add(std::move(record));
+  recording.changes.emplace_back(change::checked{"/"});
+  recording.changes.emplace_back(
+      change::answered{std::move(told), recording.request_id != 0, retries_.take_draft()});
+  finish(recording);
+  return recording;
+}
+
 std::variant<txn, verdict> preparer::prepare_script(const write_request& request, script_op& script,
                                                     wall_time now) {
   retry_key key;
+  bool is_spent = false;
   if (script.key != 0) {
-    key = make_retry_key(request.session ? retry_scope::session : retry_scope::caller,
-                         request.session, request.who, script.key);
-    if (auto answer = check_key(request, key, script.fingerprint)) return *std::move(answer);
+    key = key_of_script(request, script.key);
+    if (auto answer = check_key(request, key, script.fingerprint, is_spent))
+      return *std::move(answer);
   }
   auto decided = begin(request, txn_kind::multi, now);
   const auto in = context_of(request);
@@ -138,9 +189,18 @@ std::variant<txn, verdict> preparer::prepare_script(const write_request& request
   script_run run{in, decided.changes, may_gather};
   const auto error = run.run(script);
   if (error != error_code::ok) in_vain_.accesses += run.accesses();
+  const auto without_effect = [&](verdict answer) -> std::variant<txn, verdict> {
+    if (!script.is_repeated || is_spent) return answer;
+    return record_no_effect(request, std::move(answer), std::move(decided), std::move(run.told()),
+                            now);
+  };
   if (error == error_code::ok && run.changes_something()) {
+    if (is_spent) {
+      overlay_.drop();
+      return refuse(request, error_code::key_reused, 0, txn_kind::multi);
+    }
     if (const auto over = find_excess(request, size_budget::writer::client))
-      return refuse_for_size(request, txn_kind::multi, *over);
+      return without_effect(refuse_for_size(request, txn_kind::multi, *over));
     change::answered answer{std::move(run.told()), decided.request_id != 0};
     if (key.id != 0) {
       if (!has_retry_room(key, !overlay_.growth().deletes)) {
@@ -157,8 +217,8 @@ std::variant<txn, verdict> preparer::prepare_script(const write_request& request
     return decided;
   }
   overlay_.drop();
-  return verdict{request.origin, request.session, last_proposed_, std::move(run.results()),
-                 txn_kind::multi};
+  return without_effect(
+      {request.origin, request.session, last_proposed_, std::move(run.results()), txn_kind::multi});
 }
 
 }  // namespace troupe::tree

@@ -53,6 +53,7 @@ const completed_request* retry_store::find(const retry_key& key) const {
 }
 
 bool retry_store::was_evicted(const retry_key& key) const {
+  if (evicted_bytes_ == 0) return false;
   if (key.scope == retry_scope::caller && callers_ids_.contains(key.id)) return true;
   const auto [first, last] = accounts_of(key);
   return std::any_of(first, last, [&](const auto& entry) {
@@ -226,7 +227,8 @@ void retry_store::add_range(account_entry& entry, std::uint64_t first_id, std::u
 
 void retry_store::evict_oldest_request(account_entry& entry) {
   const auto& oldest = entry.second.requests.front();
-  const auto id = oldest.request.record.key.id;
+  const auto& record = oldest.request.record;
+  const auto id = record.has_effect ? record.key.id : ~record.key.id;
   add_range(entry, id, id, oldest.expires);
   remove_oldest_request(entry);
 }

@@ -19,13 +19,14 @@
 
 namespace troupe::tree {
 
-/// A request that has taken effect.
+/// A request that has taken effect, or whose repetition was answered without one.
 struct completed_request {
   retry_record record;
   zxid at;
   std::vector<write_result> results = {};  ///< Of a write to the tree.
 };
 /// The requests from `first.id` to `last_id` have taken effect, and their results were evicted.
+/// An evicted request without an effect appears as the complement of its id.
 struct evicted_requests {
   retry_key first;
   std::uint64_t last_id = 0;
@@ -55,7 +56,11 @@ public:
 
   /// Valid until the store changes. Null if the request is unknown or evicted.
   [[nodiscard]] const completed_request* find(const retry_key& key) const;
+  /// Whether the request has taken effect, and its record was evicted.
   [[nodiscard]] bool was_evicted(const retry_key& key) const;
+  [[nodiscard]] bool was_evicted_without_effect(const retry_key& key) const {
+    return was_evicted({key.scope, key.account, ~key.id});
+  }
   /// Whether the key's owner may add a record. A full store throttles its largest owners, unless
   /// `apply` can make room.
   [[nodiscard]] bool admits(const retry_key& key, urgency need) const;

@@ -60,4 +60,14 @@ constexpr bool may_precede_retry_lookup(error_code code) noexcept {
          code == error_code::system_error;
 }
 
+/// Whether `code` judges the request itself, and not its caller, its session or the server's
+/// condition. Such a refusal of a repeated attempt is stored, and holds for all its attempts.
+constexpr bool is_final_refusal(error_code code) noexcept {
+  return code != error_code::ok && !may_precede_retry_lookup(code) &&
+         code != error_code::operation_timeout && code != error_code::not_leader &&
+         code != error_code::session_expired && code != error_code::session_moved &&
+         code != error_code::key_reused && code != error_code::decision_failed &&
+         code != error_code::marshalling_error;
+}
+
 }  // namespace troupe

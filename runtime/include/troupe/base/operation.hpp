@@ -133,6 +133,7 @@ struct script_op {
   /// A hash of the request, which a retry must repeat. Without `key`, a mask of the bits of
   /// `write_request::request_id` that hold such a hash.
   std::uint64_t fingerprint = 0;
+  bool is_repeated = false;  ///< An earlier attempt with this key or request id may still arrive.
 };
 
 class decision;

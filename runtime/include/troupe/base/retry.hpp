@@ -34,12 +34,17 @@ struct retry_record {
   std::uint64_t fingerprint = 0;  ///< A hash of the request, to detect a reused key.
   milliseconds lifetime{0};
   blob reply = {};  ///< Null for a write to the tree, whose results each member computes.
+  /// False for a repeated attempt that was refused or changed nothing. No other attempt of the
+  /// request may then change anything. It needs feature level 9.
+  bool has_effect = true;
+  /// Only in a result of `find` without an effect: the store has kept nothing but the key.
+  bool is_evicted = false;
 };
 
 /// The retry store as a decision sees it, with the records of the transactions in flight.
 class retry_access {
 public:
-  /// @throws decision_refused with `operation_timeout` if the request's record was evicted.
+  /// @throws decision_refused with `operation_timeout` if a record with an effect was evicted.
   [[nodiscard]] virtual std::optional<retry_record> find(const retry_key& key) = 0;
   /// Stores the record if the decision commits. The server extends its lifetime by `retry_window`.
   virtual void add(retry_record record) = 0;

@@ -67,6 +67,8 @@ struct answered {
     /// Whose path and Stat these are, counted among the changes that give a result; -1: nobody's.
     std::int32_t change = -1;
     std::int64_t number = 0;
+    /// Only for a refused repetition. The path of the first error is the `reply` of `retry`.
+    error_code error = error_code::ok;
     bool operator==(const result&) const = default;
   };
   std::vector<result> results;  ///< of a script; empty: one for each change

@@ -78,6 +78,7 @@ struct call {
   /// The request has no session, so the host opens one for the duration of the call.
   bool temporary_session = false;
   std::optional<retry_scope> scope = {};  ///< As in `recipe::call`.
+  bool is_repeated = false;               ///< As in `recipe::call`.
 };
 /// Gives the mounted recipes.
 struct list_mounts {};

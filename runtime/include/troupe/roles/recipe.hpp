@@ -63,6 +63,9 @@ struct call {
   bool is_cancelled = false;
   /// The client has loopback privileges at its member, or is an application that embeds it.
   bool is_privileged = false;
+  /// An earlier attempt, of the client or of its host, may still arrive. It must have no effect
+  /// once this attempt is answered.
+  bool is_repeated = false;
 };
 /// The client does not want the call's outcome any more: what it may have got is given back. The
 /// call is answered all the same.
@@ -169,6 +172,7 @@ struct recipe_call {
   std::uint64_t request_id = 0;           ///< Valid only with `scope`.
   std::optional<retry_scope> scope = {};  ///< As in `role::recipe::call`.
   bool is_privileged = false;             ///< As in `role::recipe::call`.
+  bool is_repeated = false;               ///< As in `role::recipe::call`.
 };
 
 struct method_schema;
