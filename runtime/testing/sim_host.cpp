@@ -53,8 +53,8 @@ std::uint64_t sim_host::begin(std::uint32_t server, const sim_call& what) {
   if (what.request_id != 0) scope = what.session ? retry_scope::session : retry_scope::caller;
   found->second.recipe.send(role::recipe::call{found->second.self, last_, what.capability,
                                                what.method.interface_id, what.method.ordinal,
-                                               what.params, what.session, what.who,
-                                               what.request_id, scope});
+                                               what.params, what.session, what.who, what.request_id,
+                                               scope, 0, false, false, what.is_repeated});
   return last_;
 }
 

@@ -33,6 +33,61 @@ class AbandonedCalls(ApiCase):
         api = self.session.with_key(key) if key else self.session
         return api.call("sync", method, name=self.name, **parameters).ok().json
 
+    def attempts(self, api, key="late"):
+        """Returns the clients for a request's first attempt and for its repetition."""
+        first = api.with_key(key if key.isdigit() else f"{self.name}-{key}")
+        return first, first.with_headers({"Troupe-Retry": "1"})
+
+    def test_a_delayed_purge_keeps_the_messages_that_came_after_its_repetition(self):
+        for api in (self.session, self.api):
+            self.name += "x"
+            self.queue("put", data="a")
+            self.queue("ack", receipt=self.queue("take")["messages"][0]["receipt"])
+            first, retry = self.attempts(api)
+            answer = retry.call("queues", "purge", queue=self.name).ok().json
+            for _ in range(5):
+                self.queue("put", data="a")
+            self.assertEqual(first.call("queues", "purge", queue=self.name).ok().json, answer)
+            self.assertEqual(self.queue("stats")["ready"], 5)
+
+    def test_a_delayed_start_gets_the_refusal_of_its_repetition(self):
+        def start(api, key):
+            return api.call("tasks", "start_run", job=self.name, key=key)
+        job = {"name": self.name, "max_active": 1, "backlog": 1, "tasks": [{"name": "a"}]}
+        self.api.call("tasks", "define_job", job=job).ok()
+        for key in ("active", "waiting"):
+            run = start(self.api, key).ok().json["run"]
+        first, retry = self.attempts(self.api)
+        refusal = start(retry, "late")
+        self.assertEqual(refusal.outcome, (507, "quota_exceeded"))
+        self.api.call("tasks", "control", action="cancel_run", job=self.name, run=run).ok()
+        self.assertEqual(start(first, "late").json, refusal.json)
+        self.assertTrue(start(self.api, "late").ok().json["started"])
+
+    def test_a_delayed_take_leaves_the_message_after_the_wait_of_its_repetition(self):
+        first, retry = self.attempts(self.api)
+        for api in (retry, first):
+            taken = api.call("queues", "take", queue=self.name, wait_ms=20).ok().json
+            self.assertEqual(taken["messages"], [])
+            self.queue("put", data="a")
+        self.assertEqual(self.queue("stats")["ready"], 2)
+
+    def test_a_repeated_read_sees_the_present_state(self):
+        _, retry = self.attempts(self.api)
+        for count in (1, 2):
+            self.queue("put", data="a")
+            stats = retry.call("queues", "stats", queue=self.name).ok().json
+            self.assertEqual(stats["ready"], count)
+
+    def test_a_delayed_delete_gets_the_refusal_of_its_repetition(self):
+        for api, key in ((self.api, "late"), (self.session, "late"), (self.session, "7")):
+            first, retry = self.attempts(api, key)
+            refusal = retry.delete(self.tree)
+            self.assertEqual(refusal.outcome, (404, "no_node"))
+            self.api.put(self.tree).ok()
+            self.assertEqual(first.delete(self.tree).outcome, refusal.outcome)
+            self.api.delete(self.tree).ok()
+
     def test_a_retry_gets_the_message_that_its_first_attempt_takes(self):
         for api in (self.session, self.api):
             attempts = [self.start_take(api, 20_000) for _ in range(2)]

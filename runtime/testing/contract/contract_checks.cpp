@@ -15,6 +15,7 @@
 #include "runtime/testing/contract/contract_log.hpp"
 #include "runtime/testing/contract/contract_world.hpp"
 #include "runtime/testing/contract/growth_check.hpp"
+#include "runtime/testing/contract/late_attempts.hpp"
 #include "runtime/testing/contract/message_check.hpp"
 #include "runtime/testing/contract/restore_check.hpp"
 #include "runtime/testing/contract/waiting_order.hpp"
@@ -59,6 +60,7 @@ public:
     run("denied caller", [this] { check_denied_caller(); });
     run("cancellation", [this] { check_cancellation(); });
     violations_.append_range(abandoned_call_violations(contract_, *schema_, seed_));
+    violations_.append_range(late_attempt_violations(contract_, seed_));
     violations_.append_range(access_violations(contract_, seed_, log_));
     violations_.append_range(waiting_order_violations(contract_, *schema_, seed_));
     for (const auto& receiver : log_.anonymous_receivers())

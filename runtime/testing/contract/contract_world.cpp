@@ -133,7 +133,8 @@ sim_call contract_world::encode(const contract_call& call) const {
           .params = encoded->message,
           .session = call.session,
           .who = std::make_shared<const std::vector<identity>>(1, call.caller),
-          .request_id = call.request_id};
+          .request_id = call.request_id,
+          .is_repeated = call.is_repeated};
 }
 
 contract_reply contract_world::decode(const contract_call& call,

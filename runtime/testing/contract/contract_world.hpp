@@ -25,6 +25,7 @@ struct contract_call {
   identity caller;
   std::uint64_t request_id = 0;
   std::int64_t wait_ms = 0;  ///< Ignored by a method without CallOptions.
+  bool is_repeated = false;  ///< Only `contract_world::send` passes it on.
 };
 
 /// Returns the call's parameters with its `wait_ms`.

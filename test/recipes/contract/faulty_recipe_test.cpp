@@ -212,6 +212,8 @@ TEST_CASE("each check finds its planted fault") {
            "garbage: check: the sample fails",
            "garbage: check: the handler throws",
            "denied caller: check: a caller without permissions gets {}",
+           "late attempt: add: the first attempt changes /faulty/item-",
+           "late attempt (full mount): add: the first attempt changes",
            "cancellation: add: the cancelled call gets no answer",
            "(HTTP, delayed): add: an attempt that arrives after later calls changes /faulty/item-",
            "(native, delayed): add: an attempt that arrives after later calls changes",

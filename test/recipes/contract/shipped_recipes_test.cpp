@@ -2,10 +2,14 @@
 #include <catch2/catch.hpp>
 
 #include <string>
+#include <utility>
+#include <vector>
 
+#include <troupe/base/text.hpp>
 #include <troupe/testing/recipe_contract.hpp>
 #include <troupe/testing/sim_client.hpp>
 
+#include "runtime/testing/contract/late_attempts.hpp"
 #include "runtime/testing/contract/restore_check.hpp"
 
 namespace troupe::testing {
@@ -158,6 +162,23 @@ TEST_CASE("recipe.queue") {
   contract.garbage = {"garbage", "jobs/queue-x"};
   contract.messages = {{"jobs", "e"}};
   require_contract(contract);
+}
+
+TEST_CASE("below feature level 9, the contract finds first attempts that act late") {
+  const auto found_in = [](const std::string& plugin, std::vector<sample_call> samples) {
+    auto contract = contract_of(plugin);
+    contract.others = "  broadcast: { type: broadcast.zab, init_limit: 2s, sync_limit: 500ms, "
+                      "ping_interval: 100ms, max_level: 8 }\n";
+    contract.samples = std::move(samples);
+    return joined(late_attempt_violations(contract, 1), "\n");
+  };
+  CHECK_THAT(found_in("queue", {{"put", adds, R"({"queue": "jobs", "data": "a"})"},
+                                {"purge", frees, R"({"queue": "jobs"})"}}),
+             Catch::Contains("late attempt: purge: the first attempt changes"));
+  const auto found = found_in(
+      "scheduler", {{"define_job", adds, R"({"job": {"name": "etl", "tasks": [{"name": "a"}]}})"},
+                    {"start_run", adds, R"({"job": "etl", "key": "first"})"}});
+  CHECK_THAT(found, Catch::Contains("late attempt: start_run: the first attempt changes"));
 }
 
 TEST_CASE("recipe.topic") {

@@ -21,6 +21,7 @@ struct attempt_options {
   identities who = {};
   std::uint64_t stamp = 0;
   bool is_cancelled = false;
+  bool is_repeated = false;
 };
 
 class runner_world : private decider {
@@ -36,6 +37,7 @@ public:
     role::recipe::call message{{}, ++arrivals_, 0, 1, 0, {}, session_id{7}, options.who};
     message.arrival = options.stamp;
     message.is_cancelled = options.is_cancelled;
+    message.is_repeated = options.is_repeated;
     auto& call = calls.add(std::move(message));
     calls.start(call);
     runner.begin(call.id, 0, timeout_ms, call_key{retry_scope::session, 7, request_id, 0});
@@ -360,6 +362,36 @@ TEST_CASE_METHOD(runner_world, "call runner: the repetition of a cancelled call 
   arrive({.is_cancelled = true}, 1, without_end);
   CHECK(take_events() ==
         call_events{"1 gets " + std::string{to_string(error_code::operation_timeout)}});
+}
+
+TEST_CASE_METHOD(runner_world, "call runner: a repetition's wait ends with a last run", "[sdk]") {
+  arrive({.is_repeated = true}, 1, 500);
+  finish(1, waits());
+  pass_second();
+  CHECK(take_events() == call_events{"1 runs as 1", "1 runs as 1"});
+  finish(1, {.results = blob{std::string_view{"empty"}}, .settles = true});
+  CHECK(take_events() == call_events{"1 gets empty"});
+}
+
+TEST_CASE_METHOD(runner_world, "call runner: a repetition that joins a run needs another",
+                 "[sdk]") {
+  arrive(1);
+  arrive({.is_repeated = true}, 1, without_end);
+  finish(1, {.results = blob{std::string_view{"empty"}}});
+  CHECK(take_events() == call_events{"1 runs as 1", "1 runs as 2"});
+}
+
+TEST_CASE_METHOD(runner_world, "call runner: a repetition's refusal is stored first", "[sdk]") {
+  arrive({.is_repeated = true}, 1, 0);
+  runner.finished(1, {error_code::no_node, "no such queue", {}, nullptr});
+  CHECK(take_events() == call_events{"1 runs as 1", "1 runs as 1"});
+  finish(1, {.results = {}, .refuses = true});
+  CHECK(take_events() == call_events{"1 gets NONODE"});
+
+  arrive({.is_repeated = true}, 2, 0);
+  runner.finished(2, {error_code::throttled, "busy", {}, nullptr});
+  CHECK(take_events() ==
+        call_events{"2 runs as 2", "2 gets " + std::string{to_string(error_code::throttled)}});
 }
 
 }  // namespace troupe::sdk::typed

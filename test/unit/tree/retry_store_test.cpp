@@ -140,6 +140,34 @@ TEST_CASE("retry store: a snapshot keeps records, and the time without a leader 
   CHECK(restarted.one(keyed_create(9), {}).path != path);
 }
 
+TEST_CASE("retry store: from level 9, the refusal of a repeated write holds for its first attempt",
+          "[tree]") {
+  const auto level = GENERATE(feature_level::v0_8, feature_level::v0_9);
+  fixture server, restarted;
+  server.tree_.preparing().level().observe({level});
+  const script_op first{{script_step{delete_op{"/late"}}}, 9, 1};
+  auto repetition = first;
+  repetition.is_repeated = true;
+  const auto refusal = server.one(repetition, {});
+  CHECK((refusal.error == error_code::no_node && refusal.path == "/late"));
+  server.write(create("/late"));
+  reload(server, restarted);
+  CHECK(restarted.error(first, {}) ==
+        (level == feature_level::v0_9 ? error_code::no_node : error_code::ok));
+}
+
+TEST_CASE("retry store: an evicted record without an effect does not count as an effect",
+          "[tree]") {
+  retry_store store;
+  const retry_key refused{retry_scope::session, alice.value, 1};
+  store.apply({{refused, 7, milliseconds{120'000}, text("busy"), false}, {1}}, program_level);
+  for (std::uint64_t id = 2; store.find(refused) != nullptr; ++id)
+    store_result(store, {retry_scope::session, alice.value, id}, 100'000);
+  const auto copy = copy_by_snapshot(store, {});
+  CHECK(copy.was_evicted_without_effect(refused));
+  CHECK_FALSE(copy.was_evicted(refused));
+}
+
 TEST_CASE("retry store: a session evicts only its own results, and never silently", "[tree]") {
   retry_store store;
   store.set_max_bytes(1 << 20);

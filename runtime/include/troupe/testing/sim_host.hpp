@@ -25,6 +25,7 @@ struct sim_call {
   identities who = {};
   std::uint64_t capability = 0;  ///< of an answer, instead of what is mounted
   std::uint64_t request_id = 0;  ///< Identifies a retry, also of a method without CallOptions.
+  bool is_repeated = false;      ///< An earlier attempt with that id may still arrive.
 };
 
 /// The host of recipes in all servers of a simulation, in place of a gateway. A call goes to the
