@@ -1,7 +1,9 @@
 /// Carries the ensemble's time in the broadcast's heartbeats.
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/ensemble_clock.hpp>
@@ -17,9 +19,10 @@ namespace troupe::broadcast {
 /// copy.
 class clock_exchange {
 public:
-  explicit clock_exchange(const sdk::component_context& context)
+  /// A ping's round trip includes the leader's wait for that ping, up to a quarter of `sync_limit`.
+  clock_exchange(const sdk::component_context& context, nanoseconds sync_limit)
       : local_(context.ports.clock), self_(context.deployment.server),
-        time_(sdk::ensemble_clock_of(context)), staleness_(context) {}
+        time_(sdk::ensemble_clock_of(context)), filter_(sync_limit / 3), staleness_(context) {}
 
   void stamp(zab::message& outgoing);
   void receive(const zab::member& core, server_id from, const zab::message& incoming);
@@ -31,9 +34,14 @@ public:
   [[nodiscard]] observer_staleness& staleness() noexcept { return staleness_; }
 
 private:
+  /// Returns an uptime at which the leader had not sent the message yet, if one is known.
+  [[nodiscard]] std::optional<monotonic_time> sent_after(const zab::message& incoming) const;
+
   const sdk::clock& local_;
   const server_id self_;
   const std::shared_ptr<sdk::ensemble_clock> time_;
+  std::uint64_t conversation_ = 0;  ///< Of this server's newest `join`.
+  monotonic_time joined_at_;
   leader_time_filter filter_;
   skew_table skews_;
   observer_staleness staleness_;

@@ -9,7 +9,7 @@ sections:
       meaning: This server's wall clock agrees with the ensemble's time again.
     clock_skewed:
       meaning: This server's wall clock is over 5 s away from the [ensemble's time](../concepts/time.md).
-      action: Check the machine's clock and its NTP service.
+      action: Run `troupe doctor`, which compares the clocks of all members.
     clock_stepped:
       meaning: The leader has moved the ensemble's [calendar time](../concepts/time.md) by `step_ms`.
       action: If the new time is wrong, correct the clocks.

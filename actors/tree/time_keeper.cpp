@@ -103,10 +103,15 @@ void time_keeper::log_skew() {
   const bool is_skewed = std::chrono::abs(skew) > logged_clock_skew;
   if (std::exchange(is_skewed_, is_skewed) == is_skewed) return;
   if (!is_skewed) return sdk::log::info("clock_skew_ended");
+  // The ensemble's time lags if its leader has received that time over a slow link.
+  const char* const advice =
+      skew > milliseconds{0}
+          ? "run `troupe doctor`, which shows whether this clock is ahead or the ensemble is behind"
+          : "check this machine's clock and its NTP service";
   sdk::log::warning("clock_skewed", {{"skew_ms", std::int64_t{skew.count()}},
                                      {"effect", "the ensemble's time follows only if a quorum's "
                                                 "clocks differ for a minute"},
-                                     {"do", "check this machine's clock and its NTP service"}});
+                                     {"do", advice}});
 }
 
 void time_keeper::report(std::vector<std::pair<std::string, std::string>>& facts) const {

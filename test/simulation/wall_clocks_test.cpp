@@ -136,7 +136,7 @@ TEST_CASE("wall clocks: after a restart of all servers, a fast leader ends no TT
   CHECK(ensemble.has_date_of(fast % 3 + 1));
 }
 
-TEST_CASE("wall clocks: a deadline from a leader whose link has lagged is not early", "[clock]") {
+TEST_CASE("wall clocks: a leader whose link has lagged keeps dates and deadlines", "[clock]") {
   clocked_ensemble ensemble{5, 3, "  broadcast: { type: broadcast.zab, sync_limit: 4s }\n"};
   auto& all = ensemble.all;
   const auto first = all.leader().value();
@@ -149,6 +149,7 @@ TEST_CASE("wall clocks: a deadline from a leader whose link has lagged is not ea
   all.crash(first);
   network.decongest(all.server(first).host(), all.server(lagging).host());
   REQUIRE(all.run_until([&] { return all.leader() == lagging; }));
+  CHECK(ensemble.has_date_of(lagging));
   const auto created = ensemble.uptime();
   ensemble.create_with_ttl(8s);
   all.crash(lagging);
@@ -157,6 +158,26 @@ TEST_CASE("wall clocks: a deadline from a leader whose link has lagged is not ea
   CHECK(ensemble.has_ttl_znode());
   ensemble.run_until(created + 10s);
   CHECK_FALSE(ensemble.has_ttl_znode());
+}
+
+TEST_CASE("wall clocks: slow leaders in turn do not turn the ensemble's time back", "[clock]") {
+  clocked_ensemble ensemble{6, 3, "  broadcast: { type: broadcast.zab, sync_limit: 4s }\n"};
+  auto& all = ensemble.all;
+  const auto delay_links_of = [&all](std::uint32_t member, nanoseconds one_way) {
+    for (const auto other : {member % 3 + 1, (member + 1) % 3 + 1})
+      all.world().network().delay(all.server(member).host(), all.server(other).host(), one_way);
+  };
+  for (int round = 0; round < 3; ++round) {
+    const auto slow = all.leader().value();
+    // This round trip is too short for an election.
+    delay_links_of(slow, 900ms);
+    all.run_for(10s);
+    all.crash(slow);
+    delay_links_of(slow, 0ms);
+    REQUIRE(all.run_until([&] { return all.leader().value_or(slow) != slow; }));
+    REQUIRE(all.start());
+  }
+  CHECK(ensemble.has_date_of(1));
 }
 
 TEST_CASE("wall clocks: random steps and restarts change no duration", "[clock]") {

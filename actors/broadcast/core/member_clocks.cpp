@@ -1,12 +1,18 @@
 #include "actors/broadcast/core/member_clocks.hpp"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 namespace troupe::broadcast {
 
-milliseconds leader_time_filter::correction(monotonic_time now, milliseconds ahead) {
-  if (ahead >= milliseconds{0}) {
+milliseconds leader_time_filter::correction(monotonic_time now, milliseconds ahead,
+                                            nanoseconds round_trip) {
+  if (round_trip > max_prompt_) {
+    behind_since_.reset();
+    return std::clamp(milliseconds{0}, ahead, ahead + std::chrono::ceil<milliseconds>(round_trip));
+  }
+  if (std::exchange(has_new_leader_, false) || ahead >= milliseconds{0}) {
     behind_since_.reset();
     return ahead;
   }

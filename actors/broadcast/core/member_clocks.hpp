@@ -10,23 +10,29 @@
 
 namespace troupe::broadcast {
 
-/// On a learner. A delay makes a ping's time look early, never late. So a later time holds at once,
-/// and an earlier one only if all pings of several seconds confirm it.
+/// On a learner. A delay makes the leader's time look early, never late, so a later time holds at
+/// once. An earlier one holds if all prompt messages of several seconds confirm it.
+///
+/// A slow message turns the time back only by the part that its round trip cannot explain.
+/// Otherwise each slow leader would pass its link's delay on to its successor.
 class leader_time_filter {
 public:
   static constexpr std::chrono::seconds confirmation_time{5};
 
-  /// `ahead` is the ping's time minus this server's. Returns the amount to add to the latter.
-  [[nodiscard]] milliseconds correction(monotonic_time now, milliseconds ahead);
-  /// Like `correction`, but a new leader's time holds at once, even an earlier one. That leader may
-  /// lag behind its predecessor. If this server led next with its own time, it would end that
-  /// leader's deadlines early.
-  [[nodiscard]] milliseconds restart(milliseconds ahead) noexcept {
-    behind_since_.reset();
-    return ahead;
-  }
+  /// A message is *prompt* if its round trip is at most `max_prompt`.
+  explicit leader_time_filter(nanoseconds max_prompt) noexcept : max_prompt_(max_prompt) {}
+
+  /// `ahead` is the message's time minus this server's. The leader has read its clock within the
+  /// last `round_trip`. Returns the amount to add to this server's time.
+  [[nodiscard]] milliseconds correction(monotonic_time now, milliseconds ahead,
+                                        nanoseconds round_trip);
+  /// The next prompt message needs no confirmation. A new leader may lag behind its predecessor. If
+  /// this server led next with its own time, it would end that leader's deadlines early.
+  void leader_changed() noexcept { has_new_leader_ = true; }
 
 private:
+  const nanoseconds max_prompt_;
+  bool has_new_leader_ = false;
   std::optional<monotonic_time> behind_since_;
   milliseconds least_behind_{0};
 };

@@ -14,14 +14,27 @@ namespace troupe::broadcast::clock_cases {
 using namespace std::chrono_literals;
 
 TEST_CASE("member clocks: a delayed ping does not turn a learner's time back", "[clock]") {
-  leader_time_filter filter;
+  leader_time_filter filter{1s};
   const monotonic_time start;
-  CHECK(filter.correction(start, 3ms) == 3ms);
-  CHECK(filter.correction(start + 1s, -30s) == 0ms);
-  CHECK(filter.correction(start + 2s, -2ms) == 0ms);
-  CHECK(filter.correction(start + 6s, -20s) == -2ms);
-  CHECK(filter.correction(start + 7s, -60s) == 0ms);
-  CHECK(filter.correction(start + 12s, -60s) == -60s);
+  CHECK(filter.correction(start, 3ms, 1s) == 3ms);
+  CHECK(filter.correction(start + 1s, -900ms, 1s) == 0ms);
+  CHECK(filter.correction(start + 2s, -2ms, 1s) == 0ms);
+  CHECK(filter.correction(start + 6s, -800ms, 1s) == -2ms);
+  CHECK(filter.correction(start + 7s, -60s, 1s) == 0ms);
+  CHECK(filter.correction(start + 12s, -60s, 1s) == -60s);
+}
+
+TEST_CASE("member clocks: a slow link corrects only what its delay cannot explain", "[clock]") {
+  leader_time_filter filter{1s};
+  const monotonic_time start;
+  filter.leader_changed();
+  CHECK(filter.correction(start, -3s, 4s) == 0ms);
+  CHECK(filter.correction(start + 1min, -3s, 4s) == 0ms);
+  CHECK(filter.correction(start + 1min, 5ms, 4s) == 5ms);
+  CHECK(filter.correction(start + 1min, -7s, 4s) == -3s);
+  // Only the new leader's first prompt message holds at once.
+  CHECK(filter.correction(start + 2min, -4s, 1ms) == -4s);
+  CHECK(filter.correction(start + 2min, -4s, 1ms) == 0ms);
 }
 
 TEST_CASE("member clocks: a skew counts as far as a quorum has it", "[clock]") {
