@@ -111,6 +111,7 @@ void desk::handshake_done(gateways::session_client& holder,
   if (reply.error == error_code::ok) {
     to.session = reply.session;
     to.set_counted(true);
+    members_.start_timeout(to, reply.timeout, now_);
     ++(to.resumes ? counters_.sessions_resumed : counters_.sessions_opened);
     // A client resumes with this zxid, so a server that lacks the session cannot call it expired.
     return sink->granted(
@@ -124,15 +125,9 @@ void desk::handshake_done(gateways::session_client& holder,
   sink->refused(std::move(error));
 }
 
-zxid desk::touch(std::uint64_t session) {
-  if (const auto* const client = members_.find(session)) heard(*client);
-  return told();
-}
-
-void desk::heard(const member& client) {
-  if (client.ended || client.passive || !client.session) return;
-  core_.hint().heard(client.link, now_);
-  core_.touch(client.session);
+bool desk::touch(std::uint64_t session) {
+  auto* const client = members_.find(session);
+  return client == nullptr || members_.renew(*client, now_);
 }
 
 void desk::identify(std::uint64_t session, identities who) {
@@ -176,6 +171,7 @@ void desk::session_ended(gateways::session_client& holder, const role::tree::ses
 void desk::end(member& client, session_end cause) {
   if (client.ended) return;
   client.ended = cause;
+  client.renew_by = member::no_deadline;
   client.set_counted(false);
   client.send_events();  // The transaction that ends a session can fire its watches.
   if (client.watcher) client.watcher->ended(cause);
@@ -215,7 +211,10 @@ template <class Operations>
 void desk::start_all(std::uint64_t session, Operations& all, std::unique_ptr<pending_batch> asked) {
   auto* const from = members_.find(session);
   if (!from) return;
-  heard(*from);
+  if (!members_.renew(*from, now_)) {
+    (void)from->operations.open_batch(std::move(asked), all.size());  // It stays unanswered.
+    return;
+  }
   ++counters_.batches;
   auto& batch = from->operations.open_batch(std::move(asked), all.size());
   for (std::uint32_t i = 0; i < all.size(); ++i) {

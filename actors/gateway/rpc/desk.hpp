@@ -65,7 +65,7 @@ public:
   /// gateway, with the same lane, can have used. `work` is called when a turn has something in it.
   desk(settings fixed, std::uint64_t first_number, std::function<void()> work);
 
-  /// Says what time it is in what follows.
+  /// Sets the time of the next calls, from `clock::uptime`.
   void at(monotonic_time now) noexcept { now_ = now; }
 
   // ------------------------------------------------------------ from clients
@@ -88,8 +88,8 @@ public:
   /// The same, of plain ones.
   void submit(std::uint64_t session, std::span<const plain_operation> operations,
               std::unique_ptr<pending_batch> asked);
-  /// The client is there. Gives what `told` does.
-  zxid touch(std::uint64_t session);
+  /// Takes a heartbeat. Returns false if it must get no answer; see `member_table::renew`.
+  bool touch(std::uint64_t session);
   /// From now on the session's operations are of these identities too.
   void identify(std::uint64_t session, identities who);
   /// The client dropped the session's capability. What it asked for before is still answered, and
@@ -212,7 +212,6 @@ private:
   void session_moved(gateways::session_client& holder, std::size_t dropped) override;
   void session_ended(gateways::session_client& holder,
                      const role::tree::session_ended& ended) override;
-  void heard(const member& client);
   void end(member& client, session_end cause);
   void leave_if_answered(member& client);
   void remove(member& client);

@@ -54,6 +54,27 @@ std::vector<std::uint64_t> member_table::of_link(std::uint64_t link) const {
   return numbers;
 }
 
+void member_table::start_timeout(session_member& member, milliseconds timeout, monotonic_time now) {
+  if (member.link == api_link) return;  // The leader confirms each HTTP request's session.
+  member.timeout = timeout;
+  member.renew_by = now + timeout;
+  // The leader has counted since it sent its answer, which may have been delayed.
+  if (!core_.server().leading) core_.touch(member.session);
+}
+
+bool member_table::renew_after_deadline(session_member& member, monotonic_time now) {
+  if (member.ended || member.passive || !member.session) return true;
+  core_.hint().heard(member.link, now);
+  core_.touch(member.session);
+  if (member.renew_by == session_member::no_deadline) return true;
+  if (!member.has_backlog()) {
+    member.connection.has_late_session = true;
+    return false;
+  }
+  member.renew_by = now + member.timeout;  // The admission of its backlog has renewed the session.
+  return true;
+}
+
 void member_table::queue_event(session_member& member, event fired) {
   if (member.events.empty()) with_events_.push_back(member.number);
   member.events.push_back(std::move(fired));

@@ -28,10 +28,14 @@ struct link_sums {
   std::size_t sessions = 0;      ///< Granted, and not ended.
   std::size_t held = 0;          ///< The bytes of incomplete batches.
   bool watches_refused = false;  ///< A restoreWatches stays unanswered; the connection must end.
+  bool has_late_session = false;  ///< See `member_table::renew`. The connection must end.
 };
 
 /// One session in one connection.
 struct session_member : gateways::session_client {
+  /// The `renew_by` of a member that holds no session in a connection. It precedes every time.
+  static constexpr monotonic_time no_deadline{nanoseconds{-1}};
+
   session_member(link_sums& sums, std::uint64_t& outstanding)
       : connection(sums), operations(sums.held, outstanding) {}
 
@@ -48,6 +52,8 @@ struct session_member : gateways::session_client {
   /// later operations must not reach the tree.
   std::uint64_t closing = 0;
   std::optional<session_end> ended;
+  monotonic_time renew_by = no_deadline;  ///< The session cannot expire before this time.
+  nanoseconds timeout{0};
   bool dropped = false;  ///< The member is removed when its batches are answered.
   bool passive = false;  ///< Its operations do not count as signs of life.
   operation_queue operations;
@@ -80,6 +86,20 @@ public:
   void remove_link(std::uint64_t link) { links_.erase(link); }
   [[nodiscard]] std::size_t size() const noexcept { return members_.size(); }
 
+  /// The member has received its session.
+  void start_timeout(session_member& member, milliseconds timeout, monotonic_time now);
+  /// Restarts the timeout of the member's session. Returns false if that timeout had passed. The
+  /// leader may then be closing the session, so the request must get no answer. The connection
+  /// ends, and the client learns the session's state when it resumes.
+  [[nodiscard]] bool renew(session_member& member, monotonic_time now) {
+    if (now > member.renew_by) [[unlikely]]
+      return renew_after_deadline(member, now);
+    member.renew_by = now + member.timeout;
+    core_.hint().heard(member.link, now);
+    core_.touch(member.session);
+    return true;
+  }
+
   /// Outcomes say how many events precede them, so the events of one output can leave together.
   void queue_event(session_member& member, event fired);
   void send_events();
@@ -93,6 +113,8 @@ public:
   losses(const gateways::access_change& change) const;
 
 private:
+  [[nodiscard]] bool renew_after_deadline(session_member& member, monotonic_time now);
+
   gateways::session_core& core_;
   std::uint64_t& outstanding_;
   absl::node_hash_map<std::uint64_t, link_sums> links_;

@@ -356,6 +356,9 @@ void switchboard::handshake_done(gateways::session_client& client,
                        "with `troupe doctor`",
                        to_string(reply.error)),
              true);
+  // The leader has counted since it sent its answer, which may have been delayed.
+  if (reply.error == error_code::ok && !core_.server().leading && to.renews_session())
+    core_.touch(to.session());
   mark(to);
 }
 

@@ -125,8 +125,8 @@ void sim_client::check_watch(const std::string& path, bool there, zxid mzxid, co
 
 // ------------------------------------------------------------------ replies
 
-/// What a partition held up for the whole timeout may arrive between the decision that the session
-/// expires and its commit, and is answered. It was not there to be heard in time.
+/// A member that has lacked its proof for a whole timeout may answer a waiting request between the
+/// decision that the session expires and its commit. The client no longer trusts that session.
 void sim_client::answered(monotonic_time sent) {
   if (how_.on_answered) how_.on_answered(sent, granted_);
   const bool too_late = world_.now() - heard_ >= granted_;

@@ -129,7 +129,7 @@ kj::Own<capnp::MessageReader> rpc_link::take(message_words message) {
       return;
     }
     if (direct_.take_plain(message)) return;
-    board_.at(clock_.now());  // what is not plain may ask how old an answer may be
+    board_.at(clock_.uptime());  // what is not plain may ask how old an answer may be
     if (direct_.take(message)) return;
     left = kj::heap<kept_message>(message, context_);
     count_call(*left);
@@ -234,7 +234,7 @@ void rpc_link::read() {
   case status::done:
     owner_.received(got.bytes);
     context_->unreported.bytes_in += got.bytes;
-    board_.at(clock_.now());  // the process may have stood still, and not serve any more
+    board_.at(clock_.uptime());  // the process may have stood still, and not serve any more
     if (why_.empty())
       input_.push({buffer.data(), got.bytes});
     else
@@ -423,6 +423,8 @@ void rpc_link::tick(monotonic_time now) {
         "client set fewer watches, or raise that option",
         true);
   }
+  if (sums_.has_late_session)
+    end("the client was silent for its session timeout; it must resume the session", false);
   if (sums_.sessions > 0 || context_->open_reloads > 0) idle_since_ = now;
   if (why_.empty() && now - idle_since_ > limits_.handshake_timeout) {
     end(formatted("the client has had no session for handshake_timeout ({} ms); open a session "

@@ -107,8 +107,9 @@ kj::Promise<void> released(std::shared_ptr<link_context> link, int turns) {
 
 kj::Promise<void> session_server::keepAlive(KeepAliveContext context) {
   ++link_->unreported.requests;
+  if (!link_->live().touch(number_)) return kj::NEVER_DONE;
   const capnp::MessageSize size{capnp::sizeInWords<api::Session::KeepAliveResults>(), 0};
-  context.getResults(size).setZxid(link_->live().touch(number_).value);
+  context.getResults(size).setZxid(link_->live().told().value);
   if (!context.getParams().getReleased()) return kj::READY_NOW;
   // Nobody was heard meanwhile.
   return released(link_, turns_of_a_cancellation).then([this, context]() mutable {

@@ -34,6 +34,9 @@ connection::connection(std::uint64_t number, std::string peer, std::string addre
 
 void connection::receive(std::string_view bytes, monotonic_time now) {
   counters_.bytes_received += bytes.size();
+  // The leader may be closing the session, and an answer would promise a full timeout.
+  if (now - last_heard_ > timeout_) [[unlikely]]
+    close_if_silent(now);
   last_heard_ = now;
   if (!takes_input_) return;  // drained, so that the last answer is not lost to a reset
   frames_.push(bytes);
@@ -41,7 +44,14 @@ void connection::receive(std::string_view bytes, monotonic_time now) {
   frames_.keep_rest();
 }
 
+/// While back-pressure holds the client up, its silence is ours.
+void connection::close_if_silent(monotonic_time now) {
+  if (phase_ == phase::serving && wants_input() && now > silence_deadline())
+    close("the client was silent for its session timeout");
+}
+
 void connection::resume_input(monotonic_time now) {
+  if (paused_ && has_backlog()) last_heard_ = now;  // Each admission renews the session.
   if (paused_ && !awaits_host() && host_.takes_requests() && !over_limits(1)) paused_ = false;
   if (phase_ != phase::serving || paused_ || !takes_input_ || frames_.rest().empty()) return;
   process(now);
@@ -211,10 +221,7 @@ void connection::tick(monotonic_time now) {
   case phase::serving:
     if (watches_refused_ && slots_.empty() && now - last_heard_ > milliseconds{500})
       return close_for_refused_watches();
-    // While back-pressure holds the client up, its silence is ours.
-    if (wants_input() && now - last_heard_ > timeout_) {
-      close("the client was silent for its session timeout");
-    }
+    close_if_silent(now);
     if (now - last_heard_ > idle_time) give_buffers_back();
     return;
   case phase::closing:

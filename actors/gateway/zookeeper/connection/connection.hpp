@@ -235,6 +235,7 @@ private:
   void give_buffers_back();
   void process(monotonic_time now);
   bool process_greeting();
+  void close_if_silent(monotonic_time now);
   void process_request(std::string_view payload, monotonic_time now);
   void pong(monotonic_time now);
   void authenticate(slot&& reply, jute_reader& in);
