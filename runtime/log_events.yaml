@@ -21,8 +21,8 @@ sections:
       meaning: The system cannot accept a connection. On the HTTP port, this is a warning.
       action: Raise the limit of open files.
     clients_turned_away:
-      meaning: This member has had no leader, or [too slow links](../operate/troubleshooting.md#slow-links), for `max_leader_wait`, and closed its client connections.
-      action: See [no leader](../operate/troubleshooting.md#no-leader).
+      meaning: This member has had no leader, or [too slow links](../operate/troubleshooting.md#slow-links), for `max_leader_wait`, and closed its client connections. A single server is still recovering its data.
+      action: In an ensemble, see [no leader](../operate/troubleshooting.md#no-leader).
     deployment_warning:
       meaning: >-
         At start: a [warning](deployment-file.md#the-composition) about the deployment file, at the line `at`.

@@ -136,8 +136,8 @@ std::vector<sdk::option_spec> zab_options() {
           .between(10ms, 1h),
       spec::duration("sync_limit", "How long a leader and a follower or observer wait for each "
                                    "other's messages before they disconnect. A leader without a "
-                                   "quorum for this long steps down. A member takes no requests "
-                                   "while round trips take longer than about this time.")
+                                   "quorum for this long steps down. A member may take no "
+                                   "requests while round trips take half of this time or more.")
           .must_agree()
           .by_default(2s)
           .between(10ms, 1h),

@@ -392,10 +392,14 @@ role::broadcast::serving_changed local_actor::serving() const {
   using role::broadcast::server_mode;
   // Reads go on while another epoch is taken.
   const bool serves = phase_ == phase::serving || (phase_ == phase::taking_epoch && has_led_);
-  return {serves,          serves ? server_mode::standalone : server_mode::starting,
-          serves,          order_.committed(),
-          server_,         recovered_end_.start_number,
-          serves && space_};
+  return {.serving = serves,
+          .mode = serves ? server_mode::standalone : server_mode::starting,
+          .leading = serves,
+          .applied = order_.committed(),
+          .server = server_,
+          .start = recovered_end_.start_number,
+          .writable = serves && space_,
+          .is_recovering = !serves && phase_ != phase::stopping};
 }
 
 void local_actor::inspect(const role::broadcast::inspect& message) const {

@@ -36,7 +36,7 @@ void serving_deadline::step(monotonic_time now) {
       "stood_still",
       {{"for_ms", std::chrono::duration_cast<milliseconds>(pause).count()},
        {"effect", "this server looks for a leader again; its clients wait"},
-       {"do", "find out what paused the process or its machine, or raise sync_limit"}});
+       {"do", "find out what paused the process or suspended its machine, or raise sync_limit"}});
 }
 
 bool serving_deadline::prove(monotonic_time until, const sdk::clock& clock) {
@@ -45,7 +45,7 @@ bool serving_deadline::prove(monotonic_time until, const sdk::clock& clock) {
   serves_until_->store(earlier_bound());
   // A gateway on another thread reads its clock before the deadline. If it has found the earlier
   // deadline passed, so does a reading that follows the store.
-  const auto now = clock.now();
+  const auto now = clock.uptime();
   if (now <= earlier || now > until) return false;
   has_lapsed_ = false;
   if (const auto since = std::exchange(logged_lapse_at_, std::nullopt)) {

@@ -21,6 +21,9 @@ namespace troupe::broadcast {
 ///
 /// The second stops a process that was paused. The other members may have dropped it, but their
 /// older messages still wait in the sockets. The member gives up its role after such a pause.
+///
+/// All times are those of `clock::uptime`, as in the core. The other members go on while this
+/// machine is suspended, so a suspend must count like any other pause.
 class serving_deadline {
 public:
   using deadline = std::shared_ptr<std::atomic<monotonic_time>>;

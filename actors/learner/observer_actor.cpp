@@ -39,7 +39,7 @@ observer_actor::observer_actor(caf::actor_config& config, sdk::reactor_unit& hom
 template <class Event>
 void observer_actor::step(const Event& event) {
   if (core_.current() == observer::state::refused) return;
-  core_.at(ports_.clock.now());
+  core_.at(ports_.clock.uptime());
   event();
   carry_out_effects();
 }
@@ -162,7 +162,7 @@ void observer_actor::load_backoff() {
   if (!(fields >> began_ms >> wait_ms) || began_ms < 0) return;
   const auto age = std::clamp<milliseconds>(milliseconds{ports_.clock.wall().ms - began_ms},
                                             milliseconds{0}, std::chrono::weeks{1});
-  core_.at(ports_.clock.now());
+  core_.at(ports_.clock.uptime());
   core_.continue_backoff(age, milliseconds{wait_ms});
 }
 

@@ -87,7 +87,7 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
   const bool begins = message.leading && !leading_;
   unnoticed_ = std::max<nanoseconds>(shortest_, message.unnoticed);
   if (serving_ && !message.serving) repeat_unconfirmed();
-  if (!serving_ && message.serving) serves_since_ = clock_.now();
+  if (!serving_ && message.serving) serves_since_ = clock_.uptime();
   valid_until_ = message.valid_until;
   serving_ = message.serving;
   leading_ = message.leading;
@@ -97,8 +97,8 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
               (message.mode != server_mode::starting && message.mode != server_mode::standalone);
   // While nobody led, no touch could arrive: every session begins again with its full timeout.
   if (begins) {
-    deadlines_.restart_all(clock_.now());
-    hearsay_.begin(clock_.now());
+    deadlines_.restart_all(clock_.uptime());
+    hearsay_.begin(clock_.uptime());
   }
   go_on_with_resumes();
   if (leading_)
@@ -114,7 +114,7 @@ void session_actor::serving_changed(const role::broadcast::serving_changed& mess
 /// A proof shows that the leader has had all reports up to `unnoticed_` before its end. After a
 /// shorter time of serving, even the first report may be lost, with the heartbeats in it.
 void session_actor::repeat_unconfirmed() {
-  auto end = clock_.now();
+  auto end = clock_.uptime();
   if (valid_until_) end = std::min(end, valid_until_->load(std::memory_order_relaxed));
   const auto confirmed = end - unnoticed_ - tick_;
   if (!unconfirmed_since_ || confirmed >= serves_since_) unconfirmed_since_ = confirmed;
@@ -134,7 +134,7 @@ void session_actor::sessions_changed(const role::tree::session_changes& message)
     secret_ = message.secret;
     resume_again();
   }
-  const auto now = clock_.now();
+  const auto now = clock_.uptime();
   for (const auto& change : message.changes) {
     if (const auto* one = std::get_if<role::tree::session_changes::opened>(&change)) {
       if (are_imported) imported_.insert(one->session);
@@ -181,7 +181,7 @@ void session_actor::open(const role::session::open& message) {
 }
 
 void session_actor::touch(const role::session::touch& message) {
-  const auto now = clock_.now();
+  const auto now = clock_.uptime();
   for (const auto session : message.sessions)
     deadlines_.touch(session, now);
   if (leading_) return;
@@ -192,7 +192,7 @@ void session_actor::touch(const role::session::touch& message) {
 /// Also that it heard of nobody: the leader waits for this word. There may have been none for long,
 /// and who was silent since then for its whole timeout is no news.
 void session_actor::tell_new_leader() {
-  std::erase_if(heard_, [this, now = clock_.now()](session_id session) {
+  std::erase_if(heard_, [this, now = clock_.uptime()](session_id session) {
     const auto* one = deadlines_.find(session);
     return one && now - one->since > one->timeout;
   });
@@ -224,7 +224,7 @@ void session_actor::inspect(const role::session::inspect& message) {
   answer.tick = std::chrono::duration_cast<milliseconds>(tick_);
   answer.shortest_timeout = shortest_;
   answer.longest_timeout = longest_;
-  const auto now = clock_.now();
+  const auto now = clock_.uptime();
   answer.truncated = deadlines_.size() > message.most;
   for (const auto& [session, deadline] : deadlines_.list(message.most)) {
     answer.deadlines.emplace_back(session,

@@ -26,6 +26,8 @@ namespace troupe::session {
 /// sessions exist it learns only from the tree, so it is never ahead of what is committed. Whether
 /// one still lives, only the leader knows: it may be about to expire. So the others ask it before a
 /// client goes on with a session (session_moves.cpp).
+///
+/// Deadlines count `clock::uptime`, because they are compared with the broadcast's times.
 class session_actor final : public sdk::pinned_actor {
 public:
   session_actor(caf::actor_config& config, sdk::reactor_unit& home,

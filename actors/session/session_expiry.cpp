@@ -23,7 +23,7 @@ constexpr std::size_t most_closed_at_once = 512;
 void session_actor::schedule() {
   if (!leading_ || deadlines_.size() == 0) return timer_.reset();
   if (timer_) return;
-  const auto now = clock_.now();
+  const auto now = clock_.uptime();
   timer_due_ = deadlines_.round_up(now + nanoseconds{1});
   timer_ = timers_.after(timer_due_ - now, [this] {
     timer_.reset();
@@ -35,7 +35,7 @@ void session_actor::schedule() {
 void session_actor::expire_due() {
   // Who pings in time can spare an eighth of its timeout. Turns of a busy server may well take
   // longer than a short tick, and if all of them counted as pauses, no session would ever end.
-  const auto late = clock_.now() - timer_due_;
+  const auto late = clock_.uptime() - timer_due_;
   if (late > std::max<nanoseconds>(tick_, shortest_ / 8)) return held_up(late);
   // While the leader has no proof of a quorum, no member answers heartbeats.
   if (valid_until_ && timer_due_ > valid_until_->load(std::memory_order_relaxed))
@@ -51,8 +51,8 @@ void session_actor::held_up(nanoseconds late) {
   log::warning(
       "sessions_held",
       {{"held_ms", held.count()},
-       {"reason", "the server was paused or overloaded; session deadlines are extended by at least "
-                  "held_ms; check the machine's load and swapping"}});
+       {"reason", "the server was paused, suspended or overloaded; session deadlines are extended "
+                  "by at least held_ms; check the machine's load and swapping"}});
   deadlines_.postpone(timer_due_, late + tick_);
 }
 
@@ -99,7 +99,7 @@ void session_actor::expire_unheard(const role::broadcast::inspection& around) {
 }
 
 void session_actor::close_all(const std::vector<session_id>& expired) {
-  if (const auto left_out = expiry_lines_.take_left_out(clock_.now())) {
+  if (const auto left_out = expiry_lines_.take_left_out(clock_.uptime())) {
     log::info("session_expired", {{"left_out", *left_out}});
   }
   role::broadcast::submit submit;
@@ -108,7 +108,7 @@ void session_actor::close_all(const std::vector<session_id>& expired) {
     // Asked for again after a refusal, it is no news.
     if (record.reports == 1) {
       ++expired_;
-      if (const auto left_out = expiry_lines_.take(clock_.now())) {
+      if (const auto left_out = expiry_lines_.take(clock_.uptime())) {
         log::info("session_expired", {{"session", to_string(session)},
                                       {"timeout_ms", record.timeout.count()},
                                       {"left_out", *left_out}});

@@ -56,7 +56,7 @@ void session_actor::send_notice(const role::session::resume& message) {
 void session_actor::expire_after_restore(const role::session::resume& message, zxid lost) {
   refuse(message);
   if (!serving_ || !find_verified(message.session)) return;
-  if (const auto left_out = expiry_lines_.take(clock_.now())) {
+  if (const auto left_out = expiry_lines_.take(clock_.uptime())) {
     sdk::log::info("session_saw_lost_writes", {{"session", to_string(message.session)},
                                                {"client_zxid", to_string(lost)},
                                                {"left_out", *left_out}});
@@ -102,7 +102,7 @@ void session_actor::resume_here(const role::session::resume& message) {
     return;
   }
   if (message.check_only) return confirm(message);
-  const auto former = deadlines_.resume(message.session, {server_, message.lane}, clock_.now());
+  const auto former = deadlines_.resume(message.session, {server_, message.lane}, clock_.uptime());
   if (ensemble_) hand_over(message.session, former.server, server_);
   accept(message, known->timeout, former);
 }
@@ -215,7 +215,7 @@ std::optional<claim_answer> session_actor::judge(server_id from, const session_c
   if (waits_for_history(from, claim)) return std::nullopt;
   if (claim.timeout == session_claim::only_asks)
     return claim_answer{claim.token, true, claim.timeout};
-  const auto former = deadlines_.resume(claim.session, {from, 0}, clock_.now());
+  const auto former = deadlines_.resume(claim.session, {from, 0}, clock_.uptime());
   hand_over(claim.session, former.server, from);
   if (former.server == server_ || former.server == server_id{}) tell_lanes(claim.session, former);
   return claim_answer{claim.token, true, known->timeout};
@@ -236,7 +236,7 @@ bool session_actor::waits_for_history(server_id from, const session_claim& claim
   if (is_first && !known.closing && known.timeout == timeout) return false;
   held_claims_[claim.session].push_back({from, {claim}});
   if (known.closing) return true;
-  deadlines_.touch(claim.session, clock_.now());
+  deadlines_.touch(claim.session, clock_.uptime());
   if (!is_first) return true;
   role::broadcast::submit submit;
   auto& request = submit.requests.emplace_back();

@@ -43,11 +43,11 @@ void leader_wait::advance() {
     timer_ = timers_.after(limit_ - wait_of_new_connections(limit_), [this] { advance(); });
   } else {
     stage_ = stage::closing;
-    log::info(
-        "clients_turned_away",
-        {{"component", component_},
-         {"reason", "this server has had no leader, or no proof of a quorum, for max_leader_wait; "
-                    "run `troupe status`"}});
+    const char* const cause =
+        is_recovering_ ? "this server is recovering its data, and serves when that is done"
+                       : "this server has had no leader, or no proof of a quorum, for "
+                         "max_leader_wait; run `troupe status`";
+    log::info("clients_turned_away", {{"component", component_}, {"reason", cause}});
   }
   advanced_();
 }

@@ -22,7 +22,14 @@ bool sim_event_port::wait() {
   return false;
 }
 
-monotonic_time sim_clock::now() const {
+monotonic_time sim_clock::now() const { return stopped_at_.value_or(world_time() - stopped_for_); }
+
+void sim_clock::restart() {
+  stopped_for_ = world_time() - now();
+  stopped_at_.reset();
+}
+
+monotonic_time sim_clock::world_time() const {
   return {nanoseconds{(timer_.now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS}};
 }
 

@@ -28,8 +28,9 @@ struct system_config : caf::actor_system_config {
 struct process {
   process(caf::actor_system& system, kj::Timer& kj_timer, sim_clock& clock, sim_disk& disk,
           kj::Network& network, prng& random)
-      : timer(kj_timer), timers(timer), entropy(random.fork()), workers(timers, random.fork()),
-        queue(system, [] {}), ports{clock, entropy, timers, workers, disk, network, timer} {
+      : timer(kj_timer, clock), timers(timer), entropy(random.fork()),
+        workers(timers, random.fork()), queue(system, [] {}),
+        ports{clock, entropy, timers, workers, disk, network, timer} {
     queue.shuffle(random());
   }
 
@@ -90,6 +91,7 @@ public:
     TROUPE_CHECK(!running(), "a server is started when it is down");
     if (process_) disk_.kill();  // it ended by itself; what it wrote is still there
     process_.reset();
+    clock_.restart();
     failure_.clear();
     process_ = std::make_unique<process>(world_.system, world_.timer, clock_, disk_,
                                          world_.network.host(host_), world_.random);
@@ -135,8 +137,14 @@ public:
     world_.network.pause(host_);
   }
 
+  void suspend() override {
+    pause();
+    if (paused_) clock_.stop();
+  }
+
   void resume() override {
     if (!std::exchange(paused_, false)) return;
+    clock_.restart();
     world_.network.resume(host_);
     // A real reactor mostly finds its sockets before its timers; what was held back arrives in no
     // time, but after everything that is ready now.
@@ -188,6 +196,7 @@ private:
   void tear_down() {
     auto& mine = *process_;
     paused_ = false;
+    clock_.restart();
     mine.workers.cut();
     mine.deployment->abandon();
     // Other servers' events run as well meanwhile; time stands still.

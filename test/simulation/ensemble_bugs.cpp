@@ -353,6 +353,36 @@ private:
   std::size_t done_ = 0;
 };
 
+// ---------------------------------------------------------------- clock
+
+/// A server's ports with a clock whose `uptime` stands still in a suspend, as `now` does.
+struct monotonic_only_ports final : sdk::clock {
+  explicit monotonic_only_ports(const sdk::ports& real)
+      : machine(real.clock), all{*this,     real.entropy, real.timers,  real.workers,
+                                 real.disk, real.network, real.kj_timer} {}
+  [[nodiscard]] monotonic_time now() const override { return machine.now(); }
+  [[nodiscard]] wall_time wall() const override { return machine.wall(); }
+
+  const sdk::clock& machine;
+  sdk::ports all;
+};
+
+std::vector<planted_bug> uptime_misses_a_suspend() {
+  const auto make = [kept = std::make_shared<std::deque<monotonic_only_ports>>()](
+                        sdk::component_context& given, const sdk::component_factory& real) {
+    auto& ports = kept->emplace_back(given.ports).all;
+    sdk::component_context context{given.name,    given.number,     given.options,    ports,
+                                   given.unit,    given.supervisor, given.deployment, given.wires,
+                                   given.metrics, given.overview};
+    return real(context);
+  };
+  std::vector<planted_bug> parts;
+  for (const auto* type :
+       {"broadcast.zab", "tree.znode", "session.replicated", "gateway.zookeeper"})
+    parts.push_back({"", type, "", make});
+  return parts;
+}
+
 template <class Proxy, class... Args>
 auto behind_member(Args... args) {
   return [args...](sdk::component_context& context, const sdk::component_factory& real) {
@@ -436,6 +466,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
       in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
       in_the_proof("restarts_forget_nothing",
                    behind_member<misleading_broadcast>(restarts_forget_nothing), 604),
+      {"uptime_misses_a_suspend", {"two clients hold"}, uptime_misses_a_suspend, 1, true, true},
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},
        only("tree.znode", behind_member<different_tree>())}};

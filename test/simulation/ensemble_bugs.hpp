@@ -17,6 +17,7 @@ struct ensemble_bug {
   /// The search starts here, because earlier seeds miss the bug or end at an assertion.
   std::uint64_t first_seed = 1;
   bool needs_slow_links = false;
+  bool needs_suspends = false;
 };
 
 const std::vector<ensemble_bug>& ensemble_bugs();

@@ -40,8 +40,10 @@ TEST_CASE("simulation: bugs planted in ensembles are found", "[long]") {
         // A full disk discards transactions. If a planted bug has reported them as durable, an
         // assertion of the member ends the run before the checkers see anything.
         what = test::in_child([&] {
-          test::ensemble_world world{
-              seed, {.full_disks = false, .has_slow_links = bug.needs_slow_links}, types};
+          const test::ensemble_options options{.full_disks = false,
+                                               .has_slow_links = bug.needs_slow_links,
+                                               .has_suspends = bug.needs_suspends};
+          test::ensemble_world world{seed, options, types};
           return found(bug, world.run().violations);
         });
         if (!what.empty()) found_by = seed;

@@ -1,6 +1,9 @@
 #include <catch2/catch.hpp>
 
+#include <chrono>
+
 #include "test/simulation/world.hpp"
+#include "test/unit/testing/logged.hpp"
 
 using namespace troupe;
 using test::crash_world;
@@ -62,4 +65,16 @@ TEST_CASE("simulation: the same seed does the same") {
     CHECK(trace(seed) == trace(seed));
   }
   CHECK(trace(1) != trace(2));
+}
+
+TEST_CASE("simulation: a single server with a slow start says that it is recovering") {
+  testing::simulation world{1};
+  auto& server = world.add_server("server");
+  server.slow_workers(std::chrono::seconds{10});
+  const auto start = [&] {
+    server.start(test::builtin_plan());
+    world.run_for(std::chrono::minutes{2});
+  };
+  CHECK_THAT(test::logged(start, sdk::log::level::info),
+             Catch::Contains("is recovering its data") && !Catch::Contains("no leader"));
 }

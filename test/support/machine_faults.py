@@ -52,6 +52,27 @@ class Clocks:
             staged.replace(self._files[number])
 
 
+class Suspends:
+    """Lets minutes pass on a member's boot clock and wall clock, but not on its monotonic clock."""
+
+    def __init__(self, ensemble):
+        if not shutil.which("cc"):
+            raise unittest.SkipTest("the C compiler `cc` is not installed")
+        source = pathlib.Path(__file__).parents[1] / "clients/shell/suspended_clock.c"
+        library = os.path.join(ensemble.folder, "suspended_clock.so")
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
+        self._files = {number: pathlib.Path(ensemble.folder, f"suspended-{number}")
+                       for number in ensemble.members}
+        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        for number, file in self._files.items():
+            ensemble.environment[number] = {"LD_PRELOAD": library, "ASAN_OPTIONS": asan,
+                                            "SUSPENDED_MINUTES": str(file)}
+
+    def add_minute(self, member):
+        with open(self._files[member], "ab") as file:
+            file.write(b".")
+
+
 class Syncs:
     """Delays or blocks the members' disk operations, through failing_disk.c."""
 

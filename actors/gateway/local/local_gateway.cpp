@@ -242,7 +242,7 @@ void local_gateway::attach(const role::coordinator::attach& message) {
 void local_gateway::heartbeat(const role::coordinator::heartbeat& message) {
   const auto* const holder = find(message.client);
   if (!holder || !holder->held_sessions().contains(message.session)) return;
-  if (!core_.server().serves_at(clock_.now())) return;
+  if (!core_.server().serves_at(clock_.uptime())) return;
   core_.touch(message.session);
   handle<role::coordinator::heartbeat_ack>{holder->handle.pointer()}.send(
       role::coordinator::heartbeat_ack{message.sent});

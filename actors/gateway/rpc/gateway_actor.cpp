@@ -96,7 +96,7 @@ caf::behavior gateway_actor::make_behavior() {
                   role::clients::asker, role::clients::source, role::usage::du_asker>(
       // CAF tries the handlers in order, so the most frequent messages come first.
       [this](role::api::request& m) {
-        desk_.at(ports_.clock.now());
+        desk_.at(ports_.clock.uptime());
         api_.on(m);
         start_ticking();
       },
@@ -139,7 +139,7 @@ caf::behavior gateway_actor::make_behavior() {
         tree_.send(role::tree::set_revoked_certificates{m.component, std::move(m.ids)});
       },
       [this](role::backup::request& m) {
-        desk_.at(ports_.clock.now());
+        desk_.at(ports_.clock.uptime());
         backups_.on(m);
       },
       [this](role::backup::reply& m) { backups_.on(m); },
@@ -278,6 +278,7 @@ void gateway_actor::take_policy(role::tree::output& message) {
 }
 
 void gateway_actor::serving_changed(const role::broadcast::serving_changed& message) {
+  leader_wait_.set_recovering(message.is_recovering);
   note_service(message.serving);
   if (audit_ && message.replaced) audit_->abandon_writes();
   take(message);
@@ -338,7 +339,7 @@ void gateway_actor::schedule_turn() {
 
 void gateway_actor::take_turn() {
   turn_scheduled_ = false;
-  desk_.at(ports_.clock.now());
+  desk_.at(ports_.clock.uptime());
   if (desk_.has_turn()) tell_others();
   links_.take_turn();
   if (desk_.has_turn()) tell_others();
@@ -378,7 +379,7 @@ void gateway_actor::start_ticking() {
 void gateway_actor::tick() {
   timer_.reset();
   const auto now = ports_.clock.now();
-  desk_.at(now);
+  desk_.at(ports_.clock.uptime());
   // Clients must also leave a member that stays without a proof of a quorum.
   if (desk_.server().serving) note_service(desk_.serving());
   desk_.tick(links_.under_pressure());

@@ -81,7 +81,7 @@ private:
   /// Hands a message from another room to the desk.
   template <class M>
   void take(M& message) {
-    desk_.at(ports_.clock.now());
+    desk_.at(ports_.clock.uptime());
     desk_.on(message);
   }
 

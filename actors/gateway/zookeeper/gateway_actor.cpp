@@ -53,7 +53,7 @@ gateway_actor::gateway_actor(caf::actor_config& config, sdk::reactor_unit& home,
       // never takes an outcome of its predecessor for one of its own.
       board_(settings_of(context),
              static_cast<std::uint64_t>(ports_.clock.now().since_start.count()) + 1,
-             ports_.clock.now(), ports_.clock.wall()),
+             ports_.clock.uptime(), ports_.clock.wall()),
       sender_(context,
               [this] {
                 board_.admit_backlog();
@@ -151,6 +151,7 @@ caf::behavior gateway_actor::make_behavior() {
       [this](role::broadcast::serving_changed& m) {
         // Read-only mode counts from the loss of the leader, not from that of the proof.
         if (board_.serving()) leader_wait_.update(true);
+        leader_wait_.set_recovering(m.is_recovering);
         leader_wait_.update(m.serving);
         if (audit_ && m.replaced) audit_->abandon_writes();
         take(m);
@@ -234,7 +235,7 @@ void gateway_actor::log_read_only_change() {
   log::info("read_only_ended", {{"component", component_}, {"reason", reason}});
 }
 
-void gateway_actor::read_clocks() { board_.at(ports_.clock.now(), ports_.clock.wall()); }
+void gateway_actor::read_clocks() { board_.at(ports_.clock.uptime(), ports_.clock.wall()); }
 
 void gateway_actor::schedule_turn() {
   if (std::exchange(turn_scheduled_, true)) return;
@@ -321,7 +322,7 @@ void gateway_actor::log_closing(const connection& one) {
 
 void gateway_actor::bytes_arrived(connection& on, std::string_view bytes) {
   // The process may have stood still since the last bytes, so only the wall clock can be spared.
-  turn_scheduled_ ? board_.at(ports_.clock.now()) : read_clocks();
+  turn_scheduled_ ? board_.at(ports_.clock.uptime()) : read_clocks();
   board_.receive(on, bytes);
   schedule_turn();
 }

@@ -59,7 +59,7 @@ private:
   };
 
   [[nodiscard]] bool takes_heartbeats() const {
-    return serving_.writable && serving_.serves_at(clock_.now());
+    return serving_.writable && serving_.serves_at(clock_.uptime());
   }
   void restart() {
     restart_ = progress_ = clock_.uptime();

@@ -364,6 +364,27 @@ void ensemble_faults::end_congestion(ensemble_member& member, const std::vector<
   start_later(member, 200);
 }
 
+void ensemble_faults::begin_suspend() {
+  auto& member = leader_or_somebody();
+  if (!member.server->running() || member.server->paused()) return;
+  ++counts_[leading() == &member ? "suspend of the leader" : "suspend"];
+  member.server->suspend();
+  watch_.paused(member.id);
+  for_a_while(2000, [this, &member] { resume(member); });
+  if (world_.random().chance(1, 4)) return;
+  const auto host = member.server->host();
+  std::vector<std::string> peers;
+  for (const auto& other : all_.members)
+    if (other.id != member.id) peers.push_back(other.server->host());
+  for (const auto& peer : peers)
+    world_.network().part(host, peer);
+  // The longer cuts outlast the sessions' timeout and their extra time.
+  for_a_while(8000, [this, host, peers] {
+    for (const auto& peer : peers)
+      world_.network().heal(host, peer);
+  });
+}
+
 void ensemble_faults::moved_host() {
   auto& who = somebody();
   crash(who);

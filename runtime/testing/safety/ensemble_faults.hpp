@@ -29,6 +29,8 @@ public:
   /// cut, muted or reset, or the member loses power. If the member has the index `i`, the host
   /// `holders[i]` may then lose all members.
   void begin_congestion(const std::vector<std::string>& holders);
+  /// A machine is suspended. It mostly wakes without its peers, but within its clients' reach.
+  void begin_suspend();
   /// What is due to end, ends.
   void end_due();
   /// Everything heals.

@@ -32,9 +32,8 @@ sdk::catalog with_operator(sdk::catalog types, const operator_orders& orders) {
 ensemble_world::ensemble_world(std::uint64_t seed, const ensemble_options& options,
                                const sdk::catalog& types)
     : simulation_(seed), watch_(history_, [this] { return simulation_.now(); }),
-      types_(with_operator(types, orders_)),
-      ensemble_(make_ensemble(simulation_, options, types_)),
-      faults_(simulation_, ensemble_, watch_, history_) {
+      types_(with_operator(types, orders_)), ensemble_(make_ensemble(simulation_, options, types_)),
+      faults_(simulation_, ensemble_, watch_, history_), has_suspends_(options.has_suspends) {
   for (auto& member : ensemble_.members) {
     watch_tree(member.plan);
     watch_tree(member.single_plan);
@@ -116,6 +115,7 @@ void ensemble_world::make_contest() {
 
 void ensemble_world::begin_fault() {
   if (!contest_ || simulation_.random().chance(1, 2)) return faults_.begin_one();
+  if (has_suspends_ && simulation_.random().chance(1, 2)) return faults_.begin_suspend();
   std::vector<std::string> holders;
   for (std::size_t i = 0; i < ensemble_.members.size(); ++i)
     holders.push_back(contest_->holder_host(i));

@@ -63,6 +63,7 @@ private:
   ensemble_faults faults_;
   std::vector<std::unique_ptr<busy_client>> clients_;
   std::unique_ptr<lock_contest> contest_;  ///< Null unless the links are slow.
+  const bool has_suspends_;
 };
 
 }  // namespace troupe::test::inline safety

@@ -9,6 +9,8 @@ import subprocess
 from support import servers, wire
 from support.accidents import AccidentCase
 from support.case import main
+from support.ensemble import Ensemble
+from support.machine_faults import Suspends
 
 # Only the loss of the leader can close a connection within the time of a test.
 NO_TIMEOUTS = ("clients.handshake_timeout=1h", "native.handshake_timeout=1h")
@@ -88,6 +90,23 @@ class Leaderless(AccidentCase):
         self.assertEqual(ensemble.end(leader, signal.SIGTERM), 0)
         self.assertIn("stopping without a quorum", ensemble.log_path(leader).read_text())
         client.wait_closed()
+
+    def test_member_that_wakes_from_a_suspend_without_its_peers_answers_nothing(self):
+        # On the monotonic clock, the proof would last for another 36 s.
+        ensemble = Ensemble(settings=["broadcast.sync_limit=20s", "broadcast.init_limit=1m",
+                                      "sessions.timeout.max=10m", "clients.max_leader_wait=100ms"])
+        self.addCleanup(ensemble.remove)
+        suspends = Suspends(ensemble)
+        member = ensemble.start_all() % 3 + 1
+        client = wire.Wire.open(ensemble.address(member), timeout_ms=600_000)
+        self.addCleanup(client.drop)
+        client.ok(wire.create("/lock", flags=1))
+        for peer in set(ensemble.running) - {member}:
+            ensemble.send(peer, signal.SIGSTOP)
+        suspends.add_minute(member)
+        with self.assertRaises(wire.Closed):
+            client.call(wire.exists("/lock"))
+        self.wait_for_log(ensemble, member, "stood_still")
 
     def test_connection_outlasts_an_election_within_the_limit(self):
         ensemble = self.ensemble(["clients.max_leader_wait=1m"])

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <iterator>
 #include <string>
+#include <utility>
 
 #include <troupe/sdk/log.hpp>
 
@@ -35,10 +36,12 @@ public:
   }
 
   void open(std::uint64_t session = 0, const std::string& password = std::string(16, '\0')) {
-    say(wire_writer{}.int32(0).int64(0).int32(40'000).int64(session).text(password).boolean(false));
+    auto request = wire_writer{}.int32(0).int64(0).int32(timeout_ms);
+    say(request.int64(session).text(password).boolean(false));
   }
   void ping() { say(wire_writer{}.int32(-2).int32(11)); }
 
+  std::int32_t timeout_ms = 40'000;
   std::string heard;
 
 private:
@@ -64,10 +67,10 @@ private:
 constexpr const char* gateways = "  clients: { type: gateway.zookeeper, max_leader_wait: 1m }\n"
                                  "  native: { type: gateway.rpc, max_leader_wait: 1m }\n";
 
-/// `sync_limit` is 500 ms here.
+/// `sync_limit` is 500 ms here. An odd seed suspends the machine instead of pausing the process.
 struct ensemble_with_a_sleeper : testing::sim_ensemble {
   ensemble_with_a_sleeper(std::uint64_t seed, bool leads)
-      : sim_ensemble(seed, {.components = gateways}) {
+      : sim_ensemble(seed, {.components = gateways}), suspends(seed % 2 == 1) {
     sdk::log::set_level(sdk::log::level::none);
     REQUIRE(start());
     sleeper = leads ? *leader() : *leader() % 3 + 1;
@@ -77,7 +80,7 @@ struct ensemble_with_a_sleeper : testing::sim_ensemble {
   /// What the others say at first waits for it, and so does what clients send at the end.
   template <class F>
   void stands_still(nanoseconds length, F clients_send) {
-    pause(sleeper);
+    suspends ? server(sleeper).suspend() : pause(sleeper);
     run_for(length / 2);
     isolate(sleeper);
     run_for(length / 2 - 10ms);
@@ -87,7 +90,34 @@ struct ensemble_with_a_sleeper : testing::sim_ensemble {
     run_for(2s);
   }
 
+  const bool suspends;
   std::uint32_t sleeper = 0;
+};
+
+/// All links between the members have the same delay.
+struct distant_ensemble : testing::sim_ensemble {
+  distant_ensemble(const std::string& sync_limit, nanoseconds round_trip)
+      : sim_ensemble(1, {.components = "  broadcast: { type: broadcast.zab, sync_limit: " +
+                                       sync_limit + " }\n" + gateways}) {
+    sdk::log::set_level(sdk::log::level::none);
+    REQUIRE(start());
+    for (std::uint32_t i = 1; i <= 3; ++i)
+      world().network().delay(server(i).host(), server(i % 3 + 1).host(), round_trip / 2);
+    run_for(5s);
+  }
+  ~distant_ensemble() { sdk::log::set_level(sdk::log::level::info); }
+
+  void open_session(zookeeper_line& client) {
+    client.open();
+    REQUIRE(run_until([&] { return !client.heard.empty(); }, 10s));
+    run_for(20ms);
+  }
+  bool answers_within(nanoseconds time, zookeeper_line& client) {
+    client.heard.clear();
+    client.ping();
+    run_for(time);
+    return !client.heard.empty();
+  }
 };
 
 struct pause_of {
@@ -173,4 +203,40 @@ TEST_CASE("the only voter goes on in its epoch however long it stood still", "[s
   // Behind its length and xid, a reply has the newest zxid.
   CHECK(zxid{wire_reader{std::string_view{client.heard}.substr(8)}.int64()}.epoch() == 1);
   sdk::log::set_level(sdk::log::level::info);
+}
+
+TEST_CASE("a follower keeps its proof at round trips below half of sync_limit", "[simulation]") {
+  distant_ensemble world{"2s", 960ms};
+  zookeeper_line client{world, *world.leader() % 3 + 1};
+  world.open_session(client);
+  for (int ping = 0; ping < 250; ++ping)
+    REQUIRE(world.answers_within(20ms, client));
+}
+
+TEST_CASE("a ping near the session's timeout gets no answer or a full timeout", "[simulation]") {
+  distant_ensemble world{"4s", 1s};
+  const auto member = GENERATE(false, true) ? *world.leader() : *world.leader() % 3 + 1;
+  for (auto silence = 1750ms; silence < 2500ms; silence += 100ms) {
+    CAPTURE(member, silence.count());
+    zookeeper_line client{world, member};
+    client.timeout_ms = 2000;
+    world.open_session(client);
+    world.run_for(silence);
+    const bool is_answered = world.answers_within(1950ms, client);
+    CHECK(is_answered == (silence < 2s));
+    if (is_answered) CHECK(world.answers_within(20ms, client));
+  }
+}
+
+TEST_CASE("a native client that is late with its heartbeat must resume", "[simulation]") {
+  ensemble_with_a_sleeper world{1, false};
+  auto silence = 40'001 * kj::MILLISECONDS;  // Just over the client's timeout.
+  const auto keep_alive = [&](api::Session::Client session) {
+    auto due = world.world().kj_timer().afterDelay(std::exchange(silence, 0 * kj::SECONDS));
+    return due.then(
+        [session]() mutable { return session.keepAliveRequest().send().ignoreResult(); });
+  };
+  const roaming_client client{world, "client", world.sleeper - 1, keep_alive};
+  REQUIRE(world.run_until([&] { return client.done(); }));
+  CHECK(client.connections() == 2);
 }

@@ -45,6 +45,7 @@ struct serving_changed {
   /// finds that the ensemble has gone on, and any answer would tell them that their sessions live.
   /// It also ends with the member's proof of a quorum. Once this time has passed, a message
   /// follows: either the server does not serve, or the message `is_renewal`. Any thread.
+  /// The time is that of `clock::uptime`, so that it also passes while the machine is suspended.
   std::shared_ptr<const std::atomic<monotonic_time>> valid_until = {};
   /// For so long a member of this ensemble may go on serving after the others have lost it.
   nanoseconds unnoticed{0};
@@ -55,10 +56,12 @@ struct serving_changed {
   /// `valid_until` had passed and lies in the future again, so a gateway must take the requests
   /// that have waited. Nothing else has changed since the previous message.
   bool is_renewal = false;
+  /// The server has no peers, and serves as soon as it has loaded its data.
+  bool is_recovering = false;
 
-  /// Whether what clients have sent until `now` may be answered.
-  [[nodiscard]] bool serves_at(monotonic_time now) const noexcept {
-    return serving && (!valid_until || now <= valid_until->load(std::memory_order_relaxed));
+  /// Whether what clients have sent until this reading of `clock::uptime` may be answered.
+  [[nodiscard]] bool serves_at(monotonic_time uptime) const noexcept {
+    return serving && (!valid_until || uptime <= valid_until->load(std::memory_order_relaxed));
   }
 };
 using listener = handle<serving_changed>;
@@ -143,7 +146,7 @@ struct learner {
 };
 
 /// A server that may have answered clients under this leader, even if it is no learner now. The
-/// times are those of the leader's clock.
+/// times are those of the leader's `clock::uptime`.
 struct session_host {
   server_id server;  ///< Zero stands for the servers that a reconfiguration has removed.
   /// The server answers no client later than `serving_changed::unnoticed` after this time.

@@ -33,6 +33,8 @@ public:
 
   /// Call with each change of the server's state. Serving resets the stage at once.
   void update(bool serving);
+  /// Takes `serving_changed::is_recovering`, which selects the reason in the log.
+  void set_recovering(bool value) noexcept { is_recovering_ = value; }
   /// Cancels the timer. Call when the actor exits.
   void stop() noexcept { timer_.reset(); }
   [[nodiscard]] stage current() const noexcept { return stage_; }
@@ -45,6 +47,7 @@ private:
   timers& timers_;
   std::function<void()> advanced_;
   stage stage_ = stage::patient;
+  bool is_recovering_ = false;
   timer timer_;  ///< Null exactly while the server serves, and before the first update.
 };
 

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,7 +39,7 @@ public:
 
   [[nodiscard]] monotonic_time now() const override;
   [[nodiscard]] wall_time wall() const override;
-  [[nodiscard]] monotonic_time uptime() const override { return now() + suspended_; }
+  [[nodiscard]] monotonic_time uptime() const override { return world_time() + suspended_; }
 
   /// Moves the wall clock, as an operator or NTP may do at any time.
   void jump_wall(milliseconds by) { wall_offset_ += by; }
@@ -47,9 +48,18 @@ public:
     suspended_ += length;
     wall_offset_ += length;
   }
+  /// Makes `now` stand still until `restart`, while the world goes on. See `sim_server::suspend`.
+  void stop() { stopped_at_ = now(); }
+  /// Does nothing unless the clock is stopped.
+  void restart();
+  [[nodiscard]] bool is_stopped() const noexcept { return stopped_at_.has_value(); }
 
 private:
+  [[nodiscard]] monotonic_time world_time() const;
+
   kj::Timer& timer_;
+  std::optional<monotonic_time> stopped_at_;
+  nanoseconds stopped_for_{0};  ///< The sum of the stops that have ended.
   milliseconds wall_offset_{1'700'000'000'000};
   milliseconds suspended_{0};
 };

@@ -45,6 +45,9 @@ public:
   /// SIGSTOP: its timers, its workers and its input stand still. What others send waits; they
   /// notice nothing but silence. Time goes on.
   virtual void pause() = 0;
+  /// Suspends the machine until `resume`. That is a pause in which `clock::now` stands still too,
+  /// so timers fire later. `clock::uptime` and the wall clock go on.
+  virtual void suspend() = 0;
   /// SIGCONT. A process that ends meanwhile is paused no more.
   virtual void resume() = 0;
   [[nodiscard]] virtual bool paused() const = 0;
