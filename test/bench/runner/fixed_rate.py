@@ -8,6 +8,7 @@ import collections
 import contextlib
 import functools
 import itertools
+import os
 import pathlib
 import select
 import socket
@@ -17,7 +18,7 @@ from collections.abc import Callable
 
 from .ensembles import Ensemble, TroupeEnsemble, ZooKeeperEnsemble
 from .http_api import CONNECTIONS, KEYS, Connection, Etcd, EtcdEnsemble, Figures, HttpTroupe
-from .noise import ratio_at_most, sampled
+from .noise import Figure, ratio_at_most, sampled
 from .paired import Timing, warm_up
 from .relays import PeerRelays
 from .servers import BenchError
@@ -78,14 +79,29 @@ def http_writes(rate: int, timing: Timing, ensemble: Ensemble) -> tuple[float, f
     return 1000 * percentiles[49], 1000 * percentiles[98]
 
 
-def compare(label: str, ensembles: dict[str, Ensemble], load: Load, rounds: int) -> Figures:
-    readings = [{name: load(each) for name, each in ensembles.items()} for _ in range(rounds)]
+def measure(label: str, ensembles: dict[str, Ensemble], load: Load,
+            rounds: int) -> tuple[dict[str, Figure], dict[str, Figure]]:
+    """Returns the p50 and the p99 by name. The order alternates between the rounds."""
+    os.sync()  # The deletion of earlier files must not stall the first round.
+    names = list(ensembles)
+    readings = [{name: load(ensembles[name]) for name in (names[::-1] if number % 2 else names)}
+                for number in range(rounds)]
     p50s, p99s = ({name: sampled(f"{label}, {percentile}, {name}",
                                  (reading[name][index] for reading in readings), "ms")
-                   for name in ensembles} for index, percentile in enumerate(("p50", "p99")))
+                   for name in names} for index, percentile in enumerate(("p50", "p99")))
+    return p50s, p99s
+
+
+def compare(label: str, ensembles: dict[str, Ensemble], load: Load, rounds: int) -> Figures:
+    p50s, p99s = measure(label, ensembles, load, rounds)
     return [*p50s.values(), *p99s.values(),
             ratio_at_most(f"{label}, p99 beside commit_delay 0s", p99s[DEFAULT], p99s[NO_DELAY],
                           MAX_TIMES_NO_DELAY)]
+
+
+def of_rival(name: str, rival: Ensemble, loads: dict[str, Load], rounds: int) -> Figures:
+    return [percentile[name] for label, load in loads.items()
+            for percentile in measure(label, {name: rival}, load, rounds)]
 
 
 def troupe_ensembles(folder: pathlib.Path) -> dict[str, Ensemble]:
@@ -94,22 +110,24 @@ def troupe_ensembles(folder: pathlib.Path) -> dict[str, Ensemble]:
 
 
 def on_loopback(folder: pathlib.Path, timing: Timing, has_rivals: bool) -> Figures:
+    """The rivals run afterwards, because one stall from their background work sets a p99."""
+    zookeeper_loads: dict[str, Load] = {
+        f"{rate:,}/s": functools.partial(zookeeper_writes, rate, timing)
+        for rate in (LOW_RATE, HIGH_RATE)}
+    http_loads: dict[str, Load] = {
+        f"{LOW_RATE:,}/s over HTTP": functools.partial(http_writes, LOW_RATE, timing)}
     figures = []
     with contextlib.ExitStack() as cleanup:
         ours = {name: cleanup.enter_context(ensemble)
                 for name, ensemble in troupe_ensembles(folder).items()}
-        with contextlib.ExitStack() as rival:
-            ensembles = dict(ours)
-            if has_rivals:
-                ensembles["ZooKeeper"] = rival.enter_context(ZooKeeperEnsemble(folder / "zk"))
-                warm_up(ensembles["ZooKeeper"], WRITES, timing)
-            for rate in (LOW_RATE, HIGH_RATE):
-                figures += compare(f"{rate:,}/s", ensembles,
-                                   functools.partial(zookeeper_writes, rate, timing), timing.rounds)
-        if has_rivals:
-            ours["etcd"] = cleanup.enter_context(EtcdEnsemble(folder / "etcd"))
-        figures += compare(f"{LOW_RATE:,}/s over HTTP", ours,
-                           functools.partial(http_writes, LOW_RATE, timing), timing.rounds)
+        for label, load in (zookeeper_loads | http_loads).items():
+            figures += compare(label, ours, load, timing.rounds)
+    if has_rivals:
+        with ZooKeeperEnsemble(folder / "zk") as zookeeper:
+            warm_up(zookeeper, WRITES, timing)
+            figures += of_rival("ZooKeeper", zookeeper, zookeeper_loads, timing.rounds)
+        with EtcdEnsemble(folder / "etcd") as etcd:
+            figures += of_rival("etcd", etcd, http_loads, timing.rounds)
     return figures
 
 
