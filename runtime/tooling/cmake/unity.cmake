@@ -1,13 +1,17 @@
 # Compiles each module as one translation unit. Most of the compiler's time goes into templates of
 # the standard library, which it then instantiates and optimises once for each module.
 
-# A target is one module, except that each of these lists of folders is a module of its own. The
-# lists keep modules below the size of the scheduler, which bounds a parallel build's time and memory.
+# A target is one module, except that each of these lists of folders is a module of its own. Larger
+# modules would save no more time, and need more memory.
 set(TROUPE_MODULES
-    "replication=actors/(audit|broadcast|election|learner|peer|session)"
-    "data=actors/(storage|tree)"
-    "gateways=actors/gateway/(http|sessions|zookeeper)"
-    "native_gateways=actors/gateway/(local|rpc)")
+    "broadcast=actors/broadcast"
+    "membership=actors/(audit|election|learner|peer|session)"
+    "storage=actors/storage"
+    "tree=actors/tree"
+    "http=actors/gateway/http"
+    "native=actors/gateway/(local|rpc)"
+    "zookeeper=actors/gateway/(sessions|zookeeper)"
+    "sdk=runtime/sdk")
 # With more edited sources than this, compiling the whole module is quicker.
 set(TROUPE_MAX_EDITED_SOURCES 6)
 

@@ -17,7 +17,7 @@ include("{Path(__file__).resolve().parents[3]}/runtime/tooling/cmake/unity.cmake
 set(TROUPE_MAX_EDITED_SOURCES 2)
 troupe_unity_build(sample)
 """
-TREE, HTTP = "data", "gateways"
+TREE, HTTP = "tree", "http"
 
 
 class Modules(unittest.TestCase):

@@ -32,8 +32,8 @@ void add_messages(command_spec& command, const std::string& name, value_source& 
                   const std::string& help);
 
 /// Returns the argument or the file's exact bytes. Reads stdin if neither is given.
-/// @throws usage_error if both are given, the argument is `-`, stdin or a pipe is empty, or the
-/// input is unreadable or larger than 2 MiB.
+/// @throws usage_error if both are given, the argument is `-`, or the input is empty,
+/// unreadable or larger than 2 MiB.
 [[nodiscard]] std::string read_value(const value_source& source, std::ostream& err);
 /// Like `read_value`, but returns an empty value if none is given.
 [[nodiscard]] std::string read_optional_value(const value_source& source, std::ostream& err);
