@@ -299,9 +299,9 @@ components:
 #    # restarts this time. (duration, from 10ms to 1h)
 #    init_limit: 10s
 #    # How long a leader and a follower or observer wait for each other's messages before they
-#    # disconnect. A leader without a quorum for this long steps down. A member takes no requests
-#    # while round trips take longer than about this time. (duration, from 10ms to 1h; members must
-#    # agree)
+#    # disconnect. A leader without a quorum for this long steps down. A member may take no
+#    # requests while round trips take half of this time or more. (duration, from 10ms to 1h;
+#    # members must agree)
 #    sync_limit: 2s
 #    # How often the leader pings its followers and observers. It pings at least four times in each
 #    # sync_limit. (duration, from 1ms to 1m)
