@@ -142,6 +142,7 @@ void ensemble::act(server& one, core::effects&& all) {
     } else if (const auto* look = std::get_if<effect::look>(&any)) {
       one.looks = true;
       one.eligible = look->eligible;
+      one.avoids = look->avoid;
     } else if (const auto* bad = std::get_if<effect::diverged>(&any)) {
       violated("server " + std::to_string(one.id.value) + " diverged: " + bad->reason);
     } else if (const auto* note = std::get_if<effect::note>(&any)) {
@@ -201,6 +202,8 @@ void ensemble::set_link(server_id a, server_id b, bool up) {
   }
 }
 
+/// During faults all links share one delivery per step, so that backlogs grow. Healed links are
+/// independent: with a shared capacity, pings and complaints alone could overload them for ever.
 void ensemble::deliver_message() {
   std::vector<decltype(links_)::iterator> busy;
   for (auto one = links_.begin(); one != links_.end(); ++one) {
@@ -211,6 +214,10 @@ void ensemble::deliver_message() {
   if (busy.empty()) return;
   const auto chosen = busy[random_.below(busy.size())];
   deliver_next(chosen->first, chosen->second);
+  if (faults_) return;
+  for (const auto other : busy)
+    if (!other->second.messages.empty() && random_.chance(1, 2))
+      deliver_next(other->first, other->second);
 }
 
 void ensemble::deliver_next(const std::pair<server_id, server_id>& ends, link& way) {
@@ -263,6 +270,9 @@ void ensemble::elect() {
   const auto stands = [](const server& one) {
     return one.process->members().current_voters().is_voter(one.id);
   };
+  const auto is_avoided = [&](const server& candidate) {
+    return well && std::ranges::contains(who, candidate.id, &server::avoids);
+  };
   server* best = nullptr;
   for (auto& one : servers_) {
     // Somebody who leads already, if there is one: the others join it.
@@ -275,7 +285,7 @@ void ensemble::elect() {
     std::vector<server*> voters;
     for (auto* one : who)
       if ((options_.reconfigures ? stands(*one) : one->votes) && one->eligible &&
-          !(well && has_members && !one->epochs.member) &&
+          !is_avoided(*one) && !(well && has_members && !one->epochs.member) &&
           !(well && needs_founder && !one->epochs.founds()))
         voters.push_back(one);
     if (voters.empty()) return;
@@ -293,6 +303,9 @@ void ensemble::elect() {
   say("elected " + std::to_string(best->id.value));
   for (auto* one : who) {
     if (faults && random_.chance(1, 8)) continue;  // it hears of it later
+    if (well && one->avoids == best->id) continue;
+    // As in election.fast, the slow leader's newer history must not depose an unsettled winner.
+    if (is_avoided(*one) && one != best && best->leads == 0) continue;
     one->looks = false;
     one->process->elected(best->id);
     act(*one);

@@ -176,6 +176,7 @@ private:
     std::vector<encoded_txn> tree;  ///< what was delivered to this process
     bool looks = false;
     bool eligible = true;
+    server_id avoids;         ///< The slow leader that its newest `look` excludes, or zero.
     std::uint32_t leads = 0;  ///< the epoch in which its tree decides; 0 if none
     std::uint32_t counter = 0;
     zxid changing;  ///< The newest reconfiguration that it has proposed.
