@@ -2,6 +2,8 @@
 #include <catch2/catch.hpp>
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -180,14 +182,19 @@ public:
 
   /// Retries every call, and returns the number of calls that must have taken effect.
   std::size_t retry_all() {
+    std::size_t effects = 0;
     for (std::size_t index = 0; index < results_.size(); ++index) {
-      const auto result = runner_.call(numbered(index)).at(field_).dump();
-      ensure(result == results_[index],
-             "a retry of " + request_.target + " gets " + result + ", not " + results_[index]);
+      const auto& first = results_[index];
+      const auto result = retry(index);
+      // A refused call succeeds now, unless a member has repeated it and so stored its refusal.
+      ensure(!first || result == first, "a retry of " + request_.target + " gets " +
+                                            result.value_or("a refusal") + ", not " +
+                                            first.value_or(""));
+      if (result) ++effects;
     }
-    // An abandoned attempt with the next key may have taken effect.
+    // There is room again, so a call with a new key must succeed.
     runner_.call(numbered(results_.size()));
-    return results_.size() + 1;
+    return effects + 1;
   }
 
 private:
@@ -195,18 +202,36 @@ private:
     return post(request_.target, request_.body, request_.target + "-" + std::to_string(index));
   }
 
-  kj::Promise<void> complete_next() {
-    return runner_.api().send(numbered(results_.size())).then([this](const api_response& response) {
-      if (response.is_full() && request_.target.ends_with("/put")) return;
+  /// Empty for a put that has found no room.
+  using call_result = std::optional<std::string>;
+
+  kj::Promise<call_result> send(std::size_t index) {
+    return runner_.api().send(numbered(index)).then([this](const api_response& response) {
+      if (response.is_full() && request_.target.ends_with("/put")) return call_result{};
       ensure(response.ok(), "the call is refused: " + response.body);
-      results_.push_back(response.json().at(field_).dump());
+      return call_result{response.json().at(field_).dump()};
     });
+  }
+
+  kj::Promise<void> complete_next() {
+    return send(results_.size()).then([this](call_result result) {
+      results_.push_back(std::move(result));
+    });
+  }
+
+  call_result retry(std::size_t index) {
+    const auto answer = std::make_shared<std::optional<call_result>>();
+    const auto name = "a retry of " + request_.target;
+    runner_.spawn(name, send(index).then(
+                            [answer](call_result result) { answer->emplace(std::move(result)); }));
+    runner_.await(name, [&] { return answer->has_value(); });
+    return **answer;
   }
 
   load_runner& runner_;
   const api_request request_;
   const std::string field_;
-  std::vector<std::string> results_;  ///< Of the successful calls, by the number in their key.
+  std::vector<call_result> results_;  ///< By the number in the call's key.
 };
 
 /// Fills a queue to its last bytes, and floods a topic that has waiting readers.
