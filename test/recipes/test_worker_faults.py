@@ -115,7 +115,7 @@ class ManyReports(FaultCase):
             self.troupe("tasks", "run", self.label, "--key", str(number))
         with open(self.home / "barrier", "wb") as barrier:
             fcntl.flock(barrier, fcntl.LOCK_EX)
-            self.launch("--slots", str(count), "--timeout", "40s")
+            self.launch("--slots", str(count), "--timeout", "20s")
             wait_until(lambda: len(list(self.home.glob("k-*"))) == count, "all tasks", DEADLINE_S)
             # The worker's first call waits, and the other reports gather behind it.
             self.server.pause()
