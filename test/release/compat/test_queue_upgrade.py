@@ -126,7 +126,7 @@ class SharedQueue(unittest.TestCase):
     def start_consumers(self):
         members = ",".join(f"127.0.0.1:{port}" for port in self.ensemble.native_ports.values())
         self.native = self.enterContext(subprocess.Popen(
-            [servers.troupe_program(), "--server", members, "--timeout", "30s", "queue", "consume",
+            [servers.troupe_program(), "--server", members, "--timeout", "20s", "queue", "consume",
              QUEUE, "--concurrency", "2", "--prefetch", "4", "--visibility", "1h", "--retry-delay",
              "1ms", "--", "sh", "-c", SCRIPT, self.journal.path], stdin=subprocess.DEVNULL))
         self.addCleanup(self.native.kill)

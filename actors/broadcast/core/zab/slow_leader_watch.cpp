@@ -143,7 +143,7 @@ void slow_leader_watch::avoid(server_id leader) {
                          "quorum elects another leader; check that server and its network",
                          leader.value));
   avoided_ = leader;
-  avoided_until_ = shared_.now + wait();
+  avoided_until_ = shared_.now + 2 * shared_.fixed.sync_limit;
   restart_wait();
 }
 

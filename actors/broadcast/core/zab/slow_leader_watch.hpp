@@ -35,8 +35,8 @@ public:
 
   /// The replaced leader, which must not win the current election, or zero.
   [[nodiscard]] server_id avoided() const noexcept { return avoided_; }
-  /// Returns true if the avoidance ends now. It ends after one wait at the latest, because the
-  /// quorum may have become unable to elect one of its own members.
+  /// Returns true if the avoidance ends now. It ends after twice `sync_limit` at the latest,
+  /// because the quorum may have become unable to elect one of its own members.
   [[nodiscard]] bool ends_avoidance(bool is_useful) noexcept;
 
 private:
