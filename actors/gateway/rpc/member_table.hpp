@@ -25,9 +25,9 @@ inline constexpr std::uint64_t api_link = 0;
 
 /// The totals of one connection's sessions.
 struct link_sums {
-  std::size_t sessions = 0;      ///< Granted, and not ended.
-  std::size_t held = 0;          ///< The bytes of incomplete batches.
-  bool watches_refused = false;  ///< A restoreWatches stays unanswered; the connection must end.
+  std::size_t sessions = 0;       ///< Granted, and not ended.
+  std::size_t held = 0;           ///< The bytes of incomplete batches.
+  bool watches_refused = false;   ///< A restoreWatches stays unanswered; the connection must end.
   bool has_late_session = false;  ///< See `member_table::renew`. The connection must end.
 };
 
