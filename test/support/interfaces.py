@@ -61,6 +61,8 @@ def displacing_fields(prefix, released):
     `$Recipe.addedIn`. They would move the released members of a C++ request struct."""
     found = []
     for name, listing in _schema_listings(prefix):
+        if name == "coordination":  # The session's protocol has no request structs.
+            continue
         local = re.sub(r'import "[^"]*"\.', "", listing)
         inline = "|".join(re.findall(r":(\w+) \$jsonInline", local))
         marked = re.sub(r"\$addedIn\(\d+\)", "MARKED", local)
