@@ -2,7 +2,8 @@
 
 Most of clang-tidy's time goes into parsing library headers. Sources that the build compiles as one
 unit are therefore checked in one run, through a temporary file that includes them. The headers that
-the build precompiles are precompiled for clang too, and are checked in a run of their own.
+the build precompiles are precompiled for clang too, and are checked in a run of their own. A check
+of many units also loads a plugin that skips the libraries' function bodies.
 """
 
 import ctypes.util
@@ -24,13 +25,16 @@ COMPILER = "clang++-22"
 # Precompiling a header and checking it separately pays from this number of units on.
 MIN_PRECOMPILED_UNITS = 6
 PRECOMPILED = "runtime/tooling/cmake/pch.hpp"
+PLUGIN = Path(__file__).resolve().with_name("own_code_plugin.cpp")
+PLUGIN_FLAGS = ("-std=c++23", "-isystem", "/usr/lib/llvm-22/include")
 FLAGS_WITH_VALUE = {"-D", "-U", "-I", "-isystem", "-iquote", "-idirafter", "-include"}
 # The flags that change what the parser sees. All others are dropped.
 PARSER_FLAG = re.compile(r"-[DUI].+|-std=.+|-O\w?|-pthread|-fPI[CE]|-f(no-)?(exceptions|rtti)")
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]([^">]+)[">]', re.MULTILINE)
 HEADER_FILTER = re.compile(r"^HeaderFilterRegex:.*\n", re.MULTILINE)
 # clang-tidy is about a sixth faster with this allocator, which the build needs anyway.
-ENVIRONMENT = {**os.environ, "LD_PRELOAD": ctypes.util.find_library("mimalloc") or ""}
+ENVIRONMENT = {**os.environ, "LD_PRELOAD": ctypes.util.find_library("mimalloc") or "",
+               "MIMALLOC_LARGE_OS_PAGES": "1"}
 # A line of the include trace that -H prints.
 TRACED_INCLUDE = re.compile(r"^\.+ (.+)\n", re.MULTILINE)
 
@@ -125,7 +129,22 @@ def _configuration(root: Path, reported: list[Path]) -> str:
     return f"{settings}\nHeaderFilterRegex: {json.dumps(f'^({names})$', ensure_ascii=False)}\n"
 
 
-def _precompile(units: list[Unit], folder: Path) -> tuple[str, ...]:
+def _compile(source: Path, directory: Path, arguments: list[str]) -> None:
+    done = subprocess.run([COMPILER, "-w", *arguments], cwd=directory, env=ENVIRONMENT,
+                          capture_output=True, text=True, errors="replace", check=False)
+    if done.returncode != 0:
+        raise LintError(f"{done.stderr}{COMPILER} cannot compile {source}")
+
+
+def _build_plugin(build: Path) -> Path:
+    library = build / f"{PLUGIN.stem}.so"
+    if not library.exists() or library.stat().st_mtime < PLUGIN.stat().st_mtime:
+        _compile(PLUGIN, build,
+                 [*PLUGIN_FLAGS, "-shared", "-fPIC", str(PLUGIN), "-o", str(library)])
+    return library
+
+
+def _precompile(units: list[Unit], folder: Path, plugin: Path) -> tuple[str, ...]:
     """Precompiles the header that `units` share into `folder`, and returns the flags to use it."""
     unit = units[0]
     # Through this wrapper, CMake's pragma makes them system headers, which the checks skip.
@@ -133,17 +152,13 @@ def _precompile(units: list[Unit], folder: Path) -> tuple[str, ...]:
     wrapper.write_text(f'#include "{unit.precompiled}"\n', "utf-8")
     flags = [flag for flag in parser_flags(unit)
              if not flag.startswith("-D") or all(flag in other.flags for other in units)]
-    done = subprocess.run(
-        [COMPILER, *flags, "-w", "-fpch-instantiate-templates", "-x", "c++-header", str(wrapper),
-         "-o", str(output)],
-        cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
-        check=False)
-    if done.returncode != 0:
-        raise LintError(f"{done.stderr}{COMPILER} cannot precompile {unit.precompiled}")
+    _compile(wrapper, unit.directory,
+             [*flags, f"-fplugin={plugin}", "-fpch-instantiate-templates", "-x", "c++-header",
+              str(wrapper), "-o", str(output)])
     return ("-include-pch", str(output))
 
 
-def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path],
+def _run(root: Path, reported: list[Path], plugin: Path | None, unit: Unit, files: list[Path],
          extra_flags: tuple[str, ...] = ()) -> Outcome:
     """Checks `files` together with the flags of `unit`, reporting only on `reported`."""
     with tempfile.TemporaryDirectory(prefix="troupe-lint-") as folder:
@@ -155,6 +170,7 @@ def _run(root: Path, reported: list[Path], unit: Unit, files: list[Path],
             main.write_text("".join(f'#include "{file}"  // NOLINT\n' for file in files), "utf-8")
         done = subprocess.run(
             [PROGRAM, "--quiet", f"--config-file={configuration}", "--warnings-as-errors=*",
+             *([f"--load={plugin}"] if plugin else []),
              str(main), "--", *parser_flags(unit), *extra_flags, "-w", "-H"],
             cwd=unit.directory, env=ENVIRONMENT, capture_output=True, text=True, errors="replace",
             check=False)
@@ -177,6 +193,8 @@ def check(root: Path, build: Path, paths: list[str], jobs: int) -> str:
     for file in files:
         if file in units:
             groups[units[file]].append(file)
+        elif file == PLUGIN:
+            groups[Unit(PLUGIN, build, PLUGIN_FLAGS)].append(file)
         elif file.suffix == ".cpp":
             findings.append(f"{file}: no entry in {build / 'compile_commands.json'}; "
                             "add the file to a target and build again\n")
@@ -186,22 +204,26 @@ def check(root: Path, build: Path, paths: list[str], jobs: int) -> str:
         by_header[unit.precompiled].append(unit)
     shared = [header for header, users in by_header.items()
               if header and len(users) >= MIN_PRECOMPILED_UNITS]
+    plugin = _build_plugin(build) if shared else None
 
     with (tempfile.TemporaryDirectory(prefix="troupe-lint-") as folder,
           ThreadPoolExecutor(jobs) as pool):
         flags: dict[Path | None, tuple[str, ...]] = dict(zip(shared, pool.map(
-            lambda header: _precompile(by_header[header], Path(tempfile.mkdtemp(dir=folder))),
+            lambda header: _precompile(by_header[header], Path(tempfile.mkdtemp(dir=folder)),
+                                       _build_plugin(build)),
             shared)))
         outcomes = list(pool.map(
-            lambda unit: _run(root, files, unit, groups[unit], flags.get(unit.precompiled, ())),
-            groups))
+            lambda unit: _run(root, files, plugin, unit, groups[unit],
+                              flags.get(unit.precompiled, ())),
+            sorted(groups, key=lambda unit: -len(groups[unit]))))
         if shared:
-            outcomes.append(_run(root, files, by_header[shared[0]][0], [root / PRECOMPILED]))
+            outcomes.append(
+                _run(root, files, plugin, by_header[shared[0]][0], [root / PRECOMPILED]))
         # A header that none of the checked sources includes needs a run of its own.
         covered = {name for outcome in outcomes for name in outcome.covered}
         headers: dict[Unit, list[Path]] = defaultdict(list)
         for file in files:
             if file.suffix != ".cpp" and str(file) not in covered:
                 headers[_unit_for_header(file, units)].append(file)
-        outcomes += pool.map(lambda unit: _run(root, files, unit, headers[unit]), headers)
+        outcomes += pool.map(lambda unit: _run(root, files, plugin, unit, headers[unit]), headers)
     return "".join(dict.fromkeys(findings + [outcome.findings for outcome in outcomes]))

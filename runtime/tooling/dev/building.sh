@@ -47,6 +47,10 @@ build_preset() {
   # Compilers are faster with mimalloc. The other presets run sanitized programs, which reject it.
   allocator=$(c++ -print-file-name=libmimalloc.so 2>/dev/null) || true
   if [[ $preset == release && $allocator == /* ]]; then
+    local source=$root/runtime/tooling/dev/huge_pages.c
+    [[ $build/huge_pages.so -nt $source ]] || c++ -x c -shared -fPIC -o "$build/huge_pages.so" "$source"
+    # LD_PRELOAD cannot name a path with a space or a colon.
+    [[ $build == *[\ :]* ]] || allocator=$build/huge_pages.so:$allocator
     tuning+=("LD_PRELOAD=$allocator")
   fi
   # The other presets are built rarely and unattended, so one run reports all their errors.

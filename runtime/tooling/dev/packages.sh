@@ -58,7 +58,7 @@ integration_packages=(
 )
 lint_packages=(
   "${cpp_test_packages[@]}" "${java_packages[@]}" git golang-go shellcheck
-  clang-22 clang-format-19 clang-tidy-22
+  clang-22 clang-format-19 clang-tidy-22 libclang-22-dev llvm-22-dev
   flake8 mypy python3-{asgiref,pytest,kazoo} node-typescript eslint
 )
 package_packages=(dpkg-dev file patchelf "${pip_packages[@]}")
