@@ -223,6 +223,14 @@ foreach(folder release conformance server clients recipes bench)
 endforeach()
 include(simulation/soak.cmake)
 
+# Only long tests and benchmarks run these programs, and they build them on demand.
+foreach(target auction auction_upgraded bank_upgraded bare_answers bare_epoll bare_follower bare_kj
+               native_turns parcels queue_bench)
+  if(TARGET ${target})
+    set_property(TARGET ${target} PROPERTY EXCLUDE_FROM_ALL ON)
+  endif()
+endforeach()
+
 # For runtime/tooling/dev/select_tests.py, which reads the names of the cases from the sources.
 set(listing "")
 get_property(programs GLOBAL PROPERTY TROUPE_CASE_PROGRAMS)

@@ -120,6 +120,8 @@ troupe_process_test(package:install package/test_package.py 600 TIER long
 
 troupe_process_test(compat:library_signatures compat/test_library_signatures.py 300 TIER integration)
 troupe_process_test(compat:installed_api compat/test_installed_api.py 900 BUSY TIER integration
+                    SPLIT long test_the_task_pool_sends_work_to_the_actors_of_an_application
+                               test_a_durable_entity_gets_its_requests_and_its_alarm
                     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}"
                                 "TROUPE_COMPILER_ID=${CMAKE_CXX_COMPILER_ID}")
 if(TARGET plugin_scheduler)

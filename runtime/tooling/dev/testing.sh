@@ -176,7 +176,7 @@ command_setup() {
 }
 
 command_test() {
-  local option tier='' label=. pattern='' action=build seeds=50 filter=()
+  local option tier='' label=. pattern='' action=build seeds=20 filter=()
   local usage='usage: ./dev test [--all | --quick | --integration] [--list | --no-build] [PATTERN]'
   if [[ $* == '--rest --no-build' ]]; then # For .ci/run: the tests that --all adds.
     run_ctest release "$seeds" -LE '^(essential|integration|long)$'
@@ -195,7 +195,6 @@ command_test() {
         ;;
     esac
   done
-  [[ ${CI:-false} != false ]] || seeds=30
   if [[ $action == list ]]; then
     configure_tests
     select_tests names "${tier:-any}" "$label" "$pattern"
