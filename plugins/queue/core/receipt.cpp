@@ -29,7 +29,7 @@ std::optional<parsed_receipt> parse_receipt(std::string_view text) {
     const auto dash = text.rfind('-');
     const auto position = troupe::parse_number<std::size_t>(text.substr(dash + 1));
     if (text.find('-') != zxid_digits || dash == zxid_digits || !position) return std::nullopt;
-    return parsed_receipt{.name = text.substr(0, dash), .position = *position};
+    return parsed_receipt{.name = text.substr(0, dash), .position = position};
   }
   const auto colon = text.rfind(':');
   if (colon == text.npos || colon == 0 || text.find('/') != text.npos) return std::nullopt;

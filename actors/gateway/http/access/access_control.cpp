@@ -49,7 +49,7 @@ std::optional<gateways::credential> token_of(const api_headers& headers) {
   const auto basic = credentials_of(headers, "Basic");
   auto secret = basic ? from_base64(*basic) : std::nullopt;
   if (!secret) return std::nullopt;
-  gateways::credential login{"digest", *std::move(secret)};
+  gateways::credential login{"digest", std::move(secret)};
   if (!login.has_token()) return std::nullopt;
   return login;
 }
