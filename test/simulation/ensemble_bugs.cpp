@@ -466,7 +466,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
       in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
       in_the_proof("restarts_forget_nothing",
                    behind_member<misleading_broadcast>(restarts_forget_nothing), 604),
-      {"uptime_misses_a_suspend", {"two clients hold"}, uptime_misses_a_suspend, 1, true, true},
+      {"uptime_misses_a_suspend", {"two clients hold"}, uptime_misses_a_suspend, 124, true, true},
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},
        only("tree.znode", behind_member<different_tree>())}};
