@@ -14,6 +14,10 @@ annotation audited @0xc81d5e2f7a4b930b (method) :Void;
 # The audit log records every call of this method, whatever its outcome and the option `writes`.
 # The method must not be `jsonHidden`.
 
+annotation readOnly @0xc81d5e2f7a4b9330 (method) :Void;
+# The handler never changes anything, so the typed SDK stores no retry record for a repeated call.
+# A call fails if its handler makes a change.
+
 # The following annotations shape calls in JSON (docs/use/json-calls.md). None changes the wire
 # format.
 

@@ -21,7 +21,7 @@ public:
 
   /// See `role::peer::link_up` for `takes_tails` and `level`.
   void link_up(server_id peer, std::uint64_t link, bool takes_tails = false,
-               feature_level level = program_level);
+               feature_level level = min_level);
   /// Returns false, and changes nothing, if `link` is not the current link to `peer`.
   [[nodiscard]] bool link_down(server_id peer, std::uint64_t link);
   [[nodiscard]] bool is_current(server_id peer, std::uint64_t link) const;

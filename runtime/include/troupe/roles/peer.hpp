@@ -44,8 +44,9 @@ struct link_up {
   server_id peer;
   std::uint64_t link = 0;
   bool takes_tails = false;  ///< The component understands `send::tails`.
-  /// The level of the other server's program. A component that does not know it keeps the default.
-  feature_level level = program_level;
+  /// The level of the other server's program, which gets no message of a higher level. A component
+  /// that does not know it keeps the default.
+  feature_level level = min_level;
 };
 
 /// Nothing of that link is delivered after this. What was sent and not seen to be answered may have

@@ -187,6 +187,7 @@ struct recipe_method {
   std::optional<std::uint32_t> options_pointer = {};
   /// Null: the recipe looks the method up in its embedded schema.
   std::shared_ptr<const method_schema> schema = {};
+  bool is_read_only = false;  ///< The typed SDK sets it from `$Recipe.readOnly`.
 };
 
 }  // namespace troupe::sdk
