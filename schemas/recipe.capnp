@@ -15,8 +15,8 @@ annotation audited @0xc81d5e2f7a4b930b (method) :Void;
 # The method must not be `jsonHidden`.
 
 annotation readOnly @0xc81d5e2f7a4b9330 (method) :Void;
-# The handler never changes anything, so the typed SDK stores no retry record for a repeated call.
-# A call fails if its handler makes a change.
+# The method is a query, so a delayed attempt does no harm. The typed SDK stores no retry record for
+# a repeated call that is refused or changes nothing.
 
 # The following annotations shape calls in JSON (docs/use/json-calls.md). None changes the wire
 # format.

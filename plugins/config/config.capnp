@@ -82,12 +82,13 @@ interface Config {
 
   get @2 (call :Recipe.CallOptions, key :Text $Recipe.jsonRequired, revision :Int64,
           subscriber :Text, labels :List(Text), knownRevision :Int64)
-      -> (info :Revision $Recipe.jsonInline, data :Data) $Recipe.sessionless;
+      -> (info :Revision $Recipe.jsonInline, data :Data) $Recipe.sessionless $Recipe.readOnly;
   # Returns `revision`, or else the revision that applies to the subscriber. While that is
   # `known_revision`, the call waits, and returns no data.
 
   history @3 (key :Text $Recipe.jsonRequired, after :Int64)
-          -> (revisions :List(Revision), hidden :UInt32, next :Int64) $Recipe.sessionless;
+          -> (revisions :List(Revision), hidden :UInt32, next :Int64) $Recipe.sessionless
+          $Recipe.readOnly;
   # Returns up to 100 revisions following the number `after`, oldest first. `hidden` counts those
   # from before a deletion that the caller may not read.
   # Unless `next` is zero, pass it as `after` to continue.
@@ -99,7 +100,7 @@ interface Config {
 
   list @5 (prefix :Text, after :Text, withData :Bool)
        -> (keys :List(Entry), next :Text, omitted :Bool, corrupt :List(Text))
-       $Recipe.sessionless;
+       $Recipe.sessionless $Recipe.readOnly;
   # Returns the next 200 readable keys below `prefix`, with up to 1 MiB of data, from
   # one state of the tree. Unless `next` is empty, pass it as `after` to continue. `omitted`
   # reports that there are keys which the caller may not read.
@@ -147,7 +148,7 @@ interface Config {
          -> (revision :Int64, stagedRevision :Int64, target :Target $Recipe.jsonInline,
              lagging :UInt32, revertedWrite :Text, schema :Text, subscribers :List(Subscriber),
              leftUnconfirmed :List(Text))
-         $Recipe.sessionless;
+         $Recipe.sessionless $Recipe.readOnly;
   # Returns the rollout, the schema and the subscribers. `reverted_write` is the reason why a direct
   # write was undone since the last revision. `left_unconfirmed` names the subscribers that got
   # the staged revision, and have left without acknowledging it.

@@ -93,7 +93,7 @@ interface Services {
 
   pick @6 (service :Text $Recipe.jsonRequired, strategy :Strategy, key :Text, zone :Text, tag :Text,
            canaryTag :Text, canaryPercent :UInt8, exclude :List(Text))
-       -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless;
+       -> (instance :Instance $Recipe.jsonInline) $Recipe.sessionless $Recipe.readOnly;
   # Chooses an available instance that has `tag` and whose id is not in `exclude`, preferably in
   # `zone`. The strategy `hash` needs a `key`; the others use it only to choose the canary side and
   # the zone. Fails with `no_node` if there is no such instance.
@@ -101,7 +101,7 @@ interface Services {
   list @7 (call :Recipe.CallOptions, service :Text $Recipe.jsonRequired, version :UInt64,
            max :UInt32, after :Text)
        -> (version :UInt64, complete :Bool, instances :List(Instance), removed :List(Text),
-           next :Text) $Recipe.sessionless;
+           next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns a service's instances. With the `version` of an earlier answer, it waits for a change.
   # If `complete` is false, the answer holds only the changes since that version.
   # With `max`, a complete answer ends after that many instances, in the order of their ids. Get the
@@ -110,10 +110,11 @@ interface Services {
 
   get @8 (service :Text $Recipe.jsonRequired, id :Text $Recipe.jsonRequired)
       -> (instance :Instance $Recipe.jsonInline, token :UInt64 $Recipe.addedIn(6))
-      $Recipe.sessionless;
+      $Recipe.sessionless $Recipe.readOnly;
   # Returns one instance. `token` identifies its registration.
 
-  services @9 (after :Text) -> (services :List(Service), next :Text) $Recipe.sessionless;
+  services @9 (after :Text) -> (services :List(Service), next :Text) $Recipe.sessionless
+           $Recipe.readOnly;
   # Returns up to 100 services that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 

@@ -134,7 +134,7 @@ interface Groups {
   # incarnation changes nothing.
 
   views @2 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired, after :Int64 = -1)
-        -> (views :List(View), missed :Int64, restored :Bool) $Recipe.sessionless;
+        -> (views :List(View), missed :Int64, restored :Bool) $Recipe.sessionless $Recipe.readOnly;
   # Returns the views after the number `after`, or none when the wait is over. Without `after`,
   # it returns the current view. `missed` counts the requested views that are no longer kept.
   # If a restore has lost the view `after`, `restored` is true and `missed` is at least 1.
@@ -143,7 +143,8 @@ interface Groups {
                  member :Text $Recipe.jsonRequired, incarnation :UInt64 $Recipe.jsonRequired,
                  etag :Text, withMembers :Bool $Recipe.addedIn(6))
              -> (assignment :Assignment $Recipe.jsonInline, etag :Text,
-                 members :List(MemberStatus) $Recipe.addedIn(6)) $Recipe.sessionless;
+                 members :List(MemberStatus) $Recipe.addedIn(6)) $Recipe.sessionless
+             $Recipe.readOnly;
   # Returns a member's partitions. With the `etag` of an earlier result, it waits until they differ.
   # Fails with `fenced` if this incarnation is no longer a member.
   # `withMembers` adds the members as in `describe`, and ends the wait at each change of the group.
@@ -155,7 +156,7 @@ interface Groups {
   # `fenced` if this incarnation is no longer a member.
 
   verify @5 (group :Text $Recipe.jsonRequired, partition :UInt32,
-             token :UInt64 $Recipe.jsonRequired) -> () $Recipe.sessionless;
+             token :UInt64 $Recipe.jsonRequired) -> () $Recipe.sessionless $Recipe.readOnly;
   # Fails with `fenced` unless `token` is that of the partition's current owner.
 
   configure @6 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired, partitions :Int64 = -1,
@@ -166,10 +167,10 @@ interface Groups {
 
   describe @7 (group :Text $Recipe.jsonRequired)
            -> (summary :Summary $Recipe.jsonInline, members :List(MemberStatus))
-           $Recipe.sessionless;
+           $Recipe.sessionless $Recipe.readOnly;
   # Returns the members of the current view and the joining ones, with their data and partitions.
 
-  list @8 (after :Text) -> (groups :List(Summary), next :Text) $Recipe.sessionless;
+  list @8 (after :Text) -> (groups :List(Summary), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 20 groups that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
@@ -194,7 +195,7 @@ interface Groups {
   # keys whose actors do not stop. The two lists become findings; 8 entries of each are kept.
 
   loadState @13 (group :Text $Recipe.jsonRequired, key :Data $Recipe.jsonRequired, token :UInt64)
-             -> (state :Data, version :UInt64, alarm :UInt64) $Recipe.sessionless;
+             -> (state :Data, version :UInt64, alarm :UInt64) $Recipe.sessionless $Recipe.readOnly;
   # Returns a key's state, linearizably. `version` is zero if nothing is stored, and `alarm` if the
   # key has no alarm. Fails with `fenced` if `token` is given and does not own the key's partition.
 
@@ -217,7 +218,7 @@ interface Groups {
   # these partitions is due within `next_ms`, which is -1 if they have none. The call never waits.
 
   listStates @16 (group :Text $Recipe.jsonRequired, after :Text)
-              -> (states :List(StateSummary), next :Text) $Recipe.sessionless;
+              -> (states :List(StateSummary), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns a page of the stored keys. Unless `next` is empty, pass it as `after` to continue.
 
   deleteState @17 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,

@@ -130,12 +130,12 @@ interface Queues {
   # session keeps the message by calling this at once in the new one.
 
   peek @5 (queue :Text $Recipe.jsonRequired, max :UInt32 = 10, dead :Bool, after :Text)
-       -> (messages :List(Message), next :Text) $Recipe.sessionless;
+       -> (messages :List(Message), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns ready messages, or dead letters, following the id `after`. It changes nothing.
   # Unless `next` is empty, pass it as `after` to continue.
 
   stats @6 (queue :Text $Recipe.jsonRequired)
-        -> (stats :Stats $Recipe.jsonInline) $Recipe.sessionless;
+        -> (stats :Stats $Recipe.jsonInline) $Recipe.sessionless $Recipe.readOnly;
   # Counts the messages of a queue.
 
   purge @7 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired, dead :Bool)
@@ -148,7 +148,7 @@ interface Queues {
           -> (moved :UInt32, remaining :UInt32) $Recipe.sessionless;
   # Returns dead letters to the queue, with their delivery count at zero and without a TTL.
 
-  list @9 (after :Text) -> (queues :List(Stats), next :Text) $Recipe.sessionless;
+  list @9 (after :Text) -> (queues :List(Stats), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 100 queues that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
@@ -156,13 +156,13 @@ interface Queues {
   # Deletes a queue that has no messages and no dead letters.
 
   inFlight @11 (queue :Text $Recipe.jsonRequired, max :UInt32 = 10, after :Text)
-           -> (deliveries :List(Delivery), next :Text) $Recipe.sessionless;
+           -> (deliveries :List(Delivery), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns messages that were taken and not yet acknowledged, without their receipts. Unless `next`
   # is empty, pass it as `after` to continue. An id as `after` selects the ids that follow it.
 
   activity @12 (queue :Text $Recipe.jsonRequired)
            -> (intervalMs :Int64, traffic :List(Traffic), consumers :List(Consumer))
-           $Recipe.sessionless;
+           $Recipe.sessionless $Recipe.readOnly;
   # Returns a queue's traffic in the complete intervals of the last five minutes, oldest first, and
   # up to 100 consumers that have called in that time. A change of leader resets both lists.
 
@@ -177,7 +177,7 @@ interface Queues {
   # Like `extend`, for a batch. Stale receipts are returned, and the others take effect.
 
   awaitPurge @15 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired) -> (done :Bool)
-             $Recipe.sessionless;
+             $Recipe.sessionless $Recipe.readOnly;
   # Waits until the memory of the queue's purged messages is free. `done` is false if the wait is
   # over before that.
 }

@@ -51,6 +51,6 @@ interface Seats {
   release @3 (call :Recipe.CallOptions, pool :Text, hold :Text) -> (failure :Failure);
   # Ends a hold, confirmed or not, and frees its seats.
 
-  list @4 (pool :Text, after :Text) -> (holds :List(Hold), next :Text);
+  list @4 (pool :Text, after :Text) -> (holds :List(Hold), next :Text) $Recipe.readOnly;
   # Returns a page of the pool's holds, oldest first.
 }

@@ -85,7 +85,7 @@ interface Sync {
   # Opens a barrier. `removed` is false if it was already open.
 
   waitBarrier @2 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, instance :UInt64)
-              -> (open :Bool, instance :UInt64) $Recipe.sessionless;
+              -> (open :Bool, instance :UInt64) $Recipe.sessionless $Recipe.readOnly;
   # Waits until a barrier is open. With the `instance` of an earlier result, the barrier also counts
   # as open if it was removed and set again since then.
 
@@ -107,7 +107,7 @@ interface Sync {
 
   getDoubleBarrier @6 (name :Text $Recipe.jsonRequired)
                    -> (generation :Int64, parties :UInt32, members :UInt32, running :Bool,
-                       broken :Bool) $Recipe.sessionless;
+                       broken :Bool) $Recipe.sessionless $Recipe.readOnly;
   # Describes the latest generation. `members` counts the members that have entered and not left,
   # or that wait to enter.
 
@@ -124,7 +124,7 @@ interface Sync {
   # Subtracts one from a latch that is above zero, and returns the remaining count.
 
   waitLatch @10 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired, instance :UInt64)
-            -> (count :Int64, instance :UInt64) $Recipe.sessionless;
+            -> (count :Int64, instance :UInt64) $Recipe.sessionless $Recipe.readOnly;
   # Waits until a latch's count is zero, and returns the count. With the `instance` of an earlier
   # result, it waits only for that latch. If that was deleted, the count is zero for five minutes
   # after its opening, and otherwise the call fails with `no_node`.
@@ -135,7 +135,7 @@ interface Sync {
 
   getCounter @12 (name :Text $Recipe.jsonRequired, encoding :Encoding)
              -> (value :Int64, encoding :Encoding, held :Bool $Recipe.addedIn(9))
-             $Recipe.sessionless;
+             $Recipe.sessionless $Recipe.readOnly;
   # Returns a counter's value. A missing or empty znode is zero. While a restore holds the counter,
   # `add` and `reserve` fail with `fenced`.
 
@@ -171,7 +171,8 @@ interface Sync {
   # Waits until a bucket has `tokens`, and takes them. If `granted` is false, it has taken none.
 
   getRateLimit @20 (name :Text $Recipe.jsonRequired)
-               -> (limit :Rate $Recipe.jsonInline, available :Int64) $Recipe.sessionless;
+               -> (limit :Rate $Recipe.jsonInline, available :Int64) $Recipe.sessionless
+               $Recipe.readOnly;
   # Returns a bucket's rate and its whole tokens.
 
   deleteRateLimit @21 (call :Recipe.CallOptions, name :Text $Recipe.jsonRequired)
@@ -179,28 +180,29 @@ interface Sync {
   # Deletes a rate limit. Its waiting calls fail with `no_node`.
 
   listBarriers @22 (after :Text) -> (barriers :List(BarrierStatus), next :Text)
-               $Recipe.sessionless;
+               $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 100 closed barriers that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
   listDoubleBarriers @23 (after :Text) -> (barriers :List(DoubleBarrierStatus), next :Text)
-                     $Recipe.sessionless;
+                     $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 100 double barriers that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
-  listLatches @24 (after :Text) -> (latches :List(LatchStatus), next :Text) $Recipe.sessionless;
+  listLatches @24 (after :Text) -> (latches :List(LatchStatus), next :Text) $Recipe.sessionless
+               $Recipe.readOnly;
   # Returns up to 100 latches that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
   listCounters @25 (after :Text)
                -> (counters :List(CounterStatus), next :Text, holding :Bool $Recipe.addedIn(9))
-               $Recipe.sessionless;
+               $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 100 counters that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue. `holding` says that a restore holds
   # every counter that has not been set since, also a missing one.
 
   listRateLimits @26 (after :Text) -> (limits :List(RateLimitStatus), next :Text)
-                 $Recipe.sessionless;
+                 $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 100 rate limits that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 

@@ -79,7 +79,8 @@ interface Topics {
   read @1 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired, offset :Int64 = -1,
            max :UInt32 = 100, generation :UInt64)
        -> (page :Page $Recipe.jsonInline, generation :UInt64, restored :Bool $Recipe.addedIn(5),
-           lost :Int64 $Recipe.addedIn(5), reused :Int64 $Recipe.addedIn(5)) $Recipe.sessionless;
+           lost :Int64 $Recipe.addedIn(5), reused :Int64 $Recipe.addedIn(5)) $Recipe.sessionless
+       $Recipe.readOnly;
   # Returns messages without a group, or none when the wait is over. Without `offset`, it begins
   # with the oldest message. Pass each answer's `generation` with its `next_offset`: if the topic
   # has been deleted since, the offset is ignored, and the answer begins with the oldest message of
@@ -98,7 +99,7 @@ interface Topics {
   fetch @3 (call :Recipe.CallOptions, topic :Text $Recipe.jsonRequired,
             group :Text $Recipe.jsonRequired, token :UInt64 $Recipe.jsonRequired,
             offset :Int64 = -1, max :UInt32 = 100)
-        -> (page :Page $Recipe.jsonInline) $Recipe.sessionless;
+        -> (page :Page $Recipe.jsonInline) $Recipe.sessionless $Recipe.readOnly;
   # Returns messages from the group's cursor, or from `offset`, and does not move the cursor.
   # Fails with `fenced` unless `token` is that of the active consumer.
 
@@ -121,7 +122,8 @@ interface Topics {
   # `create` is set.
 
   stats @7 (topic :Text $Recipe.jsonRequired)
-        -> (stats :Stats $Recipe.jsonInline, groups :List(Group)) $Recipe.sessionless;
+        -> (stats :Stats $Recipe.jsonInline, groups :List(Group)) $Recipe.sessionless
+        $Recipe.readOnly;
   # Returns the size of a topic, its retention, and each group's lag.
 
   configure @8 (topic :Text $Recipe.jsonRequired, retention :Retention $Recipe.jsonInline,
@@ -130,7 +132,7 @@ interface Topics {
   # Changes limits of a topic's retention, keeps the omitted ones, and creates the topic if it is
   # missing. `reset` returns a limit to the default, and so does 0 in JSON.
 
-  list @9 (after :Text) -> (topics :List(Stats), next :Text) $Recipe.sessionless;
+  list @9 (after :Text) -> (topics :List(Stats), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 100 topics that the caller may read, following the name `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 

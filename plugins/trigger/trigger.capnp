@@ -64,10 +64,10 @@ interface Triggers {
   # Creates or replaces a rule. The rule reads and acts with the caller's identities.
 
   describe @1 (name :Text $Recipe.jsonRequired)
-           -> (status :Status $Recipe.jsonInline) $Recipe.sessionless;
+           -> (status :Status $Recipe.jsonInline) $Recipe.sessionless $Recipe.readOnly;
   # Returns a rule and its counts.
 
-  list @2 (after :Text) -> (rules :List(Status), next :Text) $Recipe.sessionless;
+  list @2 (after :Text) -> (rules :List(Status), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Lists the rules following the name `after`. A webhook's path and query appear as `/***`, and
   # only the rule's owner sees its last error. Unless `next` is empty, pass it as `after` to get the
   # next page.
@@ -80,7 +80,7 @@ interface Triggers {
   # the rule takes the caller's current credentials, such as a new token.
 
   deadLetters @5 (name :Text $Recipe.jsonRequired, after :Text)
-              -> (letters :List(DeadLetter), next :Text) $Recipe.sessionless;
+              -> (letters :List(DeadLetter), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Returns up to 20 events whose action has failed `max_attempts` times, following the id `after`.
   # Unless `next` is empty, pass it as `after` to continue.
 
@@ -102,7 +102,7 @@ interface Triggers {
   # for the outcome. `error` is empty if the receiver has accepted the sample.
 
   rulesOfToken @10 (token :Text $Recipe.jsonRequired, after :Text)
-               -> (rules :List(Text), next :Text) $Recipe.sessionless;
+               -> (rules :List(Text), next :Text) $Recipe.sessionless $Recipe.readOnly;
   # Names the rules, also those of jobs' `on_failure`, that were defined with the token of this id.
   # Unless `next` is empty, pass it as `after` to continue. It needs the grant read on /.
 }

@@ -178,7 +178,8 @@ void schema_shapes::add_method(capnp::InterfaceSchema::Method method) {
                       .has_options = shape.options.has_value(),
                       .needs_session = needs_session,
                       .sessionless = !needs_session && annotation(proto, sessionless_id),
-                      .is_audited = annotation(proto, audited_id).has_value()});
+                      .is_audited = annotation(proto, audited_id).has_value(),
+                      .is_read_only = annotation(proto, read_only_id).has_value()});
   shapes_.push_back(std::move(shape));
 }
 

@@ -42,7 +42,7 @@ call_runner::~call_runner() {
 // ---------------------------------------------------------------- running
 
 void call_runner::begin(std::uint64_t attempt, std::size_t handler, std::int64_t timeout_ms,
-                        const std::optional<call_key>& key) {
+                        const std::optional<call_key>& key, bool is_read_only) {
   auto* const arrived = calls_.find(attempt);
   TROUPE_CHECK(arrived != nullptr, "a handler gets an open call");
   // A typed call holds no capability, so the repetition of a cancelled call has nothing to release.
@@ -50,7 +50,7 @@ void call_runner::begin(std::uint64_t attempt, std::size_t handler, std::int64_t
     return responder_.refuse(attempt, error_code::operation_timeout,
                              "the call was cancelled, and may have taken effect before that");
   const bool may_wait = timeout_ms != 0;
-  const bool is_repeated = arrived->attempts.at(attempt).call.is_repeated;
+  const bool is_repeated = !is_read_only && arrived->attempts.at(attempt).call.is_repeated;
   if (timeout_ms > 0 && timeout_ms <= max_timeout_ms) {
     arrived->attempts.at(attempt).deadline =
         actor_.start_timer(milliseconds{timeout_ms}, [this, attempt] { end_wait(attempt); });

@@ -55,9 +55,9 @@ public:
     return timeout_ms != 0 || calls_.has_keys();
   }
   /// Runs a new attempt, or joins it to the open call with the same key. A negative timeout has no
-  /// end.
+  /// end. If the method `is_read_only`, a repetition runs like a first attempt.
   void begin(std::uint64_t attempt, std::size_t handler, std::int64_t timeout_ms,
-             const std::optional<call_key>& key);
+             const std::optional<call_key>& key, bool is_read_only);
   /// The call may have ended meanwhile.
   void finished(std::uint64_t id, const decided<run_result>& outcome);
   void cancel(std::uint64_t attempt);

@@ -113,7 +113,8 @@ void typed_actor::begin(std::size_t method_index, const recipe_call& call) {
   const auto& method = handlers_->methods[method_index];
   const auto timeout_ms = method.options(call.params).timeout_ms;
   runner_->begin(call.number, method_index, timeout_ms,
-                 runner_->needs_key(timeout_ms) ? key_of(method.method, call) : std::nullopt);
+                 runner_->needs_key(timeout_ms) ? key_of(method.method, call) : std::nullopt,
+                 method.method.is_read_only);
 }
 
 void typed_actor::decide_call(const leader::open_call& open) {

@@ -6,13 +6,12 @@
 
 #include <troupe/base/text.hpp>
 
+#include "runtime/sdk/json/annotations.hpp"
 #include "runtime/sdk/typed/patrol.hpp"
 #include "runtime/sdk/typed/session_marks.hpp"
 
 namespace troupe::sdk {
 namespace {
-
-constexpr std::uint64_t call_options_id = 0xf47c283ccc8e8c4b;
 
 /// A reader that keeps its bytes alive.
 class owned_message final : public capnp::FlatArrayMessageReader {
@@ -48,9 +47,9 @@ recipe_method detail::method_with_params(capnp::InterfaceSchema interface,
   for (const auto method : interface.getMethods()) {
     if (method.getProto().getParamStructType() != params_id) continue;
     found.push_back(method_from(method));
+    found.back().is_read_only = json::annotation(method.getProto(), json::read_only_id).has_value();
     for (const auto field : method.getParamType().getFields()) {
-      if (field.getType().isStruct() &&
-          field.getType().asStruct().getProto().getId() == call_options_id)
+      if (json::is_call_options(field.getType()))
         found.back().options_pointer = field.getProto().getSlot().getOffset();
     }
   }

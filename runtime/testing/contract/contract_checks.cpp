@@ -132,6 +132,8 @@ private:
       const auto call = begin(sample);
       finish(sample, call, world_->send(call));
       if (sample.effect != call_effect::waits) covered.insert(call.method);
+      if (call.method->is_read_only && is_write(sample))
+        report("the sample writes, so a delayed attempt can do harm; remove $Recipe.readOnly");
       if (sample.effect == call_effect::reads)
         expect_no_change("a sample that `reads`");
       else if (settle().empty() && is_write(sample))

@@ -22,6 +22,7 @@ struct attempt_options {
   std::uint64_t stamp = 0;
   bool is_cancelled = false;
   bool is_repeated = false;
+  bool is_read_only = false;
 };
 
 class runner_world : private decider {
@@ -40,7 +41,8 @@ public:
     message.is_repeated = options.is_repeated;
     auto& call = calls.add(std::move(message));
     calls.start(call);
-    runner.begin(call.id, 0, timeout_ms, call_key{retry_scope::session, 7, request_id, 0});
+    runner.begin(call.id, 0, timeout_ms, call_key{retry_scope::session, 7, request_id, 0},
+                 options.is_read_only);
   }
   void finish(std::uint64_t id, const run_result& result) {
     runner.finished(id, {error_code::ok, {}, {}, &result});
@@ -379,6 +381,18 @@ TEST_CASE_METHOD(runner_world, "call runner: a repetition that joins a run needs
   arrive({.is_repeated = true}, 1, without_end);
   finish(1, {.results = blob{std::string_view{"empty"}}});
   CHECK(take_events() == call_events{"1 runs as 1", "1 runs as 2"});
+}
+
+TEST_CASE_METHOD(runner_world, "call runner: the repetition of a query stores nothing", "[sdk]") {
+  const attempt_options query{.is_repeated = true, .is_read_only = true};
+  arrive(query, 1, 500);
+  finish(1, waits());
+  pass_second();
+  CHECK(take_events() == call_events{"1 runs as 1", "1 gets empty"});
+
+  arrive(query, 2, 0);
+  runner.finished(2, {error_code::no_node, "no such queue", {}, nullptr});
+  CHECK(take_events() == call_events{"2 runs as 2", "2 gets NONODE"});
 }
 
 TEST_CASE_METHOD(runner_world, "call runner: a repetition's refusal is stored first", "[sdk]") {

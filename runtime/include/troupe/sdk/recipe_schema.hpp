@@ -55,7 +55,8 @@ struct json_method {
   bool sessionless = false;    ///< The method also works with session zero.
   std::vector<json_field> params = {};
   std::vector<json_field> results = {};
-  bool is_audited = false;  ///< The audit log records every call.
+  bool is_audited = false;    ///< The audit log records every call.
+  bool is_read_only = false;  ///< The method has the annotation `$Recipe.readOnly`.
 };
 
 /// The parameters of a call, ready for `role::recipe::call`.
