@@ -657,6 +657,9 @@ struct Node {
 struct Acl {
   entries @0 :List(AclEntry);
   stat @1 :Stat;
+  reportsKind @2 :Bool;        # An older server leaves this and the next two fields unset.
+  kind @3 :NodeKind;
+  ttlMs @4 :Int64 = -1;        # Only of a TTL znode.
 }
 
 struct Children {

@@ -324,6 +324,7 @@ struct GuardOp {
   path @0 :Data;
   token @1 :UInt64;            # zxid
   checksCreation @2 :Bool;     # Without it, an older leader also compares the czxid, except of locks.
+  mzxidEpoch @3 :Int64 = -1;   # Negative: any. An older leader ignores it.
 }
 
 struct ChooseOp {

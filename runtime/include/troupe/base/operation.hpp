@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -109,6 +110,9 @@ struct guard_op {
   /// `token` must be the czxid of the znode itself, also below a lock's mount; else `no_node` or
   /// `bad_version`. The native protocol ignores this flag.
   bool checks_creation = false;
+  /// With `checks_creation`: the epoch that the znode's mzxid must have; else `bad_version`. A
+  /// restore repeats versions, but only in a later epoch.
+  std::optional<std::uint32_t> mzxid_epoch = {};
 };
 struct script_step;
 /// If every step of `when` (check, check_absent or guard) passes, `then` is done, else `otherwise`.
@@ -381,6 +385,8 @@ struct read_result {
   std::uint64_t names_to_come = 0;
   /// With `quota_exceeded`: the memory limit that has refused the watch. `data` has the reason.
   std::uint64_t limit = 0;
+  std::int64_t ttl_ms = -1;            ///< Of get_acl, for a TTL znode.
+  std::optional<node_kind> kind = {};  ///< Of get_acl. A server of release 0.8.0 reports none.
 };
 
 // ---------------------------------------------------------------- events

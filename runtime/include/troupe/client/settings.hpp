@@ -35,6 +35,7 @@ struct settings {
   /// Servers, as "host:port". They are tried in turn, beginning with a random one, and so are all
   /// addresses of a name. Each connection looks the name up again.
   std::vector<std::string> servers;
+  /// If the server would shorten any other value than this default, the session is refused.
   milliseconds session_timeout{10'000};
   std::vector<credential> credentials = {};
   /// Pauses between attempts grow up to this, with jitter.
@@ -57,6 +58,8 @@ struct settings {
   /// Allows a token or a password to go to a server beyond loopback without `tls`, as does the
   /// variable TROUPE_TLS=false. Otherwise the session refuses such a login before it sends it.
   bool allow_plain_text = false;
+  /// For a program that checks the granted timeout itself, as the commands do.
+  bool accepts_shorter_timeout = false;
 };
 
 /// Where a session stands.
