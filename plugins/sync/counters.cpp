@@ -85,8 +85,12 @@ public:
     set(value);
   }
 
-  void add(std::int64_t delta, bounds allowed, overflow policy) {
+  void require_no_hold() {
     if (is_held(restore_holding_counters(txn_))) refuse_as_held();
+  }
+
+  void add(std::int64_t delta, bounds allowed, overflow policy) {
+    require_no_hold();
     const auto range = range_of(encoding_of(format_));
     allowed = {std::max(allowed.min, range.min), std::min(allowed.max, range.max)};
     if (allowed.min > allowed.max)
@@ -203,6 +207,7 @@ void compare_and_set(sdk::txn& txn, const settings& options,
                      Sync::CompareAndSetParams::Reader params,
                      Sync::CompareAndSetResults::Builder results) {
   counter_store counter{txn, options, params, troupe::permission_write};
+  counter.require_no_hold();
   results.setPrevious(counter.value());
   results.setSwapped(counter.value() == params.getExpected());
   txn.keep_results();  // A delayed attempt must not swap after the caller has been told `false`.
@@ -268,6 +273,13 @@ void authorize_counter_write(sdk::txn& txn, const troupe::mount_guard::write& wr
                     write.compares_version ? troupe::grant_read : troupe::grant_admin);
 }
 
+/// A restore's hold also stops the clients that write a counter's znode themselves.
+void guard_counter_data(sdk::txn& txn, const settings& options, const sdk::znode& node) {
+  if (troupe::parent_path(node.path()) == (txn.mount() / counters_znode).path() &&
+      restore_holding_counters(txn) != 0)
+    counter_store{txn, options, node.name()}.require_no_hold();
+}
+
 }  // namespace
 
 std::uint32_t restore_holding_counters(sdk::txn& txn) {
@@ -298,6 +310,9 @@ void serve_counters(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::listCountersRequest, options, list_counters);
   recipe.serve(&methods::releaseCountersRequest, release_counters);
   recipe.authorize_writes(authorize_counter_write);
+  recipe.guard_data([options](sdk::txn& txn, const sdk::znode& node, std::string_view /*data*/) {
+    guard_counter_data(txn, *options, node);
+  });
 }
 
 }  // namespace synchronization

@@ -301,7 +301,7 @@ class Restore(BacklogCase):
             self.assertNotIn("held", job.call("describe_run", run=f"k-{key}")["waiting"])
         self.assertEqual(job.execute(4), ["a", "missed", "b", "other"])
         for consequence in ("runs and missed fire times are held", "their keys start them again",
-                            "grants that were removed since are back, also with --replace"):
+                            "grants and tokens that were removed since are back"):
             self.assertIn(consequence, restore.stderr)
 
     def test_followed_runs_and_repairs_that_were_pending_begin_held(self) -> None:

@@ -105,6 +105,7 @@ void put(wire::WriteOp::Builder into, const guard_op& op) {
   guard.setPath(bytes_of(op.path));
   guard.setToken(op.token.value);
   guard.setChecksCreation(op.checks_creation);
+  if (op.mzxid_epoch) guard.setMzxidEpoch(*op.mzxid_epoch);
 }
 void put_steps(capnp::List<wire::WriteOp>::Builder into, const std::vector<script_step>& steps);
 void put(wire::WriteOp::Builder into, const choose_op& op) {
@@ -240,9 +241,13 @@ script_step get_step(wire::WriteOp::Reader from, std::size_t depth) {
         delete_tree_op{text_of(from.getDeleteTree().getPath()), from.getDeleteTree().getMost()}};
   case wire::WriteOp::ADD:
     return {add_op{text_of(from.getAdd().getPath()), from.getAdd().getAmount()}};
-  case wire::WriteOp::GUARD:
-    return {guard_op{text_of(from.getGuard().getPath()), zxid{from.getGuard().getToken()},
-                     from.getGuard().getChecksCreation()}};
+  case wire::WriteOp::GUARD: {
+    const auto guard = from.getGuard();
+    guard_op op{text_of(guard.getPath()), zxid{guard.getToken()}, guard.getChecksCreation()};
+    if (guard.getMzxidEpoch() >= 0)
+      op.mzxid_epoch = static_cast<std::uint32_t>(guard.getMzxidEpoch());
+    return {std::move(op)};
+  }
   case wire::WriteOp::CHOOSE:
     return {get(from.getChoose(), depth + 1)};
   default:

@@ -131,8 +131,8 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
   const auto keys = read_keys(options.directory_key_file.value_or(options.key_file));
   if (!keys) return keys.error();
   // This comes first, so that only one tree is in memory at a time.
-  const auto later_tokens = replaces && !restores_in_place(options)
-                                ? replaced_tokens::read(options.directory, *keys)
+  const auto later_access = replaces && !restores_in_place(options)
+                                ? replaced_access::read(options.directory, *keys)
                                 : std::nullopt;
   auto source = load_source(options, replaces);
   if (!source) return source.error();
@@ -143,8 +143,8 @@ result<restore_report> restore_into(const restore_options& options, sdk::disk* r
   const auto server = options.server || !replaces ? options.server : server_in(*replaced);
   restore_report report{source->info, begin_new_history(source->tree.state(), *epoch, options),
                         server.value_or(source->identity.server)};
-  if (later_tokens)
-    report.revocations = later_tokens->revoke_in(source->tree.state(), report.record.source_time);
+  if (later_access)
+    report.revocations = later_access->revoke_in(source->tree.state(), report.record.source_time);
   auto plan = plan_restored_directory(*source, options);
   plan.server = report.server;
   plan.keys = *keys;

@@ -158,6 +158,18 @@ class Backup(unittest.TestCase):
         access.troupe("ls", "/", token=ann, code=EXIT_REFUSED)
         access.troupe("ls", "/", token=second)
 
+        access.add_user("eve", "read /")
+        carl = access.add_user("carl", "read /", "write /shop")
+        access.troupe("backup", "save", folder / "wednesday")
+        access.troupe("user", "remove", "eve")
+        access.troupe("role", "revoke", "carl", "write", "/shop")
+        access.troupe("role", "remove", "eve")
+        policy = [access.troupe(kind, "list").stdout for kind in ("user", "role")]
+        self.assertIn("users: 1, grants: 2, tokens: 1", restore("wednesday"))
+        self.assertEqual([access.troupe(kind, "list").stdout for kind in ("user", "role")], policy)
+        access.troupe("ls", "/", token=carl)
+        access.troupe("create", "/shop", token=carl, code=EXIT_REFUSED)
+
 
 if __name__ == "__main__":
     main()

@@ -149,12 +149,13 @@ class TreeLines(BackupCase):
         self.assertEqual([self.client.exists(path) for path in ("/lost", "/troupe/lost")],
                          [None, None])
 
-    def test_an_export_from_a_backup_keeps_kinds(self):
+    def test_an_export_keeps_kinds(self):
         self.troupe("create", "/app")
         self.troupe("create", "-c", "/app/container")
         self.troupe("create", "-t", "600000", "/app/ttl")
         self.troupe("backup", "save", "b")
         lines = self.troupe("tree-export", "/", "--from", "b").stdout
+        self.assertEqual(self.troupe("tree-export", "/").stdout, lines)
         self.serve()
         self.troupe("tree-import", "-", stdin=lines)
         self.troupe("backup", "save", "b")

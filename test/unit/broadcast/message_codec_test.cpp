@@ -44,7 +44,7 @@ script_op every_step() {
   static_assert(std::variant_size_v<decltype(script_step::what)> == 12);
   auto inner = steps;
   for (std::size_t i = 0; i < script_op::deepest; ++i)
-    inner = {{choose_op{{{check_op{"/c"}}, {guard_op{"/g", zxid{7}, true}}}, inner, {{node}}}}};
+    inner = {{choose_op{{{check_op{"/c"}}, {guard_op{"/g", zxid{7}, true, 3U}}}, inner, {{node}}}}};
   steps.push_back(std::move(inner.front()));
   return {std::move(steps)};
 }

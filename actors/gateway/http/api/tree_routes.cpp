@@ -74,9 +74,11 @@ struct write_condition {
   std::optional<zxid> czxid = {};
   std::int32_t version = any_version;
   bool has_etag = false;  ///< If-Match names one znode, so it also fails if there is none.
+  std::optional<std::uint32_t> mzxid_epoch = {};  ///< Only the ETag of the data implies one.
 };
 
-write_condition condition_of(const api_request& request, const std::string& path) {
+write_condition condition_of(const api_request& request, const std::string& path,
+                             etag_format::subject tagged) {
   write_condition condition{expected_czxid(request)};
   if (!request.headers.if_match || *request.headers.if_match == "*") return condition;
   std::string_view tag = *request.headers.if_match;
@@ -86,13 +88,15 @@ write_condition condition_of(const api_request& request, const std::string& path
   condition.has_etag = parts.size() == 2 || parts.size() == 3;
   const auto czxid = parse_number<std::uint64_t>(condition.has_etag ? parts[0] : "0");
   const auto version = parse_number<std::int32_t>(condition.has_etag ? parts[1] : tag);
-  if (!czxid || !version || *version == any_version ||
-      (parts.size() == 3 && !parse_number<std::uint32_t>(parts[2])))
+  const auto epoch = parse_number<std::uint32_t>(parts.size() == 3 ? parts[2] : "0");
+  if (!czxid || !version || *version == any_version || !epoch)
     throw bad_request("If-Match must be one ETag of this API, a version such as \"3\", or *");
   condition.version = *version;
   if (!condition.has_etag) return condition;
   if (condition.czxid && condition.czxid->value != *czxid) throw failed_condition(path);
   condition.czxid = zxid{*czxid};
+  if (tagged == etag_format::subject::data)
+    condition.mzxid_epoch = parts.size() == 3 ? *epoch : zxid{*czxid}.epoch();
   return condition;
 }
 
@@ -100,7 +104,7 @@ write_condition condition_of(const api_request& request, const std::string& path
 template <class Operation>
 write_op conditional(const write_condition& condition, Operation op) {
   if (!condition.czxid) return op;
-  script_step guard{guard_op{op.path, *condition.czxid, true}};
+  script_step guard{guard_op{op.path, *condition.czxid, true, condition.mzxid_epoch}};
   return script_op{{std::move(guard), script_step{std::move(op)}}};
 }
 
@@ -244,7 +248,7 @@ api_plan plan_set_acl(const api_request& request, const std::string& path) {
   auto entries = fields.access_list("acl");
   fields.finish();
   if (!entries) throw fields.invalid("acl", "must be an array");
-  const auto condition = condition_of(request, path);
+  const auto condition = condition_of(request, path, etag_format::subject::acl);
   const etag_format format{request, etag_format::subject::acl};
   const bool has_key = request.headers.idempotency_key.has_value();
   set_acl_op op{path, *std::move(entries), condition.version};
@@ -266,7 +270,7 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
   const bool sequential = flag_parameter(request, "sequential");
   const bool must_be_absent = request.headers.if_none_match.has_value();
   const bool only_creates = ephemeral || sequential || must_be_absent;
-  const auto condition = condition_of(request, path);
+  const auto condition = condition_of(request, path, etag_format::subject::data);
   const bool only_sets = request.headers.if_match || condition.czxid;
   if (only_creates && only_sets) {
     throw bad_request(
@@ -281,7 +285,8 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
   const bool has_key = request.headers.idempotency_key.has_value();
   const script_step set{set_data_op{path, data, condition.version}};
   script_op script;
-  if (condition.czxid) script.steps.push_back({guard_op{path, *condition.czxid, true}});
+  if (condition.czxid)
+    script.steps.push_back({guard_op{path, *condition.czxid, true, condition.mzxid_epoch}});
   if (only_creates || only_sets)
     script.steps.push_back(only_sets ? set : create);
   else
@@ -306,7 +311,7 @@ api_plan plan_put(const api_request& request, const std::string& path, const api
 
 api_plan plan_delete(const api_request& request, const std::string& path) {
   allow_parameters(request, {"czxid"});
-  const auto condition = condition_of(request, path);
+  const auto condition = condition_of(request, path, etag_format::subject::data);
   return {write_action(request, conditional(condition, delete_op{path, condition.version}), false),
           [path, condition](const role::api::reply& reply) {
             const auto& result =

@@ -118,6 +118,9 @@ void put(api::Outcome::Builder into, zxid at, const read_result& from, op::Reade
   case op::GET_ACL: {
     auto list = into.initAcl();
     put(list.initEntries(static_cast<unsigned>(from.acl.size())), from.acl);
+    list.setReportsKind(from.kind.has_value());
+    list.setKind(static_cast<api::NodeKind>(from.kind.value_or(node_kind::persistent)));
+    list.setTtlMs(from.ttl_ms);
     return put(list.initStat(), from.stat);
   }
   case op::CHILDREN: {

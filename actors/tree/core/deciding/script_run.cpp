@@ -294,6 +294,8 @@ error_code script_run::test(const guard_op& op) {
     const auto found = view_.node(op.path);
     if (!found) return error_code::no_node;
     if (!may_read(op.path)) return error_code::no_auth;
+    if (op.mzxid_epoch && *op.mzxid_epoch != found->stat.mzxid.epoch())
+      return error_code::bad_version;
     return found->stat.czxid == op.token ? error_code::ok : error_code::bad_version;
   }
   if (!holds(op)) return error_code::fenced;

@@ -64,6 +64,8 @@ public:
     const bool shows_hashes = has_grant(op.path, permission_admin) &&
                               access_.passes_acl(list, permission_admin, asker_.who, permissions_);
     result.acl = shows_hashes ? list : masked(list);
+    result.kind = which->kind();
+    if (which->kind() == node_kind::ttl) result.ttl_ms = which->ttl_ms();
     return result;
   }
 

@@ -82,6 +82,9 @@ read_result read_result_of(api::Outcome::Reader from) {
                             {std::string{view_of(entry.getWho().getScheme())},
                              std::string{view_of(entry.getWho().getId())}}});
     result.stat = stat_of(from.getAcl().getStat());
+    if (from.getAcl().getReportsKind() && from.getAcl().getKind() <= api::NodeKind::TTL)
+      result.kind = static_cast<node_kind>(from.getAcl().getKind());
+    result.ttl_ms = from.getAcl().getTtlMs();
     break;
   case api::Outcome::CHILDREN:
     result.names = names_of(from.getChildren().getNames());

@@ -38,17 +38,20 @@ std::string further_restore_text(const restore_info& record) {
 
 std::string access_text(const offline::restore_report& report) {
   const auto& kept = report.revocations;
-  std::string text = "  - Users and grants that were removed since are back, also with --replace.\n"
-                     "    Check `troupe user list`, and remove them again.\n";
-  text += kept ? formatted("  - Tokens that the replaced data had revoked stay revoked ({}).\n",
-                           kept->tokens)
-               : "  - Tokens that were revoked since are valid again; revoke them.\n";
+  std::string text =
+      kept ? formatted("  - What the replaced data had removed stays removed (users: {}, grants: "
+                       "{}, tokens: {}).\n",
+                       kept->users, kept->grants, kept->tokens)
+           : "  - Users, grants and tokens that were removed since are back.\n"
+             "    Check `troupe user list` and `troupe token list`, and remove them again.\n";
   text += "  - Tokens that were created since are unknown; replace them, and restart their "
           "clients.\n";
   if (kept && !kept->users_without_token.empty())
-    text += formatted("  - These users have no token left: {}.\n    If that locks the "
-                      "administrators out, see \"Locked out\" in the guide to access control.\n",
+    text += formatted("  - These users have no token left: {}.\n",
                       harmless(joined(kept->users_without_token, ", ")));
+  if (kept && kept->users + kept->grants + kept->tokens > 0)
+    text += "  - If the administrators cannot log in, see \"Locked out\" in the guide to access "
+            "control.\n";
   return text;
 }
 

@@ -56,14 +56,14 @@ public:
     if (buffer_.size() >= export_buffer_bytes) flush();
   }
 
-  void finish(std::ostream& err, const char* also_lost) {
+  void finish(std::ostream& err) {
     flush();
     if (show_.failed()) return;
     err << "troupe: exported " << znodes_ << (znodes_ == 1 ? " znode" : " znodes")
         << " and skipped " << ephemerals_
         << (ephemerals_ == 1 ? " ephemeral znode" : " ephemeral znodes")
         << (top_ == "/" ? ", /zookeeper and /troupe" : "")
-        << ". The export has no versions, zxids or times" << also_lost << '\n';
+        << ". The export has no versions, zxids or times\n";
   }
 
   [[nodiscard]] bool failed() const { return show_.failed(); }
@@ -115,7 +115,7 @@ int export_stored_tree(const export_options& options, standalone_workplace& at) 
     parents.pop_back();
     std::ranges::sort(siblings, {}, [](const tree::node* node) { return node->name(); });
   }
-  writer.finish(at.err, "");
+  writer.finish(at.err);
   return exit_ok;
 }
 
@@ -150,8 +150,7 @@ public:
                  "again\n";
       return code;
     }
-    writer_.finish(at_.err,
-                   "; it lists container and TTL znodes as persistent, unless you use --from");
+    writer_.finish(at_.err);
     return exit_ok;
   }
 
@@ -219,7 +218,14 @@ private:
                      "its ACL can be exported only with the permission ADMIN; use --auth or "
                      "--token-file to log in as a user that has it");
     }
-    writer_.add({path, data.read.data, access.read.acl}, data.read.stat);
+    if (!access.read.kind) {
+      return refused(at_, path, error_code::unimplemented,
+                     "this server is too old to report container and TTL znodes; use an upgraded "
+                     "member, or export a backup with --from");
+    }
+    writer_.add(
+        {path, data.read.data, access.read.acl, *access.read.kind, false, access.read.ttl_ms},
+        data.read.stat);
     if (data.read.stat.num_children > 0) parents_.push_back(path);
     return exit_ok;
   }
