@@ -32,7 +32,7 @@ STOP_DEADLINE_S = 30.0
 # Both servers get the same limits, so that negotiated values can be compared.
 TICK_MS = 500
 MIN_TIMEOUT_MS = 1000
-MAX_TIMEOUT_MS = 20000
+MAX_TIMEOUT_MS = 40000
 REAP_INTERVAL_MS = 100
 SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # of SUPER_LOGIN
 SUPER_LOGIN = "super:test"

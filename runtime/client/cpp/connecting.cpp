@@ -12,6 +12,7 @@
 #include "runtime/client/cpp/address_advice.hpp"
 #include "runtime/client/cpp/core/watch_parts.hpp"
 #include "runtime/client/cpp/login.hpp"
+#include "runtime/client/cpp/no_session.hpp"
 #include "runtime/client/cpp/state_machine.hpp"
 #include "runtime/client/cpp/wrong_address.hpp"
 
@@ -171,6 +172,11 @@ kj::Promise<void> session_state_machine::open(answering_server winner) {
 
 void session_state_machine::opened(const codec::granted_session& granted, monotonic_time sent) {
   if (!check_deadline() || connection_.get() == nullptr) return;  // meanwhile
+  if (!wanted_.id && !how_.accepts_shorter_timeout) {
+    // The unused session owns nothing, and expires.
+    if (auto objection = timeout_objection(how_.session_timeout, granted.timeout))
+      return lose({fault::bad_arguments, {}, 0, 0, *std::move(objection)});
+  }
   wanted_.id = granted.id;
   wanted_.password = granted.password;
   wanted_.timeout = granted.timeout;

@@ -1,6 +1,7 @@
-/// The error of a client that has reached none of its servers.
+/// The errors of a client that gets no session, or none that it can use.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,15 @@ inline std::string no_session_text(const settings& options, std::string_view las
       "no session was opened{} within {} ms{}{}", servers, options.session_timeout.count(),
       last_failure.empty() ? "" : formatted(" ({})", last_failure),
       has_advice ? "" : "; check that the servers run, and that these are their native ports");
+}
+
+/// Returns why a program cannot use a session whose timeout the server has shortened, if it has.
+/// The default timeout adapts to the server.
+inline std::optional<std::string> timeout_objection(milliseconds requested, milliseconds granted) {
+  if (granted >= requested || requested == settings{}.session_timeout) return std::nullopt;
+  return formatted("the session timeout is {} ms, but the server allows at most {} ms; lower it, "
+                   "or raise the server's sessions.timeout.max",
+                   requested.count(), granted.count());
 }
 
 /// Resolves when all addresses have proved wrong, and never once `opening` has connected.

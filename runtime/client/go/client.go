@@ -42,7 +42,7 @@ type Options struct {
 	Token, TokenFile string
 	User, Password   string // A digest identity.
 
-	SessionTimeout time.Duration // By default 10 s. The server may grant another.
+	SessionTimeout time.Duration // By default 10 s. A stated one above the server's maximum is refused.
 	Timeout        time.Duration // For the attempts of one call, beside its wait; by default 10 s.
 	MaxOutage      time.Duration // For the reconnection of a long-running call; by default unlimited.
 
@@ -72,6 +72,7 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	if options.SessionTimeout < 0 || options.Timeout < 0 || options.MaxOutage < 0 {
 		return nil, newError(ErrBadRequest, "SessionTimeout, Timeout and MaxOutage must not be negative")
 	}
+	statedTimeout := options.SessionTimeout
 	options.SessionTimeout = orDefault(options.SessionTimeout, defaultSessionTimeout)
 	if options.Logf == nil {
 		options.Logf = log.Printf
@@ -99,21 +100,22 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	c.components.searching = make(chan struct{}, 1)
 	c.runReads = make(chan struct{}, maxRunReads)
 	c.shared = c.newRenewedSession(false)
-	if err := c.open(ctx); err != nil {
+	if err := c.open(ctx, statedTimeout); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
 }
 
-// open opens the first session. Even with WaitForServer, a wrong port is an error.
-func (c *Client) open(ctx context.Context) (permanent error) {
+// open opens the first session. Even with WaitForServer, a wrong port is an error. Later
+// sessions accept any timeout, so that a server's new limit ends no program.
+func (c *Client) open(ctx context.Context, statedTimeout time.Duration) (permanent error) {
 	if err := c.retry(ctx, "the client", func() error {
 		session, err := c.shared.get(ctx)
-		if wanted := c.options.SessionTimeout; err == nil && wanted != defaultSessionTimeout &&
-			session.Timeout < wanted.Truncate(time.Millisecond) {
-			c.options.Logf("troupe: the server has granted a session timeout of %v instead of %v; "+
-				"raise timeout.max of its sessions", session.Timeout, wanted)
+		if err == nil && session.Timeout < statedTimeout.Truncate(time.Millisecond) {
+			permanent = newError(ErrBadRequest, "SessionTimeout is %v, but the server allows at most %v; "+
+				"lower it, or raise the server's sessions.timeout.max", statedTimeout, session.Timeout)
+			return nil
 		}
 		if err == nil || c.options.WaitForServer && !strings.Contains(err.Error(), wrongAddress) {
 			return err

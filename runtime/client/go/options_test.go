@@ -2,7 +2,6 @@ package troupe
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -81,11 +80,11 @@ func TestOptionsTakeEffect(t *testing.T) {
 	})
 }
 
-func TestShorterSessionTimeoutIsLogged(t *testing.T) {
+func TestShorterSessionTimeoutIsRefused(t *testing.T) {
 	ctx, open := connect(t)
-	options, log := open.options, ""
+	options := open.options
 	options.SessionTimeout = 5 * time.Minute
-	options.Logf = func(format string, arguments ...any) { log += fmt.Sprintf(format, arguments...) }
-	must(Connect(ctx, options)).Close()
-	equal(t, strings.Count(log, "s instead of 5m0s"), 1)
+	err := errorOf(Connect(ctx, options))
+	expect(t, err, ErrBadRequest)
+	equal(t, strings.Contains(err.Error(), "is 5m0s, but the server allows at most"), true)
 }

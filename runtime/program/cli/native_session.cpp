@@ -280,6 +280,7 @@ client::settings settings_of(const connect_request& wish) {
   client::settings how;
   how.servers = wish.servers_are_default ? find_default_servers() : wish.servers;
   how.session_timeout = wish.timeout;
+  how.accepts_shorter_timeout = true;  // `--timeout` is also the time allowed to connect.
   how.tls = wish.tls;
   how.token_file = wish.token_file;
   how.client_name = name_of_this_command();

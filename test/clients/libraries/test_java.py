@@ -243,7 +243,6 @@ class Java(JavaCase):
              self.url], env=environment({}), check=False, capture_output=True, encoding="utf-8",
             timeout=BUILD_DEADLINE_S)
         self.assertEqual((done.stdout, done.returncode), ("", 0), done.stderr)
-        self.assertEqual(done.stderr.count("instead of 86400000 ms"), 1, done.stderr)
 
     def test_cases(self):
         """One JVM runs all methods of Cases.java."""

@@ -2,6 +2,7 @@
 """An argument of the Python library takes effect as written, or is refused."""
 
 import asyncio
+from unittest import mock
 
 from support.case import main
 from support.python_package import DEADLINE_S, PythonCase, aio, troupe
@@ -134,12 +135,12 @@ class Arguments(PythonCase):
         self.assertEqual(topic.seek("billing", "latest", create=True), 1)
         self.assertEqual(list(topic.stats().groups), ["billing"])
 
-    def test_a_shorter_session_timeout_is_logged(self):
-        with self.assertNoLogs("troupe", "WARNING"):
-            self.connect(session_timeout=12.0004)
-        with self.assertLogs("troupe", "WARNING") as logged:
+    def test_a_session_timeout_takes_effect_or_is_refused(self):
+        self.assertEqual(self.connect(session_timeout=12.0004).session.timeout, 12)
+        with self.assertRaisesRegex(ValueError, "is 300 s, but the server allows at most"):
             self.connect(session_timeout=300)
-        self.assertIn(" s instead of 300 s", logged.output[0])
+        with mock.patch.object(troupe._core.client, "DEFAULT_SESSION_TIMEOUT_S", 300):
+            self.assertLess(self.connect().session.timeout, 300)
 
 
 if __name__ == "__main__":

@@ -56,8 +56,9 @@ int main(int count, char** words) {
   const client::environment environment{io.provider->getNetwork(), io.provider->getTimer()};
   std::list<client::session> sessions;
   while (sessions.size() < std::stoul(arguments.at(1)))
-    sessions.emplace_back(environment,
-                          client::settings{{arguments.at(0)}, std::chrono::seconds{40}});
+    sessions.emplace_back(environment, client::settings{.servers = {arguments.at(0)},
+                                                        .session_timeout = std::chrono::seconds{40},
+                                                        .accepts_shorter_timeout = true});
   const auto receive = arguments.at(2) == "stream" ? receive_change : receive_message;
   auto received = kj::heapArrayBuilder<kj::Promise<void>>(sessions.size());
   for (auto& session : sessions) {

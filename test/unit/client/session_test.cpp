@@ -39,9 +39,10 @@ TEST_CASE("client session: operations of all kinds, on many seeds") {
 
 TEST_CASE("client session: what only the native protocol has") {
   client_world world{3};
-  world.open();
+  world.open(20s);
   const auto sessions = world.run(read_op{list_sessions_op{}}).read.sessions;
   REQUIRE(sessions.size() == 1);
+  CHECK(sessions.front().timeout == 20s);
   CHECK(sessions.front().session == world.session->id());
   CHECK(sessions.front().timeout == world.session->timeout());
   const acl open{{permission_all, {"world", "anyone"}}};

@@ -59,6 +59,13 @@ std::string name_of(event_kind kind) {
 
 }  // namespace
 
+TEST_CASE("embed client: a session timeout above the deployment's maximum is refused") {
+  world here;
+  const auto client = embed::client::open(here.troupe, {.session_timeout = 24h});
+  REQUIRE_FALSE(client);
+  CHECK_THAT(client.error().message, Catch::Contains("the server allows at most"));
+}
+
 TEST_CASE("embed client: every operation, and what it says when it is refused") {
   world here;
   auto client = embed::client::open(here.troupe);

@@ -20,7 +20,7 @@ from ._values import Event, Json, to_bytes
 
 @hinted_arguments("connect")
 def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
-            auth: tuple[str, str] | None = None, session_timeout: float = 10,
+            auth: tuple[str, str] | None = None, session_timeout: float | None = None,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
             tls_certificate: File | None = None, tls_key: File | None = None,
             tls_password: str | None = None, token_file: File | None = None,
@@ -37,9 +37,9 @@ def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
 
     Behind a reverse proxy, an address may end in a path prefix. With any `tls_` argument, an
     `http://` address is an error. A token or password goes to another host without TLS only if the
-    address begins with `http://`, or with TROUPE_TLS=false. The server may grant another
-    `session_timeout`. A write that may have taken effect is retried for at most 120 s, the servers'
-    default `retry_window`.
+    address begins with `http://`, or with TROUPE_TLS=false. A `session_timeout` above the server's
+    maximum raises ValueError; the default is 10 s, or that maximum if it is lower. A write that may
+    have taken effect is retried for at most 120 s, the servers' default `retry_window`.
     """
     made = Client(servers, auth=auth, session_timeout=session_timeout, timeout=timeout, token=token,
                   tls_ca=tls_ca, tls_certificate=tls_certificate, tls_key=tls_key,
@@ -73,7 +73,7 @@ class Client:
     """
 
     def __init__(self, servers: str | Sequence[str] = "127.0.0.1:2180", *,
-                 auth: tuple[str, str] | None = None, session_timeout: float = 10,
+                 auth: tuple[str, str] | None = None, session_timeout: float | None = None,
                  timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
                  tls_certificate: File | None = None, tls_key: File | None = None,
                  tls_password: str | None = None, token_file: File | None = None,

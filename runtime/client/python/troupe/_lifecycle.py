@@ -28,6 +28,7 @@ class Limits:
 
     session_timeout: float
     max_outage: float | None = None  # None sets no limit.
+    is_timeout_stated: bool = False  # The program has chosen `session_timeout`.
 
 
 class Intent(enum.Enum):

@@ -6,6 +6,7 @@
 
 #include <troupe/base/text.hpp>
 
+#include "runtime/client/cpp/no_session.hpp"
 #include "runtime/server/embed/engine.hpp"
 
 namespace troupe::actor_api {
@@ -66,6 +67,8 @@ void local_transport::on_opened(const coordinator::opened& answer) {
         formatted("no session was opened: {}; check the deployment's status and log, and retry",
                   name)));
   }
+  if (const auto objection = client::timeout_objection(options_.timeout, answer.timeout))
+    return lose(to_call_error(error_code::bad_arguments, *objection));
   session_ = answer.session;
   timeout_ = answer.timeout;
   confirmed_ = ports_.clock.now();

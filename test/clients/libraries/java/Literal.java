@@ -30,8 +30,9 @@ public final class Literal {
   }
 
   public static void main(String[] arguments) {
-    // The log must say that the server has shortened this session timeout.
-    var options = new Options().sessionTimeout(Duration.ofHours(24)).timeout(MINUTE);
+    refused("the server allows at most",
+        () -> Client.connect(arguments[0], new Options().sessionTimeout(HOUR)));
+    var options = new Options().sessionTimeout(Duration.ofSeconds(40)).timeout(MINUTE);
     try (var client = Client.connect(arguments[0], options)) {
       var tables = new Literal(client);
       tables.checkRefusals();

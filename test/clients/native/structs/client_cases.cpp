@@ -77,6 +77,58 @@ TEST_CASE("znodes are created, read, changed and deleted") {
   CHECK(client.ok(znodes::delete_tree{"/a"}).deleted == 3);
 }
 
+TEST_CASE("each option of a tree request takes effect, or is refused") {
+  test_client client;
+  const acl no_delete{{permission_all & ~permission_delete, {"world", "anyone"}}};
+  const auto ephemeral = client.ok(znodes::create{.path = "/mine", .kind = node_kind::ephemeral});
+  CHECK(ephemeral.stat.ephemeral_owner == client.id());
+  client.ok(znodes::create{.path = "/ttl", .kind = node_kind::ttl, .ttl = 1h});
+  CHECK(client.error(znodes::create{.path = "/no", .ttl = 1h}).is(fault::bad_arguments));
+  CHECK(client.error(znodes::create{.path = "/no", .kind = node_kind::ttl})
+            .is(fault::bad_arguments));
+
+  client.ok(znodes::create{.path = "/o/a", .parents = true, .acl = no_delete});
+  CHECK(client.ok(znodes::get_acl{"/o"}).acl == no_delete);
+  CHECK(client.error(znodes::set_acl{"/o", znodes::open_acl(), 1}).is(fault::bad_version));
+  CHECK(client.ok(znodes::set_acl{"/o", znodes::open_acl(), 0}).stat.aversion == 1);
+  CHECK(client.error(znodes::delete_{"/o/a", 1}).is(fault::bad_version));
+  CHECK(client.error(znodes::multi{{znodes::check{"/o/a", 1}}}).is(fault::bad_version));
+  CHECK(client.error(znodes::delete_tree{"/o", 1}).is(fault::limit_exceeded));
+}
+
+TEST_CASE("a read sets a watch only on request, and only a recursive one covers children") {
+  texts changed;
+  test_client client{
+      {.on_event = [&](const client::event& event) { changed.push_back(event.path); }}};
+  client.ok(znodes::create{"/seen"});
+  for (const bool watch : {false, true}) {
+    client.ok(znodes::get{"/seen", watch});
+    client.ok(znodes::set{"/seen"});
+    client.ok(znodes::children{"/seen", watch});
+    client.ok(znodes::exists{"/seen/a", watch});
+    client.ok(znodes::create{"/seen/a"});
+    client.ok(znodes::delete_{"/seen/a"});
+    CHECK(changed == (watch ? texts{"/seen", "/seen/a", "/seen"} : texts{}));
+  }
+  for (const bool recursive : {false, true}) {
+    const std::string top = recursive ? "/deep" : "/flat";
+    client.ok(znodes::create{.path = top + "/a", .parents = true});
+    client.ok(znodes::add_watch{top, recursive});
+    changed.clear();
+    client.ok(znodes::set{top + "/a"});
+    CHECK(changed == (recursive ? texts{"/deep/a"} : texts{}));
+  }
+}
+
+TEST_CASE("a session timeout above the server's maximum is refused") {
+  auto settings = test_settings();
+  settings.session_timeout = 1h;
+  blocking_client client{settings};
+  const auto read = client.call(znodes::get{"/"});
+  REQUIRE_FALSE(read.ok());
+  CHECK_THAT(read.error().message, Catch::Contains("the server allows at most"));
+}
+
 TEST_CASE("a watch reaches the listener before the write's result") {
   texts changed;
   test_client client{

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from .. import _lazy
 from .._errors import NoNode, OlderServer, TlsError
 from .._lifecycle import INTERRUPTIONS, Limits
-from .._log import log
 from .._login import Login
 from .._tls import File, new_context
 from .._values import (Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes,
@@ -24,8 +23,11 @@ DEFAULT_SESSION_TIMEOUT_S = 10
 def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | None,
               token: str | None, token_file: File | None,
               tls: tuple[File | None, File | None, File | None, str | None], timeout: float,
-              session_timeout: float, max_outage: float | None) -> tuple[Transport, Limits]:
+              session_timeout: float | None, max_outage: float | None) -> tuple[Transport, Limits]:
     """Checks the arguments of `connect`. It sends nothing."""
+    is_stated = session_timeout is not None
+    if session_timeout is None:
+        session_timeout = DEFAULT_SESSION_TIMEOUT_S
     if timeout <= 0 or session_timeout <= 0:
         raise ValueError("timeout and session_timeout must be positive numbers of seconds")
     if max_outage is not None and not max_outage >= 0:
@@ -36,7 +38,7 @@ def configure(port: Port, servers: str | Sequence[str], auth: tuple[str, str] | 
     transport = Transport(port, urls, login, timeout, context)
     if context is None:
         login.check_plain_text(urls)
-    return transport, Limits(session_timeout, max_outage)
+    return transport, Limits(session_timeout, max_outage, is_timeout_stated=is_stated)
 
 
 class Client:
@@ -62,7 +64,7 @@ class Client:
         runner = Runner(self._sessions, "the client", drains=False)
         while True:
             try:
-                self._warn_of_short_timeout((await self._sessions.shared()).timeout)
+                await self._refuse_shorter_timeout((await self._sessions.shared()).timeout)
                 return runner.succeeded()
             except INTERRUPTIONS as error:
                 if isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
@@ -73,11 +75,14 @@ class Client:
                     raise
                 await runner.pause(runner.interrupted(error))
 
-    def _warn_of_short_timeout(self, granted: float) -> None:
-        requested = self._sessions.limits.session_timeout
-        if requested != DEFAULT_SESSION_TIMEOUT_S and granted < round(requested * 1000) / 1000:
-            log.warning("the server has granted a session timeout of %g s instead of %g s; raise "
-                        "timeout.max of its sessions", granted, requested)
+    async def _refuse_shorter_timeout(self, granted: float) -> None:
+        """Later sessions accept any timeout, so that a server's new limit ends no program."""
+        limits = self._sessions.limits
+        if limits.is_timeout_stated and granted < round(limits.session_timeout * 1000) / 1000:
+            await self._sessions.close()
+            raise ValueError(f"session_timeout is {limits.session_timeout:g} s, but the server "
+                             f"allows at most {granted:g} s; lower it, or raise the server's "
+                             "sessions.timeout.max")
 
     async def get(self, path: str) -> Znode:
         """Reads a znode's data."""

@@ -48,7 +48,7 @@ class Opening(Generic[Resource]):
 
 @hinted_arguments("connect")
 def connect(servers: str | Sequence[str] = "127.0.0.1:2180", *,
-            auth: tuple[str, str] | None = None, session_timeout: float = 10,
+            auth: tuple[str, str] | None = None, session_timeout: float | None = None,
             timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
             tls_certificate: File | None = None, tls_key: File | None = None,
             tls_password: str | None = None, token_file: File | None = None,
@@ -82,7 +82,7 @@ class Client(client.Client):
     """
 
     def __init__(self, servers: str | Sequence[str] = "127.0.0.1:2180", *,
-                 auth: tuple[str, str] | None = None, session_timeout: float = 10,
+                 auth: tuple[str, str] | None = None, session_timeout: float | None = None,
                  timeout: float = 10, token: str | None = None, tls_ca: File | None = None,
                  tls_certificate: File | None = None, tls_key: File | None = None,
                  tls_password: str | None = None, token_file: File | None = None,

@@ -56,7 +56,8 @@ T value_of(troupe::call_result<T> result) {
 native::settings settings_of(const json& fields) {
   native::settings settings{.servers = fields.at("servers").get<std::vector<std::string>>(),
                             .session_timeout =
-                                milliseconds{fields.at("session_timeout_ms").get<int>()}};
+                                milliseconds{fields.at("session_timeout_ms").get<int>()},
+                            .accepts_shorter_timeout = true};
   if (const std::string token = fields.value("token", ""); !token.empty())
     settings.credentials.push_back({"token", token});
   return settings;

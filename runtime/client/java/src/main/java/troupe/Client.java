@@ -51,12 +51,13 @@ public final class Client implements Caller, AutoCloseable {
       advised.initCause(error);
       throw advised;
     });
+    // Later sessions accept any timeout, so that a server's new limit ends no program.
     long wantedMs = options.sessionTimeout.toMillis();
-    if (first.timeout.toMillis() < wantedMs
-        && !options.sessionTimeout.equals(Options.DEFAULT_SESSION_TIMEOUT)) {
-      Transport.LOG.log(System.Logger.Level.WARNING, "the server has granted a session timeout of "
-          + first.timeout.toMillis() + " ms instead of " + wantedMs
-          + " ms; raise timeout.max of its sessions");
+    if (options.isSessionTimeoutStated && first.timeout.toMillis() < wantedMs) {
+      sessions.close();
+      throw new IllegalArgumentException("sessionTimeout is " + wantedMs
+          + " ms, but the server allows at most " + first.timeout.toMillis()
+          + " ms; lower it, or raise the server's sessions.timeout.max");
     }
   }
 

@@ -16,8 +16,8 @@ import javax.net.ssl.SSLContext;
 
 /** The settings of {@link Client#connect(String, Options)}. Invalid ones throw at once. */
 public final class Options {
-  static final Duration DEFAULT_SESSION_TIMEOUT = Duration.ofSeconds(10);
-  Duration sessionTimeout = DEFAULT_SESSION_TIMEOUT;
+  Duration sessionTimeout = Duration.ofSeconds(10);
+  boolean isSessionTimeoutStated;
   Duration timeout = Duration.ofSeconds(10);
   boolean waitsForServer;
   SSLContext tls;
@@ -27,9 +27,10 @@ public final class Options {
   /** Without credentials, TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE supplies the token. */
   public Options() {}
 
-  /** Sets the requested timeout of sessions, by default 10 s. The server may grant another. */
+  /** Sets the timeout of sessions, by default 10 s. One above the server's maximum is refused. */
   public Options sessionTimeout(Duration value) {
     sessionTimeout = positive("sessionTimeout", value);
+    isSessionTimeoutStated = true;
     return this;
   }
 
