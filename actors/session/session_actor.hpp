@@ -50,6 +50,9 @@ private:
   // session_moves.cpp
   void resume(const role::session::resume& message);
   void expire_after_restore(const role::session::resume& message, zxid lost);
+  [[nodiscard]] bool can_renew_in_place(const role::session::resume& message) const;
+  void renew_in_place(role::session::resume message);
+  void abandon_renewals();
   void resume_here(const role::session::resume& message);
   /// Returns the session's record, or null if this server cannot have checked the password.
   [[nodiscard]] const session_record* find_verified(session_id session) const;

@@ -32,10 +32,42 @@ void session_actor::resume(const role::session::resume& message) {
     if (is_lost(seen, restores_)) return expire_after_restore(message, seen);
   if (message.verify_only) return verify(message);
   if (decides()) return resume_here(message);
+  if (can_renew_in_place(message)) return renew_in_place(message);
   const auto asked = waiting_.emplace(++last_claim_, message).first;
   if (!serving_) return;
   ask_leader({*asked});
   if (message.wants_notice) send_notice(message);
+}
+
+/// A ZooKeeper leader, which a trial follows, gets heartbeats only with the next ping. A leader
+/// that cannot write keeps an expiring session only for an ordinary resume.
+bool session_actor::can_renew_in_place(const role::session::resume& message) const {
+  if (!message.is_heartbeat || !serving_ || !writable_ || is_trial_ || !knows_passwords())
+    return false;
+  const auto* known = deadlines_.find(message.session);
+  return known != nullptr && known->timeout == negotiate(message.timeout);
+}
+
+/// The leader restarts the timeout at the report, and then confirms that the session is alive.
+/// Neither message changes the owner, so both overtake large writes, and so does the answer.
+void session_actor::renew_in_place(role::session::resume message) {
+  touch({{message.session}});
+  tell_leader();
+  message.check_only = true;
+  ask_leader({*waiting_.emplace(++last_claim_, std::move(message)).first});
+}
+
+/// The report may have been lost with the answer, so these become ordinary resumes. They get new
+/// tokens, because an answer to the earlier question would move no session.
+void session_actor::abandon_renewals() {
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    const auto current = next++;
+    if (!current->second.is_heartbeat || !current->second.check_only) continue;
+    auto entry = waiting_.extract(current);
+    entry.key() = ++last_claim_;
+    entry.mapped().check_only = false;
+    waiting_.insert(std::move(entry));
+  }
 }
 
 const session_record* session_actor::find_verified(session_id session) const {
@@ -159,6 +191,7 @@ void session_actor::ask_leader(const std::map<std::uint64_t, role::session::resu
 void session_actor::go_on_with_resumes() {
   // Who asked has lost this leader, and asks the next one. This server's own begin anew.
   held_claims_.clear();
+  abandon_renewals();
   if (!serving_) early_claims_.clear();
   if (!leading_) {
     if (serving_ && ensemble_) ask_leader(waiting_);

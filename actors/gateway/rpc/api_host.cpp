@@ -243,6 +243,9 @@ void api_host::acquire_session(pending& request) {
     wish.password = token->password;
     wish.seen_elsewhere = token->seen;
     wish.wants_notice = request.resumes == 0 && can_accompany(request.request.action);
+    request.is_heartbeat = std::holds_alternative<role::api::keep_alive>(request.request.action) &&
+                           admin_.has_stayed(token->session);
+    wish.is_heartbeat = request.is_heartbeat;
     ++request.resumes;
   }
   if (!wish.resumes) wish.who = request.ticket.caller();
@@ -280,8 +283,11 @@ void api_host::granted(request_key key, granted_session&& session) {
   desk_.release(session.number);
   auto* const request = find(key);
   if (!request) return;
+  // A heartbeat does not bring back a session that has moved meanwhile.
+  const bool has_left = request->is_heartbeat && !admin_.has_stayed(session.session);
   admin_.note_http_client(session.session, session.timeout, request->ticket.caller(),
                           request->request.client_name);
+  if (has_left) admin_.note_move(session.session);
   const auto before = std::exchange(request->state, stage::running);
   if (before == stage::accompanying) return report_resume(recipes_, key, true);
   if (before == stage::awaits_resume)

@@ -65,6 +65,7 @@ private:
     std::uint64_t stream = 0;  ///< The desk's number of an open watch; otherwise zero.
     int resumes = 0;           ///< How often the request has resumed its session.
     std::unique_ptr<role::api::reply> early_reply = {};  ///< Set in the stage `awaits_resume`.
+    bool is_heartbeat = false;                           ///< As in `role::session::resume`.
   };
 
   pending* find(request_key key);

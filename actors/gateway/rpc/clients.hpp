@@ -112,6 +112,7 @@ struct session_wish {
   std::vector<zxid> seen_elsewhere = {};
   bool wants_notice = false;  ///< As in `role::session::resume`.
   bool is_local_admin = false;  ///< As in `admin_policy::decide`.
+  bool is_heartbeat = false;    ///< As in `role::session::resume`.
 };
 
 }  // namespace troupe::rpc

@@ -91,7 +91,7 @@ void desk::open(session_wish wish, std::unique_ptr<opening_sink> sink) {
   if (client.resumes) {
     if (wish.seen != zxid{}) wish.seen_elsewhere.push_back(wish.seen);
     core_.resume(client, wish.resumes, std::move(wish.password), wish.timeout,
-                 std::move(wish.seen_elsewhere), wish.wants_notice);
+                 std::move(wish.seen_elsewhere), wish.wants_notice, wish.is_heartbeat);
   } else {
     core_.open(client, wish.timeout, client.caller);
   }

@@ -95,7 +95,8 @@ std::uint64_t session_core::open(session_client& client, milliseconds timeout, i
 }
 
 void session_core::resume(session_client& client, session_id session, std::string password,
-                          milliseconds timeout, std::vector<zxid> seen, bool wants_notice) {
+                          milliseconds timeout, std::vector<zxid> seen, bool wants_notice,
+                          bool is_heartbeat) {
   const auto ticket = client.handshake_ = next_number();
   handshakes_.emplace(ticket, handshake{client.id_, session});
   resuming_.emplace(session, ticket);
@@ -103,6 +104,7 @@ void session_core::resume(session_client& client, session_id session, std::strin
   turn_.resumes.back().refuse_imported = access_->mode() == access_mode::on;
   turn_.resumes.back().seen = std::move(seen);
   turn_.resumes.back().wants_notice = wants_notice;
+  turn_.resumes.back().is_heartbeat = is_heartbeat;
   want_turn();
 }
 

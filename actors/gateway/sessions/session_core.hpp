@@ -107,9 +107,10 @@ public:
 
   /// Returns the ticket. A session whose client is removed before it exists is closed again.
   std::uint64_t open(session_client& client, milliseconds timeout, identities caller = {});
-  /// `seen` and `wants_notice` are as in `role::session::resume`.
+  /// `seen`, `wants_notice` and `is_heartbeat` are as in `role::session::resume`.
   void resume(session_client& client, session_id session, std::string password,
-              milliseconds timeout, std::vector<zxid> seen = {}, bool wants_notice = false);
+              milliseconds timeout, std::vector<zxid> seen = {}, bool wants_notice = false,
+              bool is_heartbeat = false);
   /// Like `resume`, but needs no leader and does not prove that the session is alive. The client
   /// must not write.
   void verify(session_client& client, session_id session, std::string password, zxid seen);

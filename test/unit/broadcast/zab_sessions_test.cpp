@@ -36,6 +36,27 @@ TEST_CASE("zab: a learner asks its leader about sessions while it serves") {
   CHECK(it.hears(one, sample_claims) == "leave to 1, serve no more, look");
 }
 
+TEST_CASE("zab: only claims and answers that move no session overtake writes") {
+  const auto sends_urgently = [](script& sender) {
+    sender.does();
+    REQUIRE(sender.last.size() == 1);
+    return std::get<effect::send>(sender.last.front()).is_urgent;
+  };
+  script learner_side{two};
+  learner_side.promises();
+  learner_side.hears(one, new_leader{2, {}, 0});
+  learner_side.writes({2, 2, true, true});
+  REQUIRE(learner_side.hears(one, commit{{}, {}}) == "serve");
+  script leader_side{one};
+  leader_side.leads();
+  for (const auto timeout : {session_claim::only_asks, milliseconds{4000}}) {
+    learner_side.core.ask_claims({{1, {7}, timeout}});
+    CHECK(sends_urgently(learner_side) == (timeout == session_claim::only_asks));
+    leader_side.core.answer_claims(two, {{1, true, timeout}});
+    CHECK(sends_urgently(leader_side) == (timeout == session_claim::only_asks));
+  }
+}
+
 TEST_CASE("zab: a leader that answers before the learner serves is left") {
   for (const body& early : {body{answers}, body{moved}}) {
     script it{two};

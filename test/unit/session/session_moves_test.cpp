@@ -81,6 +81,32 @@ TEST_CASE("sessions: a follower sends a notice only for a resume that it has ver
   CHECK(std::ranges::count(world.take(), "notice 100") == (is_verified ? 1 : 0));
 }
 
+TEST_CASE("sessions: a follower renews a heartbeat's session without claiming it") {
+  session_world world{server_mode::follower};
+  world.open(7, 4s);
+  const auto heartbeat = [&](milliseconds timeout, const std::string& key) {
+    role::session::resume asked{1, 100, {7}, session_password(key, session_id{7}), timeout};
+    asked.is_heartbeat = true;
+    world.sessions.send(std::move(asked));
+    return world.take();
+  };
+  CHECK(heartbeat(4s, "another secret") == lines{"answer 100: expired"});
+  SECTION("a new timeout needs a claim") {
+    CHECK(heartbeat(5s, world.secret) == lines{"asks for 7 as 1, 5000 ms"});
+  }
+  SECTION("the leader confirms the session") {
+    CHECK(heartbeat(4s, world.secret) == lines{"touched 7", "asks for 7 as 1, 0 ms"});
+    CHECK(world.answer(1, true, 0ms) == lines{"answer 100: resumed, 4000 ms"});
+  }
+  SECTION("the report may be lost with the leader") {
+    heartbeat(4s, world.secret);
+    world.serve(server_mode::starting);
+    world.serve(server_mode::follower);
+    CHECK(std::ranges::count(world.take(), "asks for 7 as 2, 4000 ms") == 1);
+    CHECK(world.answer(1, true, 0ms).empty());
+  }
+}
+
 TEST_CASE("sessions: whoever has a wrong password learns nothing, and nobody is asked") {
   session_world world{server_mode::follower};
   world.open(7, 4s);

@@ -393,6 +393,14 @@ void follower::take_share(const proof_share& share) {
   if (serving()) shared_.out.emplace_back(effect::proven{end});
 }
 
+/// A claim that moves a session must follow the forwarded writes of its earlier connections.
+void follower::ask_claims(std::vector<session_claim> claims) {
+  const bool moves_nothing = std::ranges::all_of(
+      claims, [](const session_claim& claim) { return claim.timeout == session_claim::only_asks; });
+  if (moves_nothing) return say_urgently(session_claims{std::move(claims)});
+  say(session_claims{std::move(claims)});
+}
+
 outcome follower::take(session_answers& message) {
   if (phase_ != phase::broadcast)
     return give_up(bug_reason("the leader sent an answer before this server was serving"));

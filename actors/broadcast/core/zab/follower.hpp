@@ -61,7 +61,7 @@ public:
   void tell_touched(std::vector<session_id> sessions) {
     say_urgently(touched{std::move(sessions)});
   }
-  void ask_claims(std::vector<session_claim> claims) { say(session_claims{std::move(claims)}); }
+  void ask_claims(std::vector<session_claim> claims);
 
 private:
   enum class phase {

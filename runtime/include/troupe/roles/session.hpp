@@ -78,6 +78,9 @@ struct resume {
   /// may first send a notice: it knows the session, the password and `seen` are valid, and the
   /// resume does not change the session's timeout.
   bool wants_notice = false;
+  /// The gateway needs only a full timeout for the session, and expects to be its owner already.
+  /// The component may then leave the owner as it is, so that the resume waits behind no write.
+  bool is_heartbeat = false;
 };
 /// Those who asked for these resumes are gone: no answer is wanted, and none of them is asked for
 /// again at a later leader, where it would take the session from wherever its client is by then.

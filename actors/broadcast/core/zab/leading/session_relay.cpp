@@ -37,10 +37,14 @@ void session_relay::forget(server_id server) {
 
 void session_relay::send(server_id to, std::vector<claim_answer> answers) {
   if (answers.empty()) return;
+  // Any other answer must follow the commits and the notices of moves that have preceded it.
+  const bool is_urgent = std::ranges::all_of(answers, [](const claim_answer& each) {
+    return each.alive && each.timeout == session_claim::only_asks;
+  });
   if (to == shared_.fixed.self)
     shared_.out.emplace_back(effect::session_answers{std::move(answers)});
   else if (const auto* receiver = learners_.find(to); receiver != nullptr && receiver->accepted())
-    learners_.send(*receiver, session_answers{std::move(answers)});
+    learners_.send(*receiver, session_answers{std::move(answers)}, is_urgent);
 }
 
 void session_relay::moved(session_id session, server_id from, server_id to) {
