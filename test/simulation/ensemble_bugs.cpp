@@ -412,8 +412,8 @@ bool is_some_set(const tree::request& one) {
 }
 
 template <class Make>
-ensemble_bug in_the_proof(const char* name, Make make, std::uint64_t first_seed = 1) {
-  return {name, {"two clients hold"}, only("broadcast.zab", make), first_seed, true};
+ensemble_bug in_the_proof(const char* name, Make make) {
+  return {name, {"two clients hold"}, only("broadcast.zab", make), 1, true, false, true};
 }
 
 }  // namespace
@@ -457,15 +457,18 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
        only("storage.wal",
             behind_member<spoilt_storage>(log_filter::changes{damaged_one_votes, {}, {}, {}})),
        764},
-      in_the_proof("leader_needs_no_proof",
-                   behind_member<spoilt_broadcast>(leader_needs_no_proof, true), 267),
+      {"leader_needs_no_proof",
+       {"two clients hold"},
+       only("broadcast.zab", behind_member<spoilt_broadcast>(leader_needs_no_proof, true)),
+       267,
+       true},
       in_the_proof("learner_needs_no_proof",
                    behind_member<spoilt_broadcast>(learner_needs_no_proof, true)),
       in_the_proof("heartbeats_known_at_arrival",
-                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival), 155),
+                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival)),
       in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
       in_the_proof("restarts_forget_nothing",
-                   behind_member<misleading_broadcast>(restarts_forget_nothing), 604),
+                   behind_member<misleading_broadcast>(restarts_forget_nothing)),
       {"uptime_misses_a_suspend", {"two clients hold"}, uptime_misses_a_suspend, 124, true, true},
       {"different_tree",
        {"are different", "data changed", "nobody wrote"},

@@ -18,6 +18,7 @@ struct ensemble_bug {
   std::uint64_t first_seed = 1;
   bool needs_slow_links = false;
   bool needs_suspends = false;
+  bool needs_lagging_learners = false;
 };
 
 const std::vector<ensemble_bug>& ensemble_bugs();

@@ -42,7 +42,8 @@ TEST_CASE("simulation: bugs planted in ensembles are found", "[long]") {
         what = test::in_child([&] {
           const test::ensemble_options options{.full_disks = false,
                                                .has_slow_links = bug.needs_slow_links,
-                                               .has_suspends = bug.needs_suspends};
+                                               .has_suspends = bug.needs_suspends,
+                                               .has_lagging_learners = bug.needs_lagging_learners};
           test::ensemble_world world{seed, options, types};
           return found(bug, world.run().violations);
         });

@@ -351,17 +351,55 @@ void ensemble_faults::end_congestion(ensemble_member& member, const std::vector<
         world_.network().heal(host, peer);
     });
   }
-  if (next != is_reset && next != loses_power) return;
-  // The holder keeps trusting its session, but no member can renew it.
+  if (next == is_reset || next == loses_power) lose_heartbeats(member, holder, next == loses_power);
+}
+
+/// The holder keeps trusting its session, but no member can renew it.
+void ensemble_faults::lose_heartbeats(ensemble_member& member, const std::string& holder,
+                                      bool is_power_cut) {
   std::vector<std::string> members;
   for (const auto& each : all_.members) {
     members.push_back(each.server->host());
-    world_.network().break_between(host, each.server->host());
+    world_.network().break_between(member.server->host(), each.server->host());
   }
   cut_off(holder, members);
-  if (next == is_reset) return;
+  if (!is_power_cut) return;
   crash(member);
   start_later(member, 200);
+}
+
+/// With a growth of 2, pings arrive every 300 ms, so neither end finds the other silent.
+void ensemble_faults::begin_learner_lag(const std::vector<std::string>& holders) {
+  auto& random = world_.random();
+  auto& member = somebody();
+  if (&member == leading() || !member.server->running()) return;
+  const auto host = member.server->host();
+  const auto holder = holders.at(static_cast<std::size_t>(&member - all_.members.data()));
+  const bool is_inward = random.chance(1, 2);
+  // The short delay lets the learner keep its proof. The long one outlasts the learner's sessions.
+  const milliseconds max_delay{is_inward ? 4000 : 400 + random.below(250)};
+  std::vector<std::pair<std::string, std::string>> links;
+  for (const auto& other : all_.members) {
+    if (other.id == member.id) continue;
+    const auto peer = other.server->host();
+    links.emplace_back(is_inward ? peer : host, is_inward ? host : peer);
+    world_.network().congest(links.back().first, links.back().second, {2, max_delay});
+  }
+  ++counts_["lag of a learner"];
+  const auto end_lag = [=, this, &member] {
+    for (const auto& [from, to] : links)
+      world_.network().decongest(from, to);
+    if (is_ending_) return;
+    if (!is_inward) return lose_heartbeats(member, holder, world_.random().chance(2, 3));
+    // The leader drops the learner, which receives the queued pings for seconds more.
+    for (const auto& [from, to] : links)
+      world_.network().cut(to, from);
+    active_.push_back({world_.now() + max_delay, [this, links] {
+                         for (const auto& [from, to] : links)
+                           world_.network().heal(from, to);
+                       }});
+  };
+  active_.push_back({world_.now() + 2s, end_lag});
 }
 
 void ensemble_faults::begin_suspend() {

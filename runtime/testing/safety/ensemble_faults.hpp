@@ -29,6 +29,10 @@ public:
   /// cut, muted or reset, or the member loses power. If the member has the index `i`, the host
   /// `holders[i]` may then lose all members.
   void begin_congestion(const std::vector<std::string>& holders);
+  /// Only a learner lags, so no election ends the fault. Either the delay grows into it, and then
+  /// it is muted; or the delay grows out of it, and then its links are reset or it loses power.
+  /// `holders` is as above.
+  void begin_learner_lag(const std::vector<std::string>& holders);
   /// A machine is suspended. It mostly wakes without its peers, but within its clients' reach.
   void begin_suspend();
   /// What is due to end, ends.
@@ -91,6 +95,7 @@ private:
 
   void end_congestion(ensemble_member& member, const std::vector<std::string>& peers,
                       const std::string& holder);
+  void lose_heartbeats(ensemble_member& member, const std::string& holder, bool is_power_cut);
 
   ensemble_member& somebody();
   ensemble_member* leading();

@@ -34,6 +34,7 @@ struct ensemble_options {
   std::string plugins = {};
   bool has_slow_links = false;  ///< Delays grow on the links, and clients contend for locks.
   bool has_suspends = false;    ///< Machines are suspended. Needs `has_slow_links`.
+  bool has_lagging_learners = false;  ///< Delays aim at learners. Needs `has_slow_links`.
 };
 ensemble_options options_of_seed(std::uint64_t seed);
 /// Whether the members have the built-in broadcast and peer links, and no proxy of those.

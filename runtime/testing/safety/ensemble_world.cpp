@@ -33,7 +33,8 @@ ensemble_world::ensemble_world(std::uint64_t seed, const ensemble_options& optio
                                const sdk::catalog& types)
     : simulation_(seed), watch_(history_, [this] { return simulation_.now(); }),
       types_(with_operator(types, orders_)), ensemble_(make_ensemble(simulation_, options, types_)),
-      faults_(simulation_, ensemble_, watch_, history_), has_suspends_(options.has_suspends) {
+      faults_(simulation_, ensemble_, watch_, history_), has_suspends_(options.has_suspends),
+      has_lagging_learners_(options.has_lagging_learners) {
   for (auto& member : ensemble_.members) {
     watch_tree(member.plan);
     watch_tree(member.single_plan);
@@ -119,6 +120,8 @@ void ensemble_world::begin_fault() {
   std::vector<std::string> holders;
   for (std::size_t i = 0; i < ensemble_.members.size(); ++i)
     holders.push_back(contest_->holder_host(i));
+  if (has_lagging_learners_ && simulation_.random().chance(2, 3))
+    return faults_.begin_learner_lag(holders);
   faults_.begin_congestion(holders);
 }
 

@@ -64,6 +64,7 @@ private:
   std::vector<std::unique_ptr<busy_client>> clients_;
   std::unique_ptr<lock_contest> contest_;  ///< Null unless the links are slow.
   const bool has_suspends_;
+  const bool has_lagging_learners_;
 };
 
 }  // namespace troupe::test::inline safety
