@@ -31,8 +31,9 @@ key_store open_key(sdk::txn& txn, const settings& options, capnp::Text::Reader n
   if (key.state().latest == 0) txn.require_trimmed_name(key.node());
   if (key.is_corrupt())
     sdk::txn::refuse(error_code::marshalling_error,
-                     troupe::formatted("{} holds no valid record; delete the key with the option "
-                                       "`purge`, which also deletes its history and schema",
+                     troupe::formatted("{} holds no valid record; delete the key with --purge (in "
+                                       "a call, `purge`), which also deletes its history and "
+                                       "schema",
                                        key.record().path()));
   key.reconcile();
   return key;

@@ -123,13 +123,25 @@ bool is_wildcard_address(const std::string& address) {
   return ip == parse_ip("::") || ip == parse_ip("0.0.0.0");
 }
 
-/// An instance that was registered with a wildcard address can renew its registration.
+/// No host name consists of digits and dots only.
+bool is_mistyped_ipv4(const std::string& address) {
+  return address.find_first_not_of("0123456789.") == std::string::npos && !parse_ip(address);
+}
+
+/// An instance that was registered with an unusable address can renew its registration.
 void check_new_address(sdk::txn& txn, service_store& service, const instance& added) {
   const auto& address = added.endpoint.address;
-  if (!is_wildcard_address(address) || !txn.has_level(troupe::feature_level::v0_9)) return;
+  const bool is_wildcard = is_wildcard_address(address);
+  if (!is_wildcard && !is_mistyped_ipv4(address)) return;
+  if (!txn.has_level(troupe::feature_level::v0_9)) return;
   if (const auto stored = service.find(added.endpoint.id);
       stored && stored->endpoint.address == address)
     return;
+  if (!is_wildcard)
+    sdk::txn::refuse(error_code::bad_arguments,
+                     troupe::formatted("clients cannot connect to {}, which is no IP address; "
+                                       "write four numbers from 0 to 255, without leading zeros",
+                                       address));
   sdk::txn::refuse(
       error_code::bad_arguments,
       troupe::formatted("clients cannot connect to {}, which only makes a server "

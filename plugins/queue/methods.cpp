@@ -259,7 +259,8 @@ void erase(sdk::txn& txn, const settings& options, Queues::DeleteParams::Reader 
   if (queue.has_messages()) {
     sdk::txn::refuse(error_code::not_empty,
                      troupe::formatted("the queue {} has {}{}; first acknowledge any in-flight "
-                                       "messages, then purge with and without the option `dead`",
+                                       "messages, then purge with and without --dead (in a call, "
+                                       "`dead`)",
                                        queue.name(), queue.size(),
                                        queue.size() == 1 ? " message or dead letter"
                                                          : " messages or dead letters"));

@@ -288,7 +288,7 @@ void seek(sdk::txn& txn, const settings& options, Topics::SeekParams::Reader par
       txn.has_level(troupe::feature_level::v0_9))
     sdk::txn::refuse(error_code::no_node,
                      troupe::formatted("the topic {} has no group {}; `troupe topic show` lists "
-                                       "its groups, and the option `create` adds one",
+                                       "its groups, and --create (in a call, `create`) adds one",
                                        topic.name(), params.getGroup()));
   topic.set_cursor(view_of(params.getGroup()), results.getOffset());
   fence(txn, topic, view_of(params.getGroup()));

@@ -140,8 +140,8 @@ class Registrants(MessagingCase):
         for partner in ({"strategy": "hash"}, {"canary_tag": "new"}, {"zone": "eu"}):
             pick(service=self.name, key="u1", **partner)
 
-    def test_a_wildcard_address_is_refused_unless_it_is_stored(self) -> None:
-        for host in ("0.0.0.0", "[::]", "[0:0::0]", "[::ffff:0.0.0.0]"):
+    def test_an_unusable_address_is_refused_unless_it_is_stored(self) -> None:
+        for host in ("0.0.0.0", "[::]", "[0:0::0]", "[::ffff:0.0.0.0]", "10.0.0.300", "10.0.5"):
             done = self.troupe("service", "register", self.name, f"{host}:80", "--ttl", "1m",
                                code=3)
             self.assertIn("clients cannot connect to", done.stderr)

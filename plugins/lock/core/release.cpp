@@ -302,7 +302,8 @@ answer_or_refusal<holder> revoke(troupe::decision_tree& tree, const mount_rules&
   if (is_ghost)
     return refusal{refusal_kind::bad_request,
                    troupe::formatted("the session that held {} has expired, and lock_delay keeps "
-                                     "the lock unavailable: wait, or revoke it with `force`",
+                                     "the lock unavailable: wait, or revoke it with --force (in a "
+                                     "call, `force`)",
                                      path)};
   demand(tree, below(path, now.name), troupe::permission_write, rights);
   // Only a ZooKeeper client can miss an earlier request. A second write would look like sharing.

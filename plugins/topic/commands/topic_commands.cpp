@@ -5,6 +5,7 @@
 #include <span>
 
 #include <troupe/base/quantities.hpp>
+#include <troupe/base/text.hpp>
 #include <troupe/base/text_hash.hpp>
 #include <troupe/commands/name_completion.hpp>
 #include <troupe/commands/name_hints.hpp>
@@ -89,7 +90,21 @@ int show_stats(recipe_client& client, const arguments& given) {
                                                                           "missed", "consumer"})));
 }
 
+/// The method `configure` creates a missing topic, so a mistyped name would pass unnoticed.
+void require_topic(recipe_client& client, const std::string& topic) {
+  try {
+    client.call("stats", {{"topic", topic}});
+  } catch (const cli::recipe_refusal& refusal) {
+    // A caller may be allowed to configure a topic that it cannot read.
+    if (refusal.error == troupe::error_code::no_auth) return;
+    if (refusal.error != troupe::error_code::no_node) throw;
+    throw cli::recipe_refusal{refusal.error,
+                              troupe::formatted("{}, and --create adds one", refusal.what())};
+  }
+}
+
 int configure_topic(recipe_client& client, const arguments& given) {
+  if (!given.create) require_topic(client, given.topic);
   json_value params{{"topic", given.topic}};
   if (given.max_messages) params["max_messages"] = *given.max_messages;
   if (given.max_bytes) params["max_bytes"] = *given.max_bytes;
@@ -165,6 +180,7 @@ void add_topic_commands(cli::command_host& host) {
     command
         .add_option("--max-age", given.max_age_ms, "The maximum age of a kept message, such as 7d")
         ->duration_ms(troupe::bare_number::only_zero);
+    command.add_flag("--create", given.create, "Create the topic if it does not exist");
   }
   add("show", "Show a topic's size and each group's lag", show_stats).command.alias("stats");
   add("delete", "Delete a topic with its messages and groups", delete_topic);

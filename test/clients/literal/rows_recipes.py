@@ -34,6 +34,8 @@ CONFIG = (
     Effect(STAGE + " [--expect 1]", REFUSED, before=VALUES),
     Effect("config abort $N [--revision 1]", REFUSED, before=ROLLOUT),
     Refused("config promote $N [--revision 0]", "--revision"),
+    Refused("config promote $N", "no subscriber has confirmed.* --force", code=3, before=ROLLOUT),
+    Effect("config promote $N [--force]", "third", before=ROLLOUT, then="config get $N"),
     Refused("config set [--message why] 'app /$N' a", "ends with a space", code=3),
 )
 GROUPS = (
@@ -76,7 +78,9 @@ TOPICS = (
     Effect("topic seek $N 0 --group g [--create]", "^exit 0", before=["topic publish $N a"]),
     Refused("topic seek $N 0 [--group 'g '] --create", "ends with a space", code=3,
             before=["topic publish $N a"]),
-    Refused("topic configure '$N ' [--max-age 1h]", "ends with a space", code=3),
+    Refused("topic configure '$N ' --create [--max-age 1h]", "ends with a space", code=3),
+    Refused("topic configure $N [--max-age 1h]", "no topic $N.* --create", code=3),
+    Effect("topic configure $N [--create]", "^exit 0"),
 )
 TRIGGERS = (
     Effect("trigger define $N /$N [--topic news]", "topic news", then="trigger show $N"),

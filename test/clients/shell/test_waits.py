@@ -54,7 +54,7 @@ class Waits(WaitCase):
         self.hold("group join crawlers one")
         for job in ("etl", "again"):
             self.define(job, {"name": "a", "command": "true"})
-        for line in ("barrier set gate", "latch create shards 2", "topic configure news",
+        for line in ("barrier set gate", "latch create shards 2", "topic configure news --create",
                      "tasks run again --key 1", "tasks cancel again k-1",
                      "ratelimit set slow 1 --per 5s", "ratelimit acquire slow"):
             self.troupe(*line.split())

@@ -388,7 +388,7 @@ class Teams(QuotaCase):
         self.assertEqual(late["offset"], 0)
 
     def test_a_topic_that_is_created_with_an_age_still_makes_room(self) -> None:
-        self.access.troupe("topic", "configure", "shop-log", "--max-age", "1h")
+        self.access.troupe("topic", "configure", "shop-log", "--create", "--max-age", "1h")
         self.call("topics", "publish", topic="shop-log", messages=[{"data": "x" * 8000}] * 7)
         self.consume("shop-log", "g")
         wait_until(lambda: self.call("topics", "stats", topic="shop-log")["messages"] < 7, "room")
