@@ -1,11 +1,16 @@
 #!/usr/bin/python3
 """An Idempotency-Key makes any write take effect once, whatever other clients do."""
 
+import json
+import shutil
+import unittest
 import uuid
 
+from support.api import Api
 from support.case import main
 from support.messaging import MessagingCase
-from support.servers import wait_until
+from support.ports import free_port
+from support.servers import ROOT, Troupe, troupe_config, wait_until
 
 LARGE = "x" * 200_000
 
@@ -159,6 +164,37 @@ class FullStore(MessagingCase):
         self.call("bob", "put", data="m").ok()
         message, = self.call("ann", "take").ok().json["messages"]
         self.call("ann", "ack", receipt=message["receipt"]).ok()
+
+        # Without its record, a refusal would say nothing about the first attempt.
+        retry = self.api.as_user("ann:secret").with_headers({"Troupe-Retry": "1"})
+        for number in range(2000):
+            refused = retry.with_key(f"purge-{number}").call("queues", "purge", queue="missing")
+            if refused.status != 404:
+                break
+        for unknown in (refused, retry.with_key("delete").delete("/tree/missing")):
+            self.assertEqual(unknown.outcome, (504, "outcome_unknown"))
+            self.assertFalse(unknown.json.get("result_gone"))
+        retry.with_key("read").call("queues", "stats", queue="q").ok()
+
+
+class FrozenRecords(unittest.TestCase):
+
+    def test_first_attempts_get_the_stored_answers_of_their_repetitions(self):
+        frozen = ROOT / "test" / "frozen" / "retries"
+        for form in ("log", "snapshot"):
+            api = Api(free_port())
+            server = Troupe(troupe_config("single.yaml"), {"http.listen": f"127.0.0.1:{api.port}"})
+            shutil.copytree(frozen / form, server.data_dir)
+            with self.subTest(form), server:
+                wait_until(api.serves, "the API")
+                api.put("/tree/late").ok()
+                for queue in ("missing", "empty"):
+                    api.call("queues", "put", queue=queue, data="a").ok()
+                for stored in json.loads((frozen / "expected.json").read_text("utf-8")):
+                    late = api.with_key(stored["key"]).send(*stored["request"])
+                    self.assertEqual(late.status, stored["status"])
+                    for field in ("code", "path", "messages"):
+                        self.assertEqual(late.json.get(field), stored["answer"].get(field))
 
 
 if __name__ == "__main__":
