@@ -168,10 +168,8 @@ class AfterRestore(CommandCase):
             for method, name in (("add", "orders"), ("reserve", "orders"), ("add", "missing")):
                 self.assertEqual(self.api.call("sync", method, name=name).outcome[1], "fenced")
             with troupe.connect(f"127.0.0.1:{HTTP_PORT}") as client:
-                session, orders = client.session, client.sync.counter("orders")
-                self.assertRaises(troupe.Fenced, orders.reserve, 5)
-                self.assertRaises(troupe.Fenced, orders.compare_and_set, orders.get(), 11)
-                self.assertRaises(troupe.NoAuth, client.set, "/troupe/sync/counters/orders", "11")
+                session = client.session
+                self.assertRaises(troupe.Fenced, client.sync.counter("orders").reserve, 5)
                 self.assertIs(client.session, session)
             wait_until(lambda: self.finding("sync_counters_held"), "the finding", poll_s=0.2)
             self.troupe("counter", "set", "orders", "50")
@@ -182,16 +180,6 @@ class AfterRestore(CommandCase):
             self.back_up()
         self.restore("saved --replace --run-missed")
         self.assertEqual(self.troupe("counter", "add", "orders").stdout, "56\n")
-
-    def test_an_etag_of_the_lost_interval_matches_no_repeated_version(self):
-        self.api.put("/tree/etag", b"saved").ok()
-        self.back_up()
-        lost = self.api.put("/tree/etag", b"lost").ok().headers["ETag"]
-        self.restore()
-        repeated = self.api.put("/tree/etag", b"repeated").ok().headers["ETag"]
-        self.assertEqual(self.api.put("/tree/etag", b"stale", {"If-Match": lost}).status, 412)
-        self.assertEqual(self.api.delete("/tree/etag", {"If-Match": lost}).status, 412)
-        self.api.put("/tree/etag", b"current", {"If-Match": repeated}).ok()
 
     def test_a_run_does_not_overlap_one_of_the_lost_interval(self):
         self.define("sync", {"name": "t", "command": "true"}, overlap="forbid", cancel_grace="1h")

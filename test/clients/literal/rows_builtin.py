@@ -46,6 +46,7 @@ WRITES = (
     Effect("set /$N w [--stat]", "acl version", before=ZNODE),
     Effect("delete /$N [--version 7]", "BADVERSION", before=ZNODE),
     Effect("setacl /$N world:anyone:cdrwa [--version 7]", "BADVERSION", before=ZNODE),
+    Effect("setacl /$N world:anyone:cdrwa [--stat]", "version", before=ZNODE),
     Effect("setacl /$N world:anyone:ra [-R]", r"anyone +ra\n", then="acl /$N/a/b", before=SUBTREE),
     Effect("deleteall /$N [--batch 1]", r"(0x\w+) .*delete /$N/a\b.*\n(?!.*\1 ).*delete /$N ",
            then="changes /$N --all", before=SUBTREE),

@@ -32,6 +32,8 @@ CONFIG = (
            then="config get $N --label canary"),
     Effect(STAGE + " [--message why]", "why", before=VALUES, then=HISTORY),
     Effect(STAGE + " [--expect 1]", REFUSED, before=VALUES),
+    Effect("config retarget $N --percent 1 [--label blue]", "blue", before=ROLLOUT,
+           then="config show $N"),
     Effect("config abort $N [--revision 1]", REFUSED, before=ROLLOUT),
     Refused("config promote $N [--revision 0]", "--revision"),
     Refused("config promote $N", "no subscriber has confirmed.* --force", code=3, before=ROLLOUT),
@@ -44,6 +46,8 @@ GROUPS = (
     Effect(f"group join $N a [--weight 77] -- {TROUPE} group show $N", r"\na +alive +77 "),
     Refused("group join $N a [--max-outage 1m] -- true", "requires --rejoin"),
     Refused("group views $N [--max-outage 1m]", "requires --follow"),
+    Effect("group configure $N --partitions 1 [--settle 77s]", r'"settle_ms": ?"?77000',
+           then="--json group show $N"),
     Refused("group configure '$N ' [--partitions 2]", "ends with a space", code=3),
 )
 QUEUES = (
@@ -66,6 +70,7 @@ SERVICES = (
     Refused("service register ' $N' h:80 [--ttl 1m]", "ends with a space", code=3),
     Refused("service pick $N [--key a]", "--key needs"),
     Effect("service pick $N [--zone eu]", "two:80", before=INSTANCES),
+    Effect("service pick $N [--tag missing]", REFUSED, before=INSTANCES),
     Effect("service pick $N [--exclude one:80]", "two:80", before=INSTANCES),
     Effect("service pick $N [--canary-tag new --canary-percent 100]", "two:80", before=INSTANCES),
     Refused("service pick $N [--canary-percent 5]", "needs a canary_tag", code=3),
@@ -84,6 +89,8 @@ TOPICS = (
 )
 TRIGGERS = (
     Effect("trigger define $N /$N [--topic news]", "topic news", then="trigger show $N"),
+    Effect("trigger define $N /$N --queue mail [--max-per-minute 77]",
+           r'"max_per_minute": ?"?77\b', then="--json trigger show $N"),
     Refused("trigger define $N /{a,z}/* [--queue mail]", "no alternatives in braces", code=3),
     Refused("trigger define '$N ' /a [--queue mail]", "ends with a space", code=3),
 )

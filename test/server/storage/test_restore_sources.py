@@ -143,6 +143,28 @@ class Sources(BackupCase):
         self.assertEqual(keep_alive(f"{lost},{new}").outcome[1], "session_expired")
         wait_until(lambda: api.get("/tree/http").status == 404, "the end of the session")
 
+    def test_no_compare_and_set_takes_restored_data_for_lost_data(self):
+        self.serve()
+        api, counter = Api(self.http_port), "/tree/troupe/sync/counters/ids"
+        api.put("/tree/value", b"saved").ok()
+        api.call("sync", "add", name="ids").ok()
+        self.troupe("backup", "save", "saved")
+        lost = {"If-Match": api.put("/tree/value", b"lost").ok().headers["ETag"]}
+        self.troupe("backup", "restore", "saved", "--data-dir", "data")
+        self.serve(data_dir=self.home / "data")
+        api = Api(self.http_port)
+        repeated = {"If-Match": api.put("/tree/value", b"repeated").ok().headers["ETag"]}
+        self.assertEqual(api.put("/tree/value", b"stale", lost).status, 412)
+        self.assertEqual(api.delete("/tree/value", lost).status, 412)
+        api.put("/tree/value", b"current", repeated).ok()
+
+        unchanged = {"If-Match": api.get(counter).ok().headers["ETag"]}
+        swap = api.call("sync", "compare_and_set", name="ids", expected=1, value=2)
+        self.assertEqual(swap.outcome[1], "fenced")
+        self.assertEqual(api.put(counter, b"2", unchanged).outcome[1], "no_auth")
+        self.troupe("counter", "release")
+        api.put(counter, b"2", unchanged).ok()
+
     def test_view_numbers_begin_above_the_stored_epoch(self):
         frozen = (servers.ROOT / "test/frozen/restores/group-epoch-v1").read_bytes()
         self.troupe("backup", "restore", BACKUP, "--data-dir", "data", "--min-epoch", int(frozen))

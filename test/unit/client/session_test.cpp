@@ -178,6 +178,16 @@ TEST_CASE("client session: closed while it connects, it leaves none behind") {
   CHECK(world.run(read_op{list_sessions_op{}}).read.sessions.size() == 1);
 }
 
+TEST_CASE("client session: without retry_writes, an interrupted write is not repeated") {
+  client_world world{7};
+  world.how.retry_writes = false;
+  world.open(20s);
+  auto write = world.session->submit(world.create("/once"));
+  world.restart(0);
+  CHECK(world.wait(kj::mv(write)).why.what == fault::connection_lost);
+  CHECK(world.run(read_op{get_data_op{"/once"}}).why.what == fault::no_node);
+}
+
 TEST_CASE("client session: it knows why it is not connected") {
   client_world world{41, 3};
   world.servers[1]->crash();

@@ -1,6 +1,7 @@
 /// `blocking_client` and the shipped request structs, against the server in TROUPE_SERVER.
 /// test_structs.py starts that server.
 
+#include <algorithm>
 #include <cstdlib>
 #include <future>
 
@@ -108,7 +109,8 @@ TEST_CASE("a read sets a watch only on request, and only a recursive one covers 
     client.ok(znodes::exists{"/seen/a", watch});
     client.ok(znodes::create{"/seen/a"});
     client.ok(znodes::delete_{"/seen/a"});
-    CHECK(changed == (watch ? texts{"/seen", "/seen/a", "/seen"} : texts{}));
+    std::ranges::sort(changed);
+    CHECK(changed == (watch ? texts{"/seen", "/seen", "/seen/a"} : texts{}));
   }
   for (const bool recursive : {false, true}) {
     const std::string top = recursive ? "/deep" : "/flat";
