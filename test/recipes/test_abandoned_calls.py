@@ -79,6 +79,15 @@ class AbandonedCalls(ApiCase):
             stats = retry.call("queues", "stats", queue=self.name).ok().json
             self.assertEqual(stats["ready"], count)
 
+    def test_a_repeated_read_leaves_no_record(self):
+        self.queue("put", data="a")
+        _, retry = self.attempts(self.api)
+        # A record would refuse the key for other parameters.
+        for queue, status in ((self.name, 200), ("missing", 404), (self.name, 200)):
+            self.assertEqual(retry.call("queues", "stats", queue=queue).status, status)
+        for after in ("a", "b"):
+            retry.call("queues", "list", after=after).ok()
+
     def test_a_delayed_delete_gets_the_refusal_of_its_repetition(self):
         for api, key in ((self.api, "late"), (self.session, "late"), (self.session, "7")):
             first, retry = self.attempts(api, key)

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -73,6 +74,39 @@ func TestOnlyRetryAfterUnconfirmedAttemptIsMarked(t *testing.T) {
 	must(c.Queue("marked").Put(ctx, []byte("a")))
 	if got := fmt.Sprintf("%q", []string{<-marks, <-marks, <-marks}); got != `["" "" "1"]` {
 		t.Errorf("the attempts have the Troupe-Retry headers %s", got)
+	}
+}
+
+// net/http repeats some requests by itself if a reused connection closes before a response.
+func TestRetryAfterBrokenReusedConnectionIsMarked(t *testing.T) {
+	ctx, direct := connect(t)
+	relay := relayTo(direct)
+	var connections sync.Map
+	var hasBroken atomic.Bool
+	marks := make(chan string, 10)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, isReused := connections.LoadOrStore(r.RemoteAddr, true)
+		if strings.HasSuffix(r.URL.Path, "/put") {
+			if hasBroken.Load() {
+				marks <- r.Header.Get("Troupe-Retry")
+			} else if isReused {
+				hasBroken.Store(true)
+				panic(http.ErrAbortHandler)
+			}
+		}
+		relay.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	c := must(Connect(ctx, Options{Servers: proxy.URL, SessionTimeout: 40 * time.Second, Timeout: time.Minute}))
+	defer c.Close()
+	for puts := 0; !hasBroken.Load(); puts++ {
+		if puts == 10 {
+			t.Fatal("no write has reused a connection")
+		}
+		must(c.Queue("reused").Put(ctx, []byte("a")))
+	}
+	if mark := <-marks; mark != "1" {
+		t.Errorf("the repetition has the Troupe-Retry header %q", mark)
 	}
 }
 

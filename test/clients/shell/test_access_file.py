@@ -61,6 +61,20 @@ class Applying(FileCase):
         self.access.troupe("queue", "put", "billing-b", large, token=billing, code=EXIT_REFUSED)
         self.access.troupe("queue", "put", "search-b", large, token=search)
 
+    def test_a_teams_refused_repetition_stops_only_its_own_first_attempt(self):
+        def purge(team, headers=()):
+            api = self.access.api(self.token(team)).with_key("late").with_headers(dict(headers))
+            return api.call("queues", "purge", queue="billing-a")
+        self.apply(TEAMS)
+        marked = {"Troupe-Retry": "1"}
+        self.assertEqual(purge("search", marked).status, 403)
+        self.assertEqual(purge("billing", marked).status, 404)
+        self.access.troupe("queue", "put", "billing-a", "x")
+        self.assertEqual(purge("billing").status, 404)  # Each call has a new token of the team.
+        self.assertEqual(purge("search").status, 403)
+        stats = self.access.api().call("queues", "stats", queue="billing-a").ok().json
+        self.assertEqual(stats["ready"], 1)
+
     def test_a_team_sees_its_own_waiting_tasks(self):
         self.apply(TEAMS)
         for job in ("billing-etl", "search-etl"):

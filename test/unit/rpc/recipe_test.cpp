@@ -16,6 +16,7 @@ struct told {
   std::vector<std::uint64_t> sessions, released;
   int cancelled = 0, forgotten = 0, waiting = 0;
   nanoseconds release_takes{0};
+  int repeated = 0;
 };
 
 /// Speaks the interface of locks, and does little of it: acquire gives a lease at once, or, for the
@@ -34,6 +35,7 @@ public:
 private:
   void acquire(const sdk::recipe_call& call) {
     told_->sessions.push_back(call.session.value);
+    if (call.is_repeated) ++told_->repeated;
     const auto path = sdk::read_params<api::Locks::AcquireParams>(call.params, [](auto params) {
       return std::string{params.getLocks()[0].getPath().cStr()};
     });
@@ -186,6 +188,23 @@ TEST_CASE("native recipes: as `Recipe` they tell the zxid, and errors with their
     CHECK((why.getLimit() == 1 && why.getSize() == 2));
     return true;
   }));
+}
+
+TEST_CASE("native recipes: a recipe learns that a call is a repetition") {
+  recipe_world world{5};
+  const auto on = world.connect();
+  auto session = world.open(*on);
+  auto recipe = world.recipe(session).castAs<api::Recipe>();
+  for (const bool is_repeated : {false, true}) {
+    auto request = recipe.callRequest();
+    request.setInterface(capnp::typeId<api::Locks>());
+    request.setRepeated(is_repeated);
+    auto params = request.getParams().initAs<api::Locks::AcquireParams>();
+    params.initCall().setRequestId(is_repeated ? 2 : 1);
+    params.initLocks(1)[0].setPath("/a");
+    world.wait(request.send().then([](auto&&) { return true; }));
+    CHECK(world.heard->repeated == (is_repeated ? 1 : 0));
+  }
 }
 
 TEST_CASE("native recipes: who has gone on elsewhere is told so") {
