@@ -63,6 +63,7 @@ interface Scheduler {
               followers :List(Text) $Recipe.addedIn(5)) $Recipe.sessionless;
   # Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the action
   # does not need them. Returns the number of affected tasks, after the last batch of a large run.
+  # `set_priority` without a `task` changes a whole run, whether it waits or has started.
   # For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
   # For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
   # `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
@@ -223,6 +224,16 @@ interface Scheduler {
   # may have 1 MiB together. The call handles the first `accepted` runs, at least one, and each
   # result list has that many entries. Send the others in a new call. If the first run is refused,
   # the call fails with its error, and changes nothing.
+
+  drainWorker @26 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired)
+              -> (tasks :UInt32) $Recipe.sessionless;
+  # Gives a registered worker no new tasks, and moves those that it has not started. Returns the
+  # number of tasks that it still has; the worker is idle once `list_workers` shows none. The drain
+  # also holds after a restart under the same name, until `resume_worker`. It needs the grant `admin`.
+
+  resumeWorker @27 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired) -> ()
+      $Recipe.sessionless;
+  # Ends the effect of `drain_worker`, even while the worker is offline. It needs the grant `admin`.
 }
 
 struct RunInputs {
@@ -317,6 +328,8 @@ struct WorkerFacts {
   hungSlots @6 :UInt32 $Recipe.addedIn(7);  # Hung handlers take these slots; `slots` omits them.
   hung @7 :List(Text) $Recipe.addedIn(7);   # The tasks of the first 8 hung handlers.
   stalled @8 :Bool $Recipe.addedIn(7);      # The worker has not started a task in time.
+  drained @9 :Bool $Recipe.addedIn(9);
+  # `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its own setting.
 }
 
 struct RunFacts {
