@@ -28,7 +28,8 @@ interface Scheduler {
                priority :Int32 = -1 $Recipe.addedIn(6), allowEmpty :Bool $Recipe.addedIn(7),
                tenant :Text $Recipe.addedIn(7), delayMs :Int64 $Recipe.addedIn(7),
                startAtMs :Int64 $Recipe.timestamp $Recipe.addedIn(7),
-               fromTask :Bool $Recipe.addedIn(8))
+               fromTask :Bool $Recipe.addedIn(8), labels :List(Text) $Recipe.addedIn(9),
+               costs :List(Amount) $Recipe.addedIn(9), patienceMs :Int64 $Recipe.addedIn(9))
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
                reusedKey :Bool $Recipe.addedIn(5), usedDefault :Bool $Recipe.addedIn(7))
            $Recipe.sessionless;
@@ -46,6 +47,9 @@ interface Scheduler {
   # as omitted unless `allow_empty` is set, so set it whenever you pass `parameters`.
   # The run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the
   # job's backlog, the runs of each `tenant` take turns.
+  # `labels` are added to those of the run's tasks, and `costs` replace theirs. For `patience_ms`
+  # after the run is due, only the workers with its lowest stated cost get its tasks. The call fails
+  # with `job_full` if the job's waiting runs have 32 other such placements.
 
   backfill @2 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
                fromMs :Int64 $Recipe.timestamp,
@@ -245,6 +249,15 @@ struct RunInputs {
   tenant @4 :Text;
   delayMs @5 :Int64;
   startAtMs @6 :Int64 $Recipe.timestamp;
+  labels @7 :List(Text) $Recipe.addedIn(9);
+  costs @8 :List(Amount) $Recipe.addedIn(9);
+  patienceMs @9 :Int64 $Recipe.addedIn(9);
+}
+
+struct Placement {              # Where the tasks of one run may go.
+  labels @0 :List(Text);        # They are added to those of the run's tasks.
+  costs @1 :List(Amount);       # They replace those of the run's tasks.
+  patienceMs @2 :Int64;         # For so long after the run is due, only the lowest cost will do.
 }
 
 struct AwaitedRun {
@@ -351,6 +364,7 @@ struct RunFacts {
   priority @15 :Int32 = -1 $Recipe.addedIn(7);  # The priority that the run was started with.
   inBacklog @16 :Bool $Recipe.addedIn(7);   # The run has no tasks yet. `due_ms` is its start time.
   evicted @17 :Bool $Recipe.addedIn(7);     # It was archived within `keep_runs`, for lack of room.
+  placement @18 :Placement $Recipe.addedIn(9);  # Absent if the run was started without one.
 }
 
 struct TaskFacts {
@@ -630,6 +644,7 @@ struct Job {
   uniqueKeys @25 :Bool $Recipe.addedIn(5);  # A key starts no second run for `history_days`.
   strictSecrets @26 :Bool $Recipe.addedIn(5);  # Retired: that rule always applies.
   backlog @27 :UInt32 $Recipe.addedIn(7);      # How many runs may wait beyond `max_active`.
+  tenantLimit @28 :UInt32 $Recipe.addedIn(9);  # The limit on each tenant's active runs; 0: none.
 }
 
 struct FailureAction {
