@@ -229,15 +229,12 @@ interface Scheduler {
   # result list has that many entries. Send the others in a new call. If the first run is refused,
   # the call fails with its error, and changes nothing.
 
-  drainWorker @26 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired)
-              -> (tasks :UInt32) $Recipe.sessionless;
-  # Gives a registered worker no new tasks, and moves those that it has not started. Returns the
-  # number of tasks that it still has; the worker is idle once `list_workers` shows none. The drain
-  # also holds after a restart under the same name, until `resume_worker`. It needs the grant `admin`.
-
-  resumeWorker @27 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired) -> ()
-      $Recipe.sessionless;
-  # Ends the effect of `drain_worker`, even while the worker is offline. It needs the grant `admin`.
+  drainWorker @26 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired,
+                   draining :Bool = true) -> (tasks :UInt32) $Recipe.sessionless;
+  # Gives a worker no new tasks, and moves those that it has not started. Returns the number of tasks
+  # that it still has; it is idle once `list_workers` shows none. The drain survives a restart under
+  # the same name, and lasts for a week after the worker has gone. With `draining` false, the call
+  # ends the drain, also meanwhile. It needs the grant `admin`.
 }
 
 struct RunInputs {
