@@ -18,8 +18,8 @@ file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/leader/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/methods/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/monitoring/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/zones/*.cpp")
-file(GLOB_RECURSE commands CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/client/*.cpp"
-     "${CMAKE_CURRENT_SOURCE_DIR}/commands/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/worker/*.cpp")
+file(GLOB_RECURSE commands CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/client/*.cpp")
+list(FILTER commands EXCLUDE REGEX "/client/pool/") # libraries of their own
 file(GLOB tests CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/test/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/test/codec/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/test/fuzz/*.cpp")
 troupe_publish_schema(scheduler.capnp schema)
@@ -41,10 +41,10 @@ if(TARGET Troupe::server)
   target_include_directories(plugin_scheduler_code SYSTEM PRIVATE "${LEMON_HEADERS}")
 endif()
 if(TROUPE_PLUGIN_SHIPPED)
-  add_subdirectory(pool)
+  add_subdirectory(client/pool)
 endif()
 if(TROUPE_FUZZ)
-  add_executable(fuzz_explanation test/fuzz/explanation_fuzz.cpp commands/explanation.cpp
+  add_executable(fuzz_explanation test/fuzz/explanation_fuzz.cpp client/commands/explanation.cpp
                  core/znodes/explanation_lines.cpp)
   target_include_directories(fuzz_explanation PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
   target_link_libraries(fuzz_explanation PRIVATE Troupe::commands nlohmann_json::nlohmann_json)
@@ -57,7 +57,7 @@ if(TROUPE_FUZZ)
     target_link_options(fuzz_${target} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzz_programs fuzz_${target})
   endforeach()
-  target_sources(fuzz_crontab PRIVATE commands/crontab.cpp)
+  target_sources(fuzz_crontab PRIVATE client/commands/crontab.cpp)
 endif()
 if(TARGET plugin_scheduler_tests)
   target_link_libraries(plugin_scheduler_tests PRIVATE rapidcheck)

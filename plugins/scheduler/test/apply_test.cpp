@@ -9,11 +9,11 @@
 #include <troupe/base/prng.hpp>
 #include <troupe/commands/times.hpp>
 
+#include "client/commands/apply_plan.hpp"
+#include "client/commands/codec/job_file.hpp"
+#include "client/commands/date_range.hpp"
+#include "client/commands/job_set.hpp"
 #include "codec/job_codec.hpp"
-#include "commands/apply_plan.hpp"
-#include "commands/codec/job_file.hpp"
-#include "commands/date_range.hpp"
-#include "commands/job_set.hpp"
 #include "fuzz/targets.hpp"
 #include "zone_files.hpp"
 

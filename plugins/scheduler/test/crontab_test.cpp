@@ -3,8 +3,8 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "commands/crontab.hpp"
-#include "commands/job_source.hpp"
+#include "client/commands/crontab.hpp"
+#include "client/commands/job_source.hpp"
 #include "fuzz/targets.hpp"
 
 namespace {

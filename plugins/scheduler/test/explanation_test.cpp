@@ -6,8 +6,8 @@
 
 #include <troupe/base/prng.hpp>
 
-#include "commands/explanation.hpp"
-#include "commands/run_reports.hpp"
+#include "client/commands/explanation.hpp"
+#include "client/commands/run_reports.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size);
 

@@ -1,4 +1,4 @@
-#include "commands/foreign_formats.hpp"
+#include "client/commands/foreign_formats.hpp"
 
 #include <string>
 #include <vector>

@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "client/codec/task_records.hpp"
-#include "commands/codec/job_file.hpp"
+#include "client/commands/codec/job_file.hpp"
 
 using troupe::cli::job_state_in;
 using troupe::cli::read_job_file;

@@ -1,8 +1,8 @@
 /// The standard keys of job files, beside the schema's field names.
 #include <catch2/catch.hpp>
 
-#include "commands/codec/job_file.hpp"
-#include "commands/job_check.hpp"
+#include "client/commands/codec/job_file.hpp"
+#include "client/commands/job_check.hpp"
 
 namespace {
 

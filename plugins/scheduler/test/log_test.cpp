@@ -6,10 +6,10 @@
 #include <map>
 #include <random>
 
+#include "client/worker/core/log_outbox.hpp"
 #include "decisions/calls/logs.hpp"
 #include "decisions/nodes/log_store.hpp"
 #include "desk.hpp"
-#include "worker/core/log_outbox.hpp"
 
 namespace scheduler {
 namespace {

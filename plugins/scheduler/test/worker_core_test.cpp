@@ -1,8 +1,8 @@
 /// The pure parts of `troupe worker`.
 #include <catch2/catch.hpp>
 
-#include "worker/core/attempt_table.hpp"
-#include "worker/core/command_output.hpp"
+#include "client/worker/core/attempt_table.hpp"
+#include "client/worker/core/command_output.hpp"
 
 namespace scheduler::worker {
 namespace {

@@ -11,10 +11,10 @@
 
 #include <troupe/base/prng.hpp>
 
+#include "client/worker/core/secret_masker.hpp"
+#include "client/worker/secret_files.hpp"
+#include "client/worker/task_directory.hpp"
 #include "core/znodes/text.hpp"
-#include "worker/core/secret_masker.hpp"
-#include "worker/secret_files.hpp"
-#include "worker/task_directory.hpp"
 
 namespace scheduler::worker {
 namespace {

@@ -8,10 +8,10 @@
 #include <troupe/sdk/log.hpp>
 #include <troupe/testing/sim_ensemble.hpp>
 
+#include "client/worker/core/command_output.hpp"
+#include "client/worker/worker.hpp"
 #include "codec/job_reader.hpp"
 #include "codec/record_codec.hpp"
-#include "worker/core/command_output.hpp"
-#include "worker/worker.hpp"
 
 namespace scheduler::worker {
 namespace {

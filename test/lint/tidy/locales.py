@@ -10,7 +10,7 @@ from source_tree import SourceFile
 
 # Only Troupe's own programs run this code. They keep the classic locale, except that the shell's
 # prompt sets LC_CTYPE.
-PROGRAM_CODE = re.compile(r"runtime/(program/cli|server/offline)/|plugins/\w+/commands/")
+PROGRAM_CODE = re.compile(r"runtime/(program/cli|server/offline)/|plugins/\w+/(client/)?commands/")
 EXEMPT = ("runtime/tooling/generator/", "runtime/base/internal/classic_stream.hpp")
 PROMPT = "runtime/program/cli/prompt.cpp"
 

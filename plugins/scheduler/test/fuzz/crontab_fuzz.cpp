@@ -4,7 +4,7 @@
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
 
-#include "commands/crontab.hpp"
+#include "client/commands/crontab.hpp"
 #include "targets.hpp"
 
 void scheduler_tests::fuzz_crontab(std::string_view input) {

@@ -5,7 +5,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "commands/explanation.hpp"
+#include "client/commands/explanation.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace troupe::cli;

@@ -2,7 +2,7 @@
 
 #include <troupe/base/check.hpp>
 
-#include "commands/yaml_documents.hpp"
+#include "client/commands/yaml_documents.hpp"
 #include "targets.hpp"
 
 void scheduler_tests::fuzz_yaml_documents(std::string_view input) {

@@ -1,0 +1,108 @@
+/// `troupe tasks run`: starts a run, and says when and why it waits.
+#include <algorithm>
+#include <ostream>
+#include <random>
+#include <string>
+#include <vector>
+
+#include <troupe/base/text.hpp>
+#include <troupe/commands/recipe_commands.hpp>
+#include <troupe/commands/times.hpp>
+
+#include "client/commands/json_output.hpp"
+#include "client/commands/task_names.hpp"
+#include "client/commands/task_verbs.hpp"
+
+namespace troupe::cli {
+namespace {
+
+std::string random_run_key() {
+  return std::to_string(wall_clock_ms()) + "-" + std::to_string(std::random_device{}());
+}
+
+bool has_start_time(const tasks::start_run& request) {
+  return request.delay.count() > 0 || request.start_at.has_value();
+}
+
+tasks::start_run start_request(const task_wish& wish, workplace& at) {
+  tasks::start_run request{.job = wish.on.job,
+                           .key = wish.key.empty() ? random_run_key() : wish.key,
+                           .parameters = read_optional_value(wish.parameters, at.err),
+                           .mount = wish.mount,
+                           .tenant = wish.tenant,
+                           .delay = milliseconds{to_milliseconds(wish.delay_s)}};
+  request.allow_empty = wish.parameters.is_given() && request.parameters.empty();
+  if (wish.run_priority) request.priority = static_cast<std::int32_t>(*wish.run_priority);
+  if (const auto time = read_utc(wish.start_at); time > 0) request.start_at = time_at(*time);
+  // A task that books a later run of its own job does not wait for that run.
+  request.now = wish.now;
+  request.from_task = !wish.now && starts_now(wish) && !has_start_time(request);
+  return request;
+}
+
+/// Says how a run has ended. Returns an empty text if it is active, or cannot be read.
+std::string ending_of_run(const tasks::describe_run& request, task_door& door) try {
+  const auto summary = door.call(request).summary;
+  if (!summary || summary->state == tasks::state::active) return "";
+  if (summary->state == tasks::state::succeeded) return "; that run has succeeded";
+  return formatted("; that run {}, and `troupe tasks delete {} {}` frees its key",
+                   summary->state == tasks::state::failed ? "has failed" : "was cancelled",
+                   request.job, request.run);
+} catch (const std::runtime_error&) {
+  return "";  // The start itself has succeeded.
+}
+
+void report_existing_run(const tasks::start_run& request, const std::string& ending,
+                         const task_wish& wish, workplace& at) {
+  std::vector<std::string> ignored;
+  for (const auto& [option, is_given] : {std::pair{"--priority", request.priority.has_value()},
+                                         {"--in", request.delay.count() > 0},
+                                         {"--at", request.start_at.has_value()},
+                                         {"--tenant", !request.tenant.empty()}})
+    if (is_given) ignored.emplace_back(option);
+  at.err << "troupe: a run with this key exists, so no new run was started";
+  if (!ignored.empty())
+    at.err << " and " << joined(ignored, ", ") << (ignored.size() == 1 ? " has" : " have")
+           << " no effect";
+  at.err << (wish.now && ending.empty() ? "; if it had not begun, it executes now" : ending)
+         << '\n';
+}
+
+void report_start(const tasks::start_run& request, const tasks::start_run_result& reply,
+                  const task_wish& wish, workplace& at) {
+  if (reply.started && reply.reused_key)
+    at.err << "troupe: an earlier run had the key " << harmless(request.key)
+           << ", and all tasks run again; set `unique_keys: true` in the job to prevent this\n";
+  if (reply.started && !wish.start_at.empty() && epoch_ms(request.start_at) < wall_clock_ms())
+    at.err << "troupe: the time " << wish.start_at << " has passed, so it does not delay the run\n";
+  if (reply.started && has_start_time(request) && !reply.waiting.empty())
+    at.err << "troupe: the run " << reply.run << " is booked: " << harmless(reply.waiting) << '\n';
+  else
+    report_waiting(reply.run, reply.waiting, at);
+  if (!reply.waiting.empty())
+    tell_terminal(at, formatted("`troupe tasks run {} --key {} --now` starts it", request.job,
+                                typed_word(request.key)));
+}
+
+}  // namespace
+
+int start_job_run(const task_wish& wish, task_door& door, workplace& at) {
+  const auto request = start_request(wish, at);
+  const auto reply = door.call(request);
+  if (!reply.started)
+    report_existing_run(request, ending_of_run({request.job, reply.run, request.mount}, door), wish,
+                        at);
+  report_start(request, reply, wish, at);
+  if (wish.wait || wish.max_wait_s >= 0) {
+    auto begun = wish;
+    begun.on.run = reply.run;
+    begun.key = request.key;
+    return wait_for_run(begun, door, at);
+  }
+  json_value object{{"run", reply.run}};
+  if (!reply.waiting.empty()) object["waiting"] = reply.waiting;
+  at.show.record(json_line(object), reply.run + "\n");
+  return exit_ok;
+}
+
+}  // namespace troupe::cli

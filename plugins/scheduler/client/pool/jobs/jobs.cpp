@@ -1,0 +1,83 @@
+#include <troupe/client/jobs.hpp>
+
+#include <troupe/base/text.hpp>
+
+#include "client/pool/jobs/start_calls.hpp"
+
+namespace troupe::tasks {
+namespace {
+
+using client::fault;
+using detail::error_of, detail::title_of;
+
+call_error explained(const detail::start_outcome<start_run>& outcome, const run_handle& run) {
+  auto error = outcome.reply.error();
+  if (!outcome.is_sent)
+    error.message = formatted("{} was not started: {}", title_of(run), error.message);
+  if (outcome.is_in_doubt) {
+    error.message = formatted("{} may have started; start it again with the key {} ({})",
+                              title_of(run), run.key(), error.message);
+  }
+  return error;
+}
+
+}  // namespace
+
+detail::single_start detail::start_one(job_client_state& state, const run_handle& run,
+                                       const start_options& options) {
+  auto request = request_of<start_run>(options, run.key());
+  request.job = run.job();
+  request.now = options.now;
+  const auto deadline = deadline_after(options.timeout.value_or(wait_forever));
+  const auto outcome = send_start(state, request, deadline);
+  const auto& reply = outcome.reply;
+  if (!reply) return {explained(outcome, run), outcome.is_in_doubt};
+  return {options.key.empty() || reply->started};
+}
+
+bool is_job_full(const call_error& error) noexcept {
+  const auto name = error.message.find("job \"");
+  return error.is(fault::quota_exceeded) && name != std::string::npos &&
+         error.message.find("\" has ", name) != std::string::npos;
+}
+
+call_result<job_handle> job_handle::define(const define_options& options) const {
+  task only{.name = "main"};
+  only.timeout = options.timeout;
+  only.max_attempts = options.max_attempts;
+  only.backoff = options.backoff;
+  if (options.max_backoff) only.max_backoff = *options.max_backoff;
+  only.pool = options.pool;
+  if (options.backoff != define_options{}.backoff &&
+      options.backoff > options.max_backoff.value_or(options.backoff)) {
+    return error_of(fault::bad_arguments,
+                    formatted("job {} has a backoff of {} ms, which exceeds its max_backoff; raise "
+                              "max_backoff, or leave it out",
+                              name_, options.backoff.count()));
+  }
+  tasks::job definition{.name = name_, .tasks = {only}};
+  definition.max_active = options.max_active;
+  definition.backlog = options.backlog;
+  definition.unique_keys = options.unique_keys;
+  definition.on_failure = options.on_failure;
+  const auto defined = client_->session.call(define_job{.job = definition, .by_program = true});
+  if (defined) return *this;
+  return defined.error();
+}
+
+call_result<run_handle> job_handle::start(const start_options& options) const {
+  if (auto reason = detail::invalid_option(options))
+    return error_of(fault::bad_arguments, *std::move(reason));
+  auto started = run(options.key.empty() ? detail::random_name() : options.key);
+  const auto outcome = detail::start_one(*client_, started, options);
+  if (!outcome.is_new) return outcome.is_new.error();
+  started.is_new_ = *outcome.is_new;
+  return started;
+}
+
+job_client::job_client(client::settings settings, std::string mount)
+    : state_(std::make_shared<detail::job_client_state>(std::move(settings), std::move(mount))) {}
+
+void job_client::close() { state_->monitor.close(); }
+
+}  // namespace troupe::tasks
