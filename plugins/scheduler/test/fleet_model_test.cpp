@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "model/backlog_history.hpp"
+#include "model/dispatch_scenarios.hpp"
 #include "model/fleet_history.hpp"
 #include "world.hpp"
 
@@ -48,6 +49,24 @@ void check_latecomers(std::uint64_t count) {
   for (const auto seed : scheduler_tests::simulated::seeds_wanted(1, count)) {
     CAPTURE(seed);
     CHECK_NOTHROW(backlog_history{seed}.run_latecomers());
+  }
+}
+
+void check_dispatch(dispatch_history& history, const std::function<void()>& scenario) {
+  try {
+    scenario();
+    SUCCEED();
+  } catch (const std::exception& error) {
+    FAIL_CHECK(history.trace << "=> " << error.what());
+  }
+}
+
+TEST_CASE("a free slot takes the run that the rules of dispatch name", "[model][dispatch]") {
+  using namespace scenarios;
+  for (const auto scenario : {urgent_run_behind_two_backlogs, regional_backlogs,
+                              equal_costs_and_a_busy_worker, one_list_for_one_slot}) {
+    dispatch_history history;
+    check_dispatch(history, [&] { scenario(history); });
   }
 }
 

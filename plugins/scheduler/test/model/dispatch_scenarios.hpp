@@ -1,0 +1,64 @@
+/// Histories of dispatch. The model checks every start in them.
+#pragma once
+
+#include <array>
+
+#include "dispatch_history.hpp"
+
+namespace scheduler_model::scenarios {
+
+inline const std::array<std::string, 4> regions{"north", "east", "south", "west"};
+
+inline resources costs_near(const std::string& home) {
+  resources costs;
+  for (const auto& region : regions)
+    costs[region] = region == home ? 0 : 5;
+  return costs;
+}
+
+inline run_request ordinary(const std::string& job, std::int32_t priority = 0,
+                            const std::string& tenant = "acme") {
+  return {job, {.priority = priority, .tenant = tenant}};
+}
+
+inline void urgent_run_behind_two_backlogs(dispatch_history& history) {
+  history.define("busy");
+  history.define("quiet");
+  history.submit(ordinary("busy", 5), 12);
+  history.submit(ordinary("quiet", 0), 10);
+  history.add_worker("w");
+  history.step();
+  history.submit(ordinary("quiet", 9));
+  history.finish();
+}
+
+inline void regional_backlogs(dispatch_history& history) {
+  constexpr std::size_t parcels = 10;
+  for (const auto& region : regions) {
+    history.define(region, costs_near(region));
+    history.submit(ordinary(region), parcels);
+  }
+  for (const auto& region : regions | std::views::reverse)
+    history.add_worker("at-" + region, {.labels = {region}});
+  history.finish();
+  MODEL_EXPECT(history.model.cheapest_starts == parcels * regions.size(),
+               "a parcel goes to another region's centre");
+}
+
+inline void equal_costs_and_a_busy_worker(dispatch_history& history) {
+  history.define("j", {{"centre", 3}});
+  for (const std::string name : {"a", "b", "c"})
+    history.add_worker(name, {.labels = {"centre"}, .slots = 12, .load = name == "c" ? 50 : 0});
+  history.submit(ordinary("j"), 12);
+  auto& starts = history.model.starts_by_worker;
+  MODEL_EXPECT(starts["a"] == 6 && starts["b"] == 6, "the idle workers do not share the list");
+}
+
+inline void one_list_for_one_slot(dispatch_history& history) {
+  history.define("j");
+  history.add_worker("w");
+  history.submit(ordinary("j"), 40);
+  history.finish();
+}
+
+}  // namespace scheduler_model::scenarios
