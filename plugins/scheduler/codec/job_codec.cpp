@@ -10,6 +10,7 @@
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_reader.hpp"
+#include "core/znodes/records.hpp"
 
 namespace scheduler {
 

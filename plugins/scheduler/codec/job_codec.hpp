@@ -8,9 +8,10 @@
 #include <troupe/base/blob.hpp>
 
 #include "core/runs/job.hpp"
-#include "core/znodes/records.hpp"
 
 namespace scheduler {
+
+struct class_record;
 
 troupe::blob encode(const job_definition& job);
 troupe::blob encode(const class_record& what);

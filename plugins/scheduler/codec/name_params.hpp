@@ -8,7 +8,7 @@
 
 #include "codec/capnp_bytes.hpp"
 #include "core/runs/job.hpp"
-#include "core/znodes/layout.hpp"
+#include "core/runs/names.hpp"
 
 namespace scheduler {
 

@@ -11,7 +11,7 @@
 #include "client/commands/json_output.hpp"
 #include "codec/job_codec.hpp"
 #include "core/cron/portable_schedule.hpp"
-#include "decisions/tasks/successors.hpp"
+#include "core/runs/run_limits.hpp"
 #include "zones/zone_files.hpp"
 
 namespace troupe::cli {

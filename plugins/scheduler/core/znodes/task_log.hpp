@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "core/znodes/layout.hpp"
+#include "core/runs/names.hpp"
 
 namespace scheduler {
 

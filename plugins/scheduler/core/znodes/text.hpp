@@ -11,8 +11,9 @@
 
 #include <troupe/base/result.hpp>
 
-#include "core/znodes/layout.hpp"
-#include "core/znodes/records.hpp"
+#include "core/runs/job.hpp"
+#include "core/runs/names.hpp"
+#include "core/znodes/worker_record.hpp"
 
 namespace scheduler {
 

@@ -1,6 +1,7 @@
 /// What follows from tasks that are over.
 #pragma once
 
+#include "core/runs/run_limits.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -38,13 +39,6 @@ void make_items(book& with, const task_name& name, const std::vector<std::string
 
 /// Makes the tasks that one with shards stands for.
 void make_shards(book& with, const task_name& name, task_record& task);
-
-/// Tasks that one result may become: one decision makes them.
-inline constexpr std::size_t most_made = 2'000;
-/// Bytes of their items together.
-inline constexpr std::size_t most_bytes_made = 3 << 20;
-/// Tasks of a run with all items: one decision lists them when it becomes history.
-inline constexpr std::size_t most_tasks_of_run = 10'000;
 
 /// The largest number of items that all tasks that are one for each of this one's take, and for
 /// which there is room.
