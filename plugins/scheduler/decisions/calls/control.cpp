@@ -1,10 +1,12 @@
 #include "decisions/calls/control.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <troupe/base/text.hpp>
 
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/sources/events.hpp"
@@ -206,6 +208,39 @@ void set_priority(book& with, const task_name& name, std::int32_t priority) {
     if (auto* record = with.task(item); record != nullptr && record->state != task_state::succeeded)
       change_priority(with, item, *record, priority);
   }
+}
+
+std::uint32_t set_run_priority(book& with, const run_name& name, std::int32_t priority) {
+  constexpr std::uint32_t max_tasks = 1'000;
+  check_priority(priority);
+  auto* const run = with.run(name.job, name.run);
+  if (auto waiting = run == nullptr ? find_in_backlog(with, name.job, name.run) : std::nullopt) {
+    set_priority_in_backlog(with, name.job, std::move(*waiting), priority);
+    with.events.backlog_jobs.insert(name.job);
+    return 0;
+  }
+  if (run == nullptr || run->state != run_state::active) {
+    refuse(error_code::no_node,
+           troupe::formatted("job {} has no active run {}; `troupe tasks runs` lists the runs",
+                             name.job, name.run));
+  }
+  refuse_during_bulk(with, name.job, name.run);
+  if (run->tasks > max_tasks) {
+    refuse(error_code::limit_exceeded,
+           troupe::formatted("run {} has {} tasks, and one call changes at most {}; change the "
+                             "priority of each task, which includes its items",
+                             name.run, run->tasks, max_tasks));
+  }
+  run->priority = priority;
+  if (run->is_postponed()) with.events.deferring_runs.emplace(name.job, name.run);
+  std::uint32_t changed = 0;
+  for (const auto& part : tasks_of(with, name.job, name.run)) {
+    auto* const task = with.task(part);
+    if (task == nullptr || task->state == task_state::succeeded) continue;
+    change_priority(with, part, *task, priority);
+    ++changed;
+  }
+  return changed;
 }
 
 }  // namespace scheduler

@@ -48,5 +48,8 @@ void mark_success(book& with, const task_name& name, const rerun_options& option
 
 /// Also of a task that waits, and of its shards and items.
 void set_priority(book& with, const task_name& name, std::int32_t priority);
+/// Changes a run in the backlog, or else each task of the run that has not succeeded. Returns the
+/// number of those tasks. Refuses a run that has ended.
+std::uint32_t set_run_priority(book& with, const run_name& name, std::int32_t priority);
 
 }  // namespace scheduler

@@ -155,6 +155,18 @@ void remove_from_backlog(book& with, const std::string& job, const backlog_run& 
   must(with.tree().remove(path, troupe::any_version), "remove", path);
 }
 
+void set_priority_in_backlog(book& with, const std::string& job, backlog_run run,
+                             std::int32_t priority) {
+  with.common().touched->queues.insert(job);
+  backlog_orders orders{with, job};
+  orders.erase(run);
+  run.rank = run.inputs.priority = priority;
+  orders.insert(run);
+  const auto path = with.paths().backlog_run(job, run.run);
+  must(with.tree().set_data(path, encode(run), troupe::any_version), "write", path);
+  with.budget.add_bytes(run.inputs.parameters.size());
+}
+
 void move_in_backlog(book& with, const std::string& job, backlog_run run, backlog_state to,
                      instant time) {
   TROUPE_CHECK(run.state != to &&

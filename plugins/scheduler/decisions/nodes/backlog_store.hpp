@@ -39,6 +39,9 @@ std::size_t size_in_backlog(const backlog_run& run);
 /// Gives the run its `sequence`, and stores it.
 void add_to_backlog(book& with, const std::string& job, backlog_run run);
 void remove_from_backlog(book& with, const std::string& job, const backlog_run& run);
+/// Gives a run its own priority. It keeps its state, its time and its `sequence`.
+void set_priority_in_backlog(book& with, const std::string& job, backlog_run run,
+                             std::int32_t priority);
 /// Puts a run in line since the elapsed time `time`, or holds or books it with the date `time`.
 void move_in_backlog(book& with, const std::string& job, backlog_run run, backlog_state to,
                      instant time);
