@@ -17,7 +17,8 @@ file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/core/*/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/codec/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/leader/*.cpp"
      "${CMAKE_CURRENT_SOURCE_DIR}/decisions/*/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/methods/*.cpp"
-     "${CMAKE_CURRENT_SOURCE_DIR}/monitoring/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/zones/*.cpp")
+     "${CMAKE_CURRENT_SOURCE_DIR}/monitoring/*.cpp" "${CMAKE_CURRENT_SOURCE_DIR}/zones/*.cpp"
+     "${CMAKE_CURRENT_SOURCE_DIR}/methods/codec/*.cpp")
 file(GLOB_RECURSE commands CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/client/*.cpp")
 list(FILTER commands EXCLUDE REGEX "/client/pool/") # libraries of their own
 file(GLOB tests CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/test/*.cpp"

@@ -82,11 +82,14 @@ interface Scheduler {
   describeRun @5 (job :Text $Recipe.jsonRequired, run :Text)
               -> (text :Text, summary :RunFacts, tasks :List(TaskFacts),
                   waiting :Text $Recipe.addedIn(7), progress :Data $Recipe.addedIn(7),
-                  parameters :Data $Recipe.addedIn(7)) $Recipe.sessionless;
+                  parameters :Data $Recipe.addedIn(7), obstacles :List(Text) $Recipe.addedIn(9),
+                  runsAhead :Int32 = -1 $Recipe.addedIn(9)) $Recipe.sessionless;
   # Returns a run with its tasks and attempts, as text and as fields. For an empty `run`, or a fire
   # time without a run, there is only the text, which explains the job's state. `waiting` says why
   # an active run executes no task. `progress` is the last one of its first executing task that has
   # reported any. Only a caller that may read them gets `progress` and the run's `parameters`.
+  # `obstacles` names the pauses, full pools and missing workers that hold back its ready tasks.
+  # For a run in line, `runs_ahead` estimates how many runs of the job's backlog start before it.
 
   register @6 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, record :Text,
                settings :WorkerSettings $Recipe.jsonInline, takeoverKey :Text $Recipe.addedIn(4))
@@ -139,19 +142,27 @@ interface Scheduler {
   # Returns a task's inputs and its result. Fails once the run has moved to the history. It fails
   # with `incomplete_result` if the result was cut or masked, unless `without_result` omits that.
 
-  listJobs @13 (after :Text, search :Text, failing :Bool $Recipe.addedIn(4))
+  listJobs @13 (after :Text, search :Text, failing :Bool $Recipe.addedIn(4),
+                withDeleted :Bool $Recipe.addedIn(9))
       -> (jobs :List(JobFacts), next :Text, allPaused :Bool) $Recipe.sessionless;
   # Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
   # `after` for the next page; `next` is empty on the last one. `search` selects the names that
   # contain it, in any case; a page can then be empty although it is not the last. Likewise,
-  # `failing` selects the jobs whose newest finished run has failed.
+  # `failing` selects the jobs whose newest finished run has failed. `with_deleted` adds the jobs
+  # whose deletion is in progress.
 
-  describeJob @14 (job :Text $Recipe.jsonRequired, revision :UInt32)
+  describeJob @14 (job :Text $Recipe.jsonRequired, revision :UInt32,
+                   withoutRuns :Bool $Recipe.addedIn(9), wholeUrl :Bool $Recipe.addedIn(9))
               -> (summary :JobFacts, definition :Job) $Recipe.sessionless;
   # Returns a job with its 100 newest runs, and the current definition or that of `revision`.
+  # `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is set.
 
-  listWorkers @15 (after :Text) -> (workers :List(WorkerFacts), next :Text) $Recipe.sessionless;
+  listWorkers @15 (after :Text, withInvalid :Bool $Recipe.addedIn(9))
+      -> (workers :List(WorkerFacts), next :Text, complete :Bool $Recipe.addedIn(9))
+      $Recipe.sessionless;
   # Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
+  # `with_invalid` adds those whose name or record is invalid. `complete` reports that the caller
+  # may read all workers, so that the page hides none.
 
   readLog @16 (job :Text $Recipe.jsonRequired, run :Text $Recipe.jsonRequired,
                task :Text $Recipe.jsonRequired, attempt :UInt32, offset :UInt64)
@@ -235,6 +246,23 @@ interface Scheduler {
   # that it still has; it is idle once `list_workers` shows none. The drain survives a restart under
   # the same name, and lasts for a week after the worker has gone. With `draining` false, the call
   # ends the drain, also meanwhile. It needs the grant `admin`.
+
+  listPools @27 (after :Text) -> (pools :List(PoolFacts), next :Text) $Recipe.sessionless;
+  # Lists up to 100 pools that the caller may read. Pass a non-empty `next` as `after` for more.
+
+  listTasks @28 (job :Text $Recipe.jsonRequired, run :Text $Recipe.jsonRequired, after :Text)
+      -> (tasks :List(TaskFacts), next :Text) $Recipe.sessionless;
+  # Lists a run's tasks by name. Unlike `describe_run`, it reaches all tasks of a large run, and cuts
+  # no error message. Pass a non-empty `next` as `after` for more. Fails once the run has moved to
+  # the history.
+}
+
+struct PoolFacts {
+  pool @0 :Text;                # The pool of all tasks is named `~all`.
+  limit @1 :Int64 = -1;         # The maximum number of assigned tasks, if the pool has one.
+  used @2 :UInt32;              # The number of assigned tasks.
+  paused @3 :Bool;
+  quarantined @4 :Bool;         # The pool's znode is corrupt. Only the name is set.
 }
 
 struct RunInputs {
@@ -278,6 +306,7 @@ struct BacklogFacts {
   tenants @3 :List(Amount);     # The largest tenants, with their waiting and postponed runs.
   postponed @4 :UInt32 $Recipe.addedIn(8);  # The active runs that RetryLater has postponed.
   deleting @5 :UInt32 $Recipe.addedIn(8);   # Deleted runs that still take memory.
+  held @6 :UInt32 $Recipe.addedIn(9);       # Those of `runs` that a restore has held.
 }
 
 struct WaitingKind {            # The waiting tasks of one job that have the same demands.
@@ -326,6 +355,12 @@ struct JobFacts {
   recentlyFailed @16 :UInt32 $Recipe.addedIn(7);  # Likewise, the runs that have failed.
   byProgram @17 :Bool $Recipe.addedIn(7);  # `define_job` with `by_program` may replace the job.
   repairableRuns @18 :UInt32 $Recipe.addedIn(7);  # The runs that `rerun_failed` would repair.
+  deleted @19 :Bool $Recipe.addedIn(9);  # The job is being deleted. Only name and revision are set.
+  queued @20 :UInt32 $Recipe.addedIn(9);  # The fire times that wait for a run to end.
+  lastMs @21 :Int64 $Recipe.timestamp $Recipe.addedIn(9);
+  # The time up to which the schedule has been followed.
+  heldWithoutRun @22 :UInt32 $Recipe.addedIn(9);  # The part of `held_fire_times` that has no run.
+  hiddenFollowers @23 :UInt32 $Recipe.addedIn(9);  # The followers that the caller may not read.
 }
 
 struct WorkerFacts {
@@ -340,6 +375,10 @@ struct WorkerFacts {
   stalled @8 :Bool $Recipe.addedIn(7);      # The worker has not started a task in time.
   drained @9 :Bool $Recipe.addedIn(9);
   # `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its own setting.
+  taskLoad @10 :Int64 $Recipe.addedIn(9);   # The weights of the assigned tasks; `load` omits them.
+  used @11 :List(Amount) $Recipe.addedIn(9);  # The resources that those tasks occupy.
+  error @12 :Text $Recipe.addedIn(9);       # Why the worker gets no tasks, if its znode is invalid.
+  ignoredKeys @13 :List(Text) $Recipe.addedIn(9);  # The unknown keys in its record.
 }
 
 struct RunFacts {
@@ -371,6 +410,7 @@ struct TaskFacts {
   readyMs @3 :Int64 $Recipe.timestamp;
   overdue @4 :Bool;             # The task has missed its SLA.
   attempts @5 :List(AttemptFacts);  # The last ten attempts, oldest first.
+  missingWorker @6 :Text $Recipe.addedIn(9);  # Why no worker can take the ready task, if so.
 }
 
 struct AttemptFacts {
@@ -381,7 +421,7 @@ struct AttemptFacts {
   startedMs @4 :Int64 $Recipe.timestamp;
   endedMs @5 :Int64 $Recipe.timestamp;
   reason @6 :Text;              # How the attempt ended.
-  error @7 :Text;               # The first 200 bytes of the error message.
+  error @7 :Text;               # The error message; `describe_run` has its first 200 bytes.
   log @8 :Text;                 # Where the worker keeps its log.
 }
 

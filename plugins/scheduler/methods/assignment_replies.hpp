@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "codec/result_fields.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/workers/assigning.hpp"
+#include "methods/codec/result_fields.hpp"
 #include "methods/poll_directory.hpp"
 
 namespace scheduler {

@@ -5,8 +5,8 @@
 #include <map>
 #include <vector>
 
-#include "codec/result_fields.hpp"
 #include "decisions/nodes/book.hpp"
+#include "methods/codec/result_fields.hpp"
 #include "methods/waiter_sets.hpp"
 
 namespace scheduler {

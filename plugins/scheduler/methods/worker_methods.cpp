@@ -7,7 +7,6 @@
 
 #include "codec/amounts.hpp"
 #include "codec/name_params.hpp"
-#include "codec/result_fields.hpp"
 #include "core/znodes/text.hpp"
 #include "decisions/calls/guard.hpp"
 #include "decisions/calls/logs.hpp"
@@ -17,6 +16,7 @@
 #include "decisions/workers/speaking.hpp"
 #include "decisions/workers/watching.hpp"
 #include "methods/assignment_replies.hpp"
+#include "methods/codec/result_fields.hpp"
 
 namespace scheduler {
 namespace {

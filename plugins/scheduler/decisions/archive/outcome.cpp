@@ -83,11 +83,8 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
   for (; name != names.end() && outcome.text.size() <= max_outcome_bytes; ++name) {
     const auto* const task = with.task(*name);
     if (task == nullptr) continue;
-    outcome.tasks.push_back({name->task, task->state, task->why, task->first_ready, task->attempt,
-                             task->overdue, task->attempts});
+    outcome.tasks.push_back(outcome_of_task(with, *name, *task));
     if (form == outcome_form::shown) hangs.add(*name, task->state, outcome.tasks.back().attempts);
-    const auto offset = with.tree().clock_offset(with.task_zxids(*name).written);
-    convert_to_dates(outcome.tasks.back(), offset);
     for (auto& attempt : outcome.tasks.back().attempts)
       for (auto* const text : {&attempt.error, &attempt.log, &attempt.explanation})
         text->resize(std::min(text->size(), max_quoted_bytes));
@@ -131,6 +128,13 @@ Enum stored_enum(const std::string& word, std::size_t count) {
 }
 
 }  // namespace
+
+task_outcome outcome_of_task(book& with, const task_name& name, const task_record& task) {
+  task_outcome outcome{name.task,    task.state,   task.why,     task.first_ready,
+                       task.attempt, task.overdue, task.attempts};
+  convert_to_dates(outcome, with.tree().clock_offset(with.task_zxids(name).written));
+  return outcome;
+}
 
 run_outcome begin_outcome(const run_facts& run) {
   return {.summary = run,

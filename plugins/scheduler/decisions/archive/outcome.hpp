@@ -36,7 +36,8 @@ struct task_outcome {
   instant first_ready = 0;
   std::uint32_t attempt_count = 0;
   bool overdue = false;
-  std::vector<attempt_record> attempts = {};  ///< Each text has at most 200 bytes.
+  std::vector<attempt_record> attempts = {};  ///< In a `run_outcome`, texts end at 200 bytes.
+  std::string missing_worker = {};
 };
 
 struct run_outcome {
@@ -44,6 +45,9 @@ struct run_outcome {
   std::vector<task_outcome> tasks = {};   ///< The tasks that fit into `text`.
   std::string text = {};
 };
+
+/// Describes a task with its times as dates, and with the whole texts of its attempts.
+task_outcome outcome_of_task(book& with, const task_name& name, const task_record& task);
 
 /// Describes a run without its tasks.
 run_outcome begin_outcome(const run_facts& run);

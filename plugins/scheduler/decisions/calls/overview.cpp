@@ -33,6 +33,7 @@ struct name_scan {
   std::vector<std::string> names;  ///< Those of a page and one more, if there are so many.
   std::size_t skipped = 0;         ///< The names that do not match the search.
   std::string resume_after;        ///< Set if the scan has stopped because it has skipped too many.
+  bool has_hidden = false;         ///< The caller may not read some of the scanned names.
 };
 
 /// Every possible cursor is a readable name, so a cursor reveals no hidden one.
@@ -52,11 +53,22 @@ name_scan scan_readable(book& with, const char* folder, std::string after,
     for (const auto& name : next) {
       if (!contains_in_any_case(name, search))
         ++scan.skipped;
-      else if (scan.names.size() <= page_size && may_read(with.tree(), prefix + name, caller))
+      else if (scan.names.size() > page_size)
+        break;
+      else if (may_read(with.tree(), prefix + name, caller))
         scan.names.push_back(name);
+      else
+        scan.has_hidden = true;
     }
   }
   return scan;
+}
+
+/// Removes the name beyond a page, and returns the cursor of the next page.
+std::string end_page(std::vector<std::string>& names) {
+  if (names.size() <= page_size) return {};
+  names.pop_back();
+  return names.back();
 }
 
 const job_record* live_job(book& with, const std::string& job) {
@@ -64,7 +76,8 @@ const job_record* live_job(book& with, const std::string& job) {
   return record == nullptr || record->deleted || record->revision == 0 ? nullptr : record;
 }
 
-job_status status_of(book& with, const std::string& job, const job_record& record) {
+job_status status_of(book& with, const std::string& job, const job_record& record,
+                     const troupe::identities& caller) {
   const auto& definition = with.definition(job, record.revision).job;
   job_status status{
       job, false, record.paused, record.revision, definition.schedule, definition.zone};
@@ -74,21 +87,32 @@ job_status status_of(book& with, const std::string& job, const job_record& recor
     status.next = trigger->next;
     status.failing = trigger->failing;
     status.last_success = trigger->last_success;
-    status.held_fire_times = static_cast<std::uint32_t>(trigger->held.size());
-    status.held_fire_times += count_held_runs(with, job);
+    status.queued = static_cast<std::uint32_t>(trigger->queued.size());
+    status.last = trigger->last;
+    status.held_without_run = static_cast<std::uint32_t>(trigger->held.size());
+    status.held_fire_times = status.held_without_run + count_held_runs(with, job);
     status.backlog = status_of_backlog(with, job);
     status.repairable_runs = static_cast<std::uint32_t>(with.order_of(job).size(run_list::failed));
   }
   status.job_set = definition.job_set;
   status.recent = with.common().ends->of(job, with.elapsed());
   status.by_program = record.by_program;
+  for (const auto& follower : record.followers)
+    if (!may_read(with.tree(), with.paths().job(follower), caller)) ++status.hidden_followers;
   return status;
+}
+
+std::string worker_znode_error(const std::string& name, troupe::session_id owner,
+                               const troupe::result<worker_record>& settings) {
+  if (!is_name(name)) return "its name must have 1 to 64 of the characters a-z A-Z 0-9 _ -";
+  if (!owner) return "the znode is not ephemeral; recreate it as an ephemeral znode";
+  return settings ? "" : settings.error().message;
 }
 
 }  // namespace
 
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
-                   const std::string& search, bool only_failing) {
+                   const std::string& search, bool only_failing, bool with_deleted) {
   job_page page;
   page.all_paused = !with.aside().has(with.paths().pool(all_tasks)) && all_are_paused(with);
   const auto scan = scan_readable(with, "jobs", after, caller, search);
@@ -105,11 +129,14 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
       if (!only_failing) page.jobs.push_back({job, true});
       continue;
     }
+    if (const auto* const stored = with.job(job);
+        with_deleted && !only_failing && stored != nullptr && stored->deleted)
+      page.jobs.push_back({.job = job, .revision = stored->revision, .is_deleted = true});
     const auto* const record = live_job(with, job);
     if (record == nullptr ||
         !may_read(with.tree(), with.paths().definition(job, record->revision), caller))
       continue;
-    auto status = status_of(with, job, *record);
+    auto status = status_of(with, job, *record, caller);
     if (only_failing && !status.failing) continue;
     page.jobs.push_back(std::move(status));
     page.jobs.back().runs = newest_runs(with, job, runs_in_list, accesses);
@@ -118,7 +145,7 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
 }
 
 job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
-                         const troupe::identities& caller) {
+                         const troupe::identities& caller, bool with_runs) {
   const auto* const record = live_job(with, job);
   if (record == nullptr) {
     refuse(troupe::error_code::no_node,
@@ -133,38 +160,58 @@ job_details describe_job(book& with, const std::string& job, std::uint32_t revis
                              record->revision));
   }
   require_read(with, path, caller);
-  job_details details{status_of(with, job, *record), with.definition(job, revision).job};
+  job_details details{status_of(with, job, *record, caller), with.definition(job, revision).job};
   std::size_t accesses = 0;
-  details.status.runs = newest_runs(with, job, runs_in_details, accesses);
+  if (with_runs) details.status.runs = newest_runs(with, job, runs_in_details, accesses);
   return details;
 }
 
-worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller) {
+worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller,
+                         bool with_invalid) {
   const auto parent = with.paths().folder("workers");
   if (!with.tree().allows_object({}, parent, troupe::permission_read, caller))
     require_read(with, parent, caller);
   worker_page page;
-  auto names = scan_readable(with, "workers", after, caller).names;
-  if (names.size() > page_size) {
-    names.pop_back();
-    page.next = names.back();
-  }
-  for (const auto& name : names) {
+  auto scan = scan_readable(with, "workers", after, caller);
+  page.next = end_page(scan.names);
+  page.is_complete = !scan.has_hidden && may_read(with.tree(), parent, caller);
+  for (const auto& name : scan.names) {
     const auto path = with.paths().worker(name);
     const auto node = with.tree().node(path);
-    if (!node || !is_name(name)) continue;
+    if (!node) continue;
     const auto settings = read_worker(node->data.view());
-    if (!settings) continue;
+    if (!with_invalid && (!settings || !is_name(name))) continue;
     auto& worker = page.workers.emplace_back(
-        worker_status{name, *settings, node->stat.ephemeral_owner, node->stat.ctime_ms});
+        worker_status{name, settings ? *settings : worker_record{0, 0, {}, {}},
+                      node->stat.ephemeral_owner, node->stat.ctime_ms});
+    worker.error = worker_znode_error(name, worker.session, settings);
+    if (!is_name(name)) continue;
+    if (settings) worker.ignored_keys = unknown_worker_keys(node->data.view());
     const auto inbox = with.paths().inbox(name);
     if (with.aside().has(inbox)) continue;
     if (const auto* const holding = with.holding(name)) {
       worker.tasks = holding->tasks;
       worker.is_stalled = holding->stalled_at != 0;
+      worker.task_load = holding->load;
+      worker.used = holding->used;
+      // The scheduler's own resources begin with a tilde.
+      std::erase_if(worker.used, [](const auto& used) { return used.first.starts_with('~'); });
     }
     if (may_read(with.tree(), inbox, caller))
       worker.assignments = with.tree().children_after(inbox, {}, max_assignments);
+  }
+  return page;
+}
+
+pool_page list_pools(book& with, const std::string& after, const troupe::identities& caller) {
+  pool_page page;
+  auto names = scan_readable(with, "pools", after, caller).names;
+  page.next = end_page(names);
+  for (const auto& name : names) {
+    if (with.aside().has(with.paths().pool(name)))
+      page.pools.push_back({name});
+    else if (const auto* const record = with.pool(name))
+      page.pools.push_back({name, *record});
   }
   return page;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,11 @@ struct job_status {
   bool by_program = false;
   backlog_status backlog = {};
   std::uint32_t repairable_runs = 0;  ///< The failed runs outside the history.
+  bool is_deleted = false;            ///< If set, only `job` and `revision` have values.
+  std::uint32_t queued = 0;
+  instant last = 0;  ///< The time up to which the schedule has been followed.
+  std::uint32_t held_without_run = 0;
+  std::uint32_t hidden_followers = 0;  ///< The followers that the caller may not read.
 };
 
 struct job_page {
@@ -50,10 +56,25 @@ struct worker_status {
   std::uint32_t tasks = 0;
   std::vector<std::string> assignments = {};  ///< The first few, if the caller may read the inbox.
   bool is_stalled = false;
+  std::int64_t task_load = 0;
+  resources used = {};
+  std::string error = {};  ///< Why the znode is invalid, so that the worker gets no tasks.
+  std::vector<std::string> ignored_keys = {};
 };
 
 struct worker_page {
   std::vector<worker_status> workers;
+  std::string next;          ///< The name after which the next page begins; empty on the last page.
+  bool is_complete = false;  ///< The caller may read all workers.
+};
+
+struct pool_status {
+  std::string pool;
+  std::optional<pool_record> record = {};  ///< Empty if the pool is quarantined.
+};
+
+struct pool_page {
+  std::vector<pool_status> pools;
   std::string next;  ///< The name after which the next page begins; empty on the last page.
 };
 
@@ -68,18 +89,22 @@ struct waiting_page {
   std::string next;  ///< The name after which the next page begins; empty on the last page.
 };
 
-/// Leaves out deleted jobs, and jobs whose definition `caller` may not read.
+/// Leaves out the jobs whose definition `caller` may not read.
 /// @param search a part of the name, in any case
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
-                   const std::string& search, bool only_failing);
+                   const std::string& search, bool only_failing, bool with_deleted = false);
 
 /// Refuses if the job or the revision does not exist, or if `caller` may not read the definition.
 /// @param revision 0 for the current one
 job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
-                         const troupe::identities& caller);
+                         const troupe::identities& caller, bool with_runs);
 
 /// Refuses unless `caller` may list the workers. Leaves out workers whose znode it may not read.
-worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller);
+worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller,
+                         bool with_invalid);
+
+/// Leaves out the pools that `caller` may not read.
+pool_page list_pools(book& with, const std::string& after, const troupe::identities& caller);
 
 /// Leaves out the kinds of the jobs that `caller` may not read.
 waiting_page list_waiting(book& with, const std::string& after, const troupe::identities& caller);

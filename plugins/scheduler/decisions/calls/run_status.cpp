@@ -1,6 +1,8 @@
 #include "decisions/calls/run_status.hpp"
 
 #include <algorithm>
+#include <map>
+#include <vector>
 
 #include <troupe/base/text.hpp>
 #include <troupe/base/znode_path.hpp>
@@ -52,6 +54,22 @@ public:
     }
   }
 
+  /// Returns why the job or the pools of a READY task admit no task.
+  std::vector<std::string> closures() {
+    std::vector<std::string> reasons;
+    if (with_.job(name_.job)->paused) {
+      reasons.push_back(
+          troupe::formatted("the job is paused; `troupe tasks resume {}` resumes it", name_.job));
+    }
+    const std::string_view own_pool = with_.definition(name_, task_).needs.pool;
+    for (const auto pool : {all_tasks, own_pool})
+      if (auto closed = why_pool_is_closed(pool); !closed.empty()) reasons.push_back(closed);
+    return reasons;
+  }
+
+  /// Returns why no worker can take a READY task, however long it waits.
+  std::string lacking_worker() { return missing_worker(ready_class(), stored_obstacle()); }
+
 private:
   [[nodiscard]] std::string end_of_wait() const {
     return local_time_text({}, task_.until + with_.clock_offset());
@@ -83,26 +101,25 @@ private:
   }
 
   std::string why_ready() {
-    if (with_.job(name_.job)->paused)
-      return troupe::formatted("the job is paused; `troupe tasks resume {}` resumes it", name_.job);
-    const std::string_view own_pool = with_.definition(name_, task_).needs.pool;
-    for (const auto pool : {all_tasks, own_pool})
-      if (auto closed = why_pool_is_closed(pool); !closed.empty()) return closed;
-    const auto obstacle = stored_obstacle();
+    if (const auto closed = closures(); !closed.empty()) return closed.front();
+    auto reason = lacking_worker();
+    if (reason.empty()) reason = stored_obstacle();
     return troupe::formatted("{} waits for a worker{}", subject_,
-                             obstacle.empty() ? "" : ": " + obstacle);
+                             reason.empty() ? "" : ": " + reason);
+  }
+
+  [[nodiscard]] std::string_view ready_class() const {
+    using troupe::parent_path;
+    return task_.place.empty() ? std::string_view{}
+                               : parent_path(parent_path(parent_path(task_.place)));
   }
 
   /// Returns what the last batch has found out about the task's class.
   std::string stored_obstacle() {
     if (task_.place.empty()) return {};
-    using troupe::parent_path;
-    const auto path = parent_path(parent_path(parent_path(task_.place)));
-    const auto node = with_.tree().node(path);
+    const auto node = with_.tree().node(ready_class());
     const auto kind = node ? decode_class(node->data.view()) : std::nullopt;
-    if (!kind) return {};
-    auto missing = missing_worker(path, kind->obstacle);
-    return missing.empty() ? kind->obstacle : missing;
+    return kind ? kind->obstacle : "";
   }
 
   book& with_;
@@ -152,6 +169,27 @@ run_status status_of_run(book& with, const std::string& job, const run_outcome& 
       node && is_readable(path) && is_readable(with.paths().definition(job, summary.revision)))
     status.parameters = node->data.view();
   return status;
+}
+
+std::set<std::string> explain_ready_tasks(book& with, const std::string& job,
+                                          run_outcome& outcome) {
+  constexpr std::size_t max_definitions = 100;
+  std::set<std::string> obstacles;
+  const auto& summary = outcome.summary.value();
+  if (summary.archived) return obstacles;
+  std::map<std::string, std::string> missing;  // The items of a fan-out need the same worker.
+  for (auto& task : outcome.tasks) {
+    if (task.state != task_state::ready) continue;
+    const auto [known, is_new] = missing.try_emplace(task.name.substr(0, task.name.find('~')));
+    if (is_new && missing.size() <= max_definitions) {
+      wait_explainer explainer{with, {job, summary.run, task.name}};
+      obstacles.insert_range(explainer.closures());
+      known->second = explainer.lacking_worker();
+      if (!known->second.empty()) obstacles.insert(known->second);
+    }
+    task.missing_worker = known->second;
+  }
+  return obstacles;
 }
 
 }  // namespace scheduler

@@ -1,6 +1,7 @@
 /// How a run is doing, for the program that has started it.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "decisions/archive/outcome.hpp"
@@ -18,5 +19,9 @@ struct run_status {
 /// the parameters unless `caller` may read their znodes.
 run_status status_of_run(book& with, const std::string& job, const run_outcome& outcome,
                          const troupe::identities& caller);
+
+/// Returns the pauses, full pools and missing workers that hold back the READY tasks of `outcome`,
+/// and sets their `missing_worker`. Examines the first 100 such tasks of the job's definition.
+std::set<std::string> explain_ready_tasks(book& with, const std::string& job, run_outcome& outcome);
 
 }  // namespace scheduler

@@ -1,4 +1,4 @@
-#include "codec/result_fields.hpp"
+#include "methods/codec/result_fields.hpp"
 
 #include "codec/amounts.hpp"
 #include "core/runs/masked_result.hpp"
@@ -18,6 +18,7 @@ void put_backlog(const backlog_status& backlog, wire::BacklogFacts::Builder to) 
   to.setScheduled(backlog.scheduled);
   to.setPostponed(backlog.postponed);
   to.setDeleting(backlog.deleting);
+  to.setHeld(backlog.held);
   to.setOldestMs(backlog.oldest);
   auto tenants = to.initTenants(list_size(backlog.tenants));
   for (unsigned i = 0; i < tenants.size(); ++i) {
@@ -71,6 +72,7 @@ void put_fields(const task_outcome& task, wire::TaskFacts::Builder to) {
   to.setReason(text_of(std::string{to_string(task.why)}));
   to.setReadyMs(task.first_ready);
   to.setOverdue(task.overdue);
+  if (!task.missing_worker.empty()) to.setMissingWorker(text_of(task.missing_worker));
   put_each(task.attempts, to.initAttempts(list_size(task.attempts)));
 }
 
@@ -158,7 +160,21 @@ void put_fields(const job_status& job, wire::JobFacts::Builder to) {
   to.setRecentlyFailed(job.recent.failed);
   to.setByProgram(job.by_program);
   to.setRepairableRuns(job.repairable_runs);
+  to.setDeleted(job.is_deleted);
+  to.setQueued(job.queued);
+  to.setLastMs(job.last);
+  to.setHeldWithoutRun(job.held_without_run);
+  to.setHiddenFollowers(job.hidden_followers);
   put_each(job.runs, to.initRuns(list_size(job.runs)));
+}
+
+void put_fields(const pool_status& pool, wire::PoolFacts::Builder to) {
+  to.setPool(text_of(pool.pool));
+  to.setQuarantined(!pool.record);
+  if (!pool.record) return;
+  if (pool.record->limit != no_limit) to.setLimit(pool.record->limit);
+  to.setUsed(pool.record->used);
+  to.setPaused(pool.record->paused);
 }
 
 void put_fields(const waiting_status& waiting, wire::WaitingKind::Builder to) {
@@ -181,6 +197,10 @@ void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
   to.setHungSlots(from.hung_slots);
   if (!from.hung.empty()) put_texts(to.initHung(list_size(from.hung)), from.hung);
   to.setStalled(worker.is_stalled);
+  to.setTaskLoad(worker.task_load);
+  put_amounts(worker.used, to.initUsed(list_size(worker.used)));
+  to.setError(text_of(worker.error));
+  put_texts(to.initIgnoredKeys(list_size(worker.ignored_keys)), worker.ignored_keys);
   auto settings = to.initSettings();
   settings.setSlots(from.slots);
   settings.setLoad(from.load);

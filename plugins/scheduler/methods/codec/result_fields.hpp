@@ -19,6 +19,7 @@ void put_fields(const log_page& page, wire::LogPage::Builder to);
 void put_fields(const run_facts& run, wire::RunFacts::Builder to);
 void put_fields(const job_status& job, wire::JobFacts::Builder to);
 void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to);
+void put_fields(const pool_status& pool, wire::PoolFacts::Builder to);
 void put_fields(const waiting_status& waiting, wire::WaitingKind::Builder to);
 
 unsigned list_size(const auto& records) { return static_cast<unsigned>(records.size()); }
