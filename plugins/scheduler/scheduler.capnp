@@ -499,6 +499,7 @@ enum Action {
   dismissHeld @15;              # Drops a job's held fire times, or only the one that `run` names.
   handOver @16;                 # Lets `define_job` with `by_program` replace a job.
   releaseHeld @17;              # Lets a job's held runs continue, or only the one that `run` names.
+  endRestoreWait @18;           # Ends a job's wait for a run that a restore may have lost.
 }
 
 struct WorkerSettings {

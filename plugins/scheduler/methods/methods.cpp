@@ -169,7 +169,7 @@ void refuse_surplus_names(calls::ControlParams::Reader params) {
   const bool is_about_all = action == Action::PAUSE_ALL || action == Action::RESUME_ALL;
   const bool is_about_job = action == Action::PAUSE_JOB || action == Action::RESUME_JOB ||
                             action == Action::DELETE_JOB || action == Action::STOP_BACKFILL ||
-                            action == Action::HAND_OVER;
+                            action == Action::HAND_OVER || action == Action::END_RESTORE_WAIT;
   const bool is_about_task = action >= Action::PAUSE_TASK && action <= Action::SET_PRIORITY;
   if ((is_about_all && params.getJob().size() > 0) ||
       ((is_about_all || is_about_job) && params.getRun().size() > 0) ||
@@ -212,6 +212,8 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::RELEASE_HELD:
     return results.setTasks(release_held_runs(in.with, job_param(params),
                                               params.getRun().size() > 0 ? run_param(params) : ""));
+  case Action::END_RESTORE_WAIT:
+    return end_restore_wait(in.with, job_param(params));
   case Action::CANCEL_RUN:
     return cancel_all(in.with, job_param(params), run_param(params));
   case Action::DELETE_RUN:

@@ -299,9 +299,16 @@ TEST_CASE("a run waits for one that may have begun before a restore", "[restore]
   CHECK(f.execute(1).size() == (waits ? 0U : 1U));
   if (!waits) return;
   CHECK_THAT(f.summary("next").waiting, Contains("restore"));
-  f.pass(worker_return_time);
+  CHECK_THAT(f.explain(), Contains("no run starts until") && Contains("release j --no-wait"));
+  const auto end_wait = [&] { f.decide([](book& with) { end_restore_wait(with, "j"); }); };
+  if (GENERATE(false, true))
+    end_wait();
+  else
+    f.pass(worker_return_time);
   f.ring();
   CHECK(f.execute(1) == run_keys{"next"});
+  CHECK_THAT(f.explain(), !Contains("no run starts until"));
+  CHECK_THROWS_WITH(end_wait(), Contains("does not wait"));
 }
 
 TEST_CASE("a run that passes its SLA in the backlog is a finding", "[backlog]") {

@@ -118,6 +118,17 @@ std::string explain_retry_later(book& with, const std::string& job, const backlo
                            backlog_obstacle(with, job));
 }
 
+std::string explain_restore_wait(book& with, const std::string& job) {
+  if (!waits_after_restore(with, job) || with.job(job)->deleted ||
+      newest_definition(with, job).overlap.policy == overlap_policy::allow)
+    return {};
+  return troupe::formatted(
+      "backlog: no run starts until {}, because {}; if no worker executes such a run, `troupe "
+      "tasks release {} --no-wait` ends the wait\n",
+      local_time_text({}, trigger_of(with, job).stopping_until + with.clock_offset()),
+      restore_wait_reason, job);
+}
+
 std::string explain_events(book& with, const std::string& job) {
   const auto path = with.paths().events(job);
   const auto parent = with.tree().node(path);
@@ -178,7 +189,7 @@ backlog_summaries list_backlog_summaries(book& with, const std::string& job,
 
 std::string explain_backlog(book& with, const std::string& job) {
   const auto status = status_of_backlog(with, job);
-  std::string text;
+  auto text = explain_restore_wait(with, job);
   if (status.deleting > 0)
     text +=
         troupe::formatted("backlog: removing {}\n", backlog_count(status.deleting, "deleted run"));

@@ -326,6 +326,18 @@ void end_pause(book& with, const std::string& job) {
   trigger_of(with, job).gaps.missed_until = with.now();
 }
 
+void end_restore_wait(book& with, const std::string& job) {
+  if (!waits_after_restore(with, job)) {
+    refuse(error_code::no_node,
+           troupe::formatted("job \"{}\" does not wait for a run that a restore has lost; `troupe "
+                             "tasks explain {}` shows its state",
+                             job, job));
+  }
+  auto& trigger = trigger_of(with, job);
+  trigger.stopping_until = 0;
+  arm(with, timer_of(job), with.elapsed(), trigger.timer);
+}
+
 due_instants undecided_lost_fire_times(book& with, const std::string& job) {
   const auto* trigger = with.trigger(job);
   const auto end = lost_interval_end(with);

@@ -52,4 +52,8 @@ void stop_backfill(book& with, const std::string& job);
 /// After the end of a run: arms the job's timer for now, if a request can use the room.
 void wake_sources(book& with, const std::string& job);
 
+/// Lets the job start runs although a worker may still execute one that a restore has lost. Refuses
+/// if the job does not wait for that.
+void end_restore_wait(book& with, const std::string& job);
+
 }  // namespace scheduler
