@@ -103,4 +103,46 @@ TEST_CASE("a worker's tasks are lost with its session, however soon it registers
   CHECK(f.state("stopped") == s::ready);
 }
 
+TEST_CASE("all tasks of a large worker count as lost after it has registered again", "[life]") {
+  auto wide = task("t");
+  wide.shards = 300;
+  wide.retry.most_attempts = 1;
+  begun f{{wide}};
+  f.worker("w", 7, "slots: 300");
+  for (int round = 0; round < 10; ++round) {  // The shards become READY in batches.
+    f.pass(100);
+    f.tick();
+    f.assign();
+  }
+  std::vector<task_name> tasks;
+  for (const auto& entry : f.node_names("/tasks/eu/inbox/w"))
+    tasks.push_back(task_of(entry).value());
+  REQUIRE(tasks.size() == 300);
+  const claim first{"w", 1, 1};
+  f.decide([&](book& with) {
+    for (const auto& name : tasks)
+      heartbeat(with, name, first, "");
+  });
+  f.tree.close({7});
+  f.pass(9'000);
+  f.tree.open({8});
+  f.decide([](book& with) { register_worker(with, "w", "slots: 300", {8}); });
+
+  // Two reports overtake the sweep: one task goes on, and the worker has stopped the other.
+  const auto kept = tasks.back(), stopped = tasks.at(298);
+  f.decide([&](book& with) {
+    CHECK(heartbeat(with, kept, first, "") == hearing::accepted);
+    CHECK(fail(with, stopped, first, "worker-restarted", "", false) == hearing::accepted);
+  });
+  CHECK(f.record(stopped).state == s::ready);
+  CHECK_FALSE(f.decide([](book& with) { return sweep(with, "w", 256).more; }));
+  f.pass(10'100);
+  f.tick();
+  for (const auto& name : tasks) {
+    const auto record = f.record(name);
+    REQUIRE(record.state == (name == kept ? s::running : s::ready));
+    REQUIRE(record.losses == (name == kept ? 0U : 1U));
+  }
+}
+
 }  // namespace scheduler_tests

@@ -10,6 +10,7 @@
 #include "decisions/runs/repair.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/losses.hpp"
 #include "decisions/tasks/stopping.hpp"
 #include "decisions/tasks/successors.hpp"
 #include "decisions/workers/late_outcomes.hpp"
@@ -254,7 +255,11 @@ hearing fail(book& with, const task_name& name, const claim& by, std::string_vie
   if (task == nullptr && error_class != restart_error_class)
     task = resume_lost_attempt(with, name, by);
   if (task == nullptr || is_timing_out(*task)) return confirm_late_end(with, name, task, by);
-  if (retry_after >= 0 && task->state != task_state::cancelling) {
+  if (error_class == restart_error_class && task->state != task_state::cancelling) {
+    // The worker has stopped the attempt, so it needs no grace period.
+    lose_task(with, name, *task, reason::worker_gone);
+    end_lost_attempt(with, name, *task);
+  } else if (retry_after >= 0 && task->state != task_state::cancelling) {
     fail_for_later(with, name, *task, message, retry_after);
   } else {
     fail_now(with, name, *task, for_good ? reason::non_retryable : reason::attempt_failed,

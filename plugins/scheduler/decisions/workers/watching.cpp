@@ -21,6 +21,7 @@
 #include "decisions/sources/following.hpp"
 #include "decisions/sources/triggers.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/tasks/losses.hpp"
 #include "decisions/tasks/promises.hpp"
 #include "decisions/tasks/stopping.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -34,26 +35,11 @@ namespace {
 /// Entries of an inbox that one decision reads, and what it takes to lose one of these tasks.
 constexpr std::size_t most_read = 2'000, cost_of_losing = 12;
 
-duration grace_of(book& with, const task_name& name) {
-  const auto* run = with.run(name.job, name.run);
-  return with.definition(name.job, run->revision).job.grace;
-}
-
-void lose(book& with, const task_name& name, task_record& task, reason why) {
-  task.until = with.elapsed() + grace_of(with, name);
-  move(with, name, task, task_state::lost, why);
-}
-
-/// The worker did not come back: somebody else may have the task, under the next fence.
-void give_up_on_worker(book& with, const task_name& name, task_record& task) {
-  ++task.forgiven;
-  if (task.losses >= with.definition(name, task).retry.most_losses) {
-    task.attempts.back().error = last_loss_error(task);
-    move(with, name, task, task_state::dead, reason::attempts_exhausted);
-    ++task.losses;
-  } else {
-    move(with, name, task, task_state::ready, reason::grace_over);  // This counts the loss.
-  }
+/// Returns the elapsed time at which the worker has registered, or nothing if it is gone.
+std::optional<instant> registration_time(book& with, const std::string& worker) {
+  if (!is_there(with, worker)) return std::nullopt;
+  const auto stat = with.tree().node(with.paths().worker(worker)).value().stat;
+  return with.tree().elapsed_at(stat.czxid, {stat.ctime_ms}).ms;
 }
 
 /// Whether a pause or a restore keeps the task from all workers.
@@ -83,11 +69,11 @@ void ring(book& with, const task_name& name, task_record& task, reason why) {
   case reason::backoff_over:
     return move(with, name, task, task_state::ready, why);
   case reason::grace_over:
-    return give_up_on_worker(with, name, task);
+    return end_lost_attempt(with, name, task);
   case reason::cancel_forced:
     return finish_stop(with, name, task, why);
   case reason::heartbeat_timeout:
-    return lose(with, name, task, why);
+    return lose_task(with, name, task, why);
   default:
     return stop_task(with, name, task, why);
   }
@@ -179,8 +165,9 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
   sweep_reply reply;
   reply.last = after;
   auto* holding = with.holding(worker);
-  if (holding == nullptr || is_there(with, worker)) return reply;
-  holding->gone = true;
+  if (holding == nullptr) return reply;
+  const auto registered = registration_time(with, worker);
+  if (!registered) holding->gone = true;
   const auto entries = with.tree().children(with.paths().inbox(worker));
   std::size_t read = 0;
   for (auto entry = std::upper_bound(entries.begin(), entries.end(), after); entry != entries.end();
@@ -196,9 +183,11 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
       continue;
     }
     if (task->state == task_state::lost) continue;
+    if (registered && (task->state != task_state::running || task->heartbeat >= *registered))
+      continue;
     ++reply.handled;
     if (task->state != task_state::cancelling) {
-      lose(with, *name, *task, reason::worker_gone);
+      lose_task(with, *name, *task, reason::worker_gone);
       continue;
     }
     hear_unread(with, *name);
@@ -222,16 +211,13 @@ void end_earlier_registration(book& with, const std::string& worker, std::string
 
 void lose_running_tasks(book& with, const std::string& worker) {
   if (with.holding(worker) == nullptr) return;
-  // Further tasks stay as they are: the worker continues or fails them.
-  constexpr std::size_t max_lost_tasks = 256;
-  auto entries = with.tree().children(with.paths().inbox(worker));
-  entries.resize(std::min(entries.size(), max_lost_tasks));
-  for (const auto& entry : entries) {
+  constexpr std::size_t first_page = 256;
+  for (const auto& entry : with.tree().children_after(with.paths().inbox(worker), {}, first_page)) {
     const auto name = task_of(entry);
     if (!name || with.aside().has_run(with.paths(), name->job, name->run)) continue;
     auto* task = with.task(*name);
     if (task == nullptr || task->state != task_state::running) continue;
-    if (task->attempts.back().worker == worker) lose(with, *name, *task, reason::worker_gone);
+    if (task->attempts.back().worker == worker) lose_task(with, *name, *task, reason::worker_gone);
   }
 }
 

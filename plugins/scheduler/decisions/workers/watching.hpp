@@ -35,8 +35,8 @@ struct sweep_reply {
 };
 
 /// A worker's session has ended: at most `most` of its tasks become LOST, and may be reclaimed
-/// until the grace of their jobs is over. Looks at some entries of its inbox after `after`. Does
-/// nothing if the worker is there.
+/// until the grace of their jobs is over. Looks at some entries of its inbox after `after`. If the
+/// worker has registered again, it loses only the RUNNING tasks that it has not reported since.
 sweep_reply sweep(book& with, const std::string& worker, std::size_t most,
                   std::string_view after = {});
 
@@ -46,9 +46,8 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most,
 void end_earlier_registration(book& with, const std::string& worker, std::string_view takeover_hash,
                               troupe::session_id session);
 
-/// Makes the RUNNING tasks of a worker's earlier registration LOST. A new registration needs this,
-/// because it can overtake `sweep`. The worker would then report each task that it has stopped as
-/// failed, and a loss would cost one of `max_attempts`.
+/// Makes the first RUNNING tasks of a worker's earlier registration LOST, in the transaction of the
+/// new one. The `sweep` that follows the end of every registration handles the rest.
 void lose_running_tasks(book& with, const std::string& worker);
 
 /// A worker is there, perhaps again: what it is given counts from now. Does nothing if it is not
