@@ -1,29 +1,9 @@
 #include "codec/backlog_codec.hpp"
 
-#include <troupe/base/check.hpp>
-
 #include "codec/capnp_bytes.hpp"
 #include "codec/record_sizes.hpp"
 
 namespace scheduler {
-namespace {
-
-void append_with_length(std::string& bytes, const std::string& text) {
-  TROUPE_CHECK(text.size() <= UINT8_MAX, "a byte holds the length of an index's key or value");
-  bytes += static_cast<char>(text.size());
-  bytes += text;
-}
-
-bool take_with_length(std::string_view& bytes, std::string_view& text) {
-  if (bytes.empty()) return false;
-  const std::size_t length = static_cast<unsigned char>(bytes.front());
-  if (length >= bytes.size()) return false;
-  text = bytes.substr(1, length);
-  bytes.remove_prefix(1 + length);
-  return true;
-}
-
-}  // namespace
 
 void put(const backlog_record& record, wire::BacklogRecord::Builder to) {
   to.setInLine(record.in_line);
@@ -122,26 +102,6 @@ bool decode(std::string_view bytes, backlog_run& to) {
            to.inputs.tenant.size() <= max_tenant_bytes;
   };
   return decoded<wire::BacklogRun>(bytes, read).value_or(false);
-}
-
-troupe::blob encode(const index_entries& entries) {
-  std::string bytes;
-  for (const auto& [key, value] : entries) {
-    append_with_length(bytes, key);
-    append_with_length(bytes, value);
-  }
-  return troupe::blob{bytes};
-}
-
-bool decode(std::string_view bytes, index_entries& to) {
-  to.clear();
-  while (!bytes.empty()) {
-    std::string_view key, value;
-    if (!take_with_length(bytes, key) || !take_with_length(bytes, value)) return false;
-    if (!to.empty() && key <= to.rbegin()->first) return false;
-    to.emplace_hint(to.end(), key, value);
-  }
-  return true;
 }
 
 }  // namespace scheduler

@@ -1,7 +1,6 @@
 /// The records of a job's backlog as bytes.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,12 +20,5 @@ backlog_deletion deletion_of(wire::BacklogDeletion::Reader from);
 /// The run's name is not encoded.
 troupe::blob encode(const backlog_run& run);
 bool decode(std::string_view bytes, backlog_run& to);
-
-/// A chunk of a `packed_index`. Keys and values have at most 255 bytes.
-using index_entries = std::map<std::string, std::string, std::less<>>;
-
-/// Writes each key and each value after a byte with its length, in the order of the keys.
-troupe::blob encode(const index_entries& entries);
-bool decode(std::string_view bytes, index_entries& to);
 
 }  // namespace scheduler

@@ -9,7 +9,7 @@
 #include <troupe/base/prng.hpp>
 
 #include "backlog_desk.hpp"
-#include "codec/backlog_codec.hpp"
+#include "codec/index_entries.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "model/tree_with_quotas.hpp"
 

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "codec/backlog_codec.hpp"
+#include "codec/index_entries.hpp"
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "codec/rerun_codec.hpp"

@@ -45,7 +45,7 @@ TEST_CASE("a list writes each record and each chunk of the index once", "[start_
   CHECK(writes.at("/tasks/eu/triggers/j") == 1);
   CHECK(writes.size() < 1'050);
   for (const auto& [path, count] : writes)
-    CHECK(count <= 2);  // A new chunk is created empty.
+    CHECK(count <= (path.contains("/index/") ? 1 : 2));
 }
 
 TEST_CASE("a list of costly runs is cut short, and its repetition gets as far", "[start_list]") {

@@ -11,6 +11,7 @@
 
 #include <troupe/base/decision.hpp>
 
+#include "codec/index_entries.hpp"
 #include "decisions/nodes/work_budget.hpp"
 
 namespace scheduler {
@@ -23,13 +24,14 @@ void create_closed_node(troupe::decision_tree& tree, const std::string& path,
 /// exclusive upper bound of its keys in hexadecimal, or `z` for no bound. So one ordered lookup
 /// finds a key's chunk, and no operation's cost depends on the number of entries.
 ///
-/// An object serves one decision. It reads each chunk once, and `commit` writes the changed ones.
+/// An object serves one decision. It reads each chunk once, and `commit` writes the new and the
+/// changed ones. A chunk inherits the parent's ACL.
 class packed_index {
 public:
   using entry = std::pair<std::string, std::string>;
   static constexpr std::size_t max_chunk_bytes = 2'048;
 
-  /// `parent` must exist before the first `set`. Each changed chunk counts against `budget`.
+  /// `parent` must exist before `commit`. Each changed chunk counts against `budget`.
   packed_index(troupe::decision_tree& tree, std::string parent, work_budget& budget)
       : tree_(tree), parent_(std::move(parent)), budget_(budget) {}
 
@@ -38,15 +40,15 @@ public:
   [[nodiscard]] std::vector<entry> scan(std::string_view prefix, std::size_t limit,
                                         std::string_view from = {});
   /// Keys and values have at most 255 bytes.
-  void set(const std::string& key, std::string value);
+  void set(std::string_view key, std::string_view value);
   /// Refuses the decision if the key is missing.
   void erase(std::string_view key);
   void commit();
 
 private:
   struct chunk {
-    std::map<std::string, std::string, std::less<>> entries = {};
-    std::size_t bytes = 0;  ///< Of the encoded entries.
+    index_entries entries = {};
+    bool is_stored = false;  ///< Its znode exists.
     bool is_changed = false;
     /// No chunk lies between this name and the chunk, apart from those in `chunks_`.
     std::optional<std::string> first_after = {};
