@@ -849,6 +849,10 @@ struct RunRecord {
   postponedUntil @27 :Int64;    # When a postponed run is due; elapsed time.
   postponedSequence @28 :UInt64;  # 0 if the run is not postponed.
   postponedRank @29 :UInt8;     # The priority at which it waits.
+  taskName @30 :Text;           # Of the run's only task, if this record holds it.
+  task @31 :Data;               # That task's `TaskRecord`.
+  taskWritten @32 :UInt64;      # The zxid of that task's last change.
+  parameters @33 :Data;         # Empty if the run has none, or has the znode `~params`.
 }
 
 struct RerunRecord {            # The progress of `rerun_failed`.

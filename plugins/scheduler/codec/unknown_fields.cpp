@@ -10,6 +10,7 @@
 
 #include "codec/capnp_bytes.hpp"
 #include "codec/record_codec.hpp"
+#include "codec/run_codec.hpp"
 
 namespace scheduler {
 namespace {
@@ -92,7 +93,7 @@ troupe::blob with_unknown_fields(const known_layout& layout, const troupe::blob&
 auto stored_schema(const job_record&) { return capnp::Schema::from<wire::JobRecord>(); }
 auto stored_schema(const trigger_record&) { return capnp::Schema::from<wire::TriggerRecord>(); }
 auto stored_schema(const dropped_record&) { return capnp::Schema::from<wire::DroppedRecord>(); }
-auto stored_schema(const run_record&) { return capnp::Schema::from<wire::RunRecord>(); }
+auto stored_schema(const run_znode&) { return capnp::Schema::from<wire::RunRecord>(); }
 auto stored_schema(const bulk_record&) { return capnp::Schema::from<wire::BulkRecord>(); }
 auto stored_schema(const task_record&) { return capnp::Schema::from<wire::TaskRecord>(); }
 auto stored_schema(const holding_record&) { return capnp::Schema::from<wire::HoldingRecord>(); }
@@ -111,7 +112,7 @@ troupe::blob encode_update(const Record& record, const troupe::blob& stored) {
 template troupe::blob encode_update(const job_record&, const troupe::blob&);
 template troupe::blob encode_update(const trigger_record&, const troupe::blob&);
 template troupe::blob encode_update(const dropped_record&, const troupe::blob&);
-template troupe::blob encode_update(const run_record&, const troupe::blob&);
+template troupe::blob encode_update(const run_znode&, const troupe::blob&);
 template troupe::blob encode_update(const bulk_record&, const troupe::blob&);
 template troupe::blob encode_update(const task_record&, const troupe::blob&);
 template troupe::blob encode_update(const holding_record&, const troupe::blob&);

@@ -187,9 +187,7 @@ instant elapsed_end(book& with, const std::string& job, const std::string& run) 
 void remove_finished_task(book& with, const task_name& name) {
   const auto* task = name.task.starts_with('~') ? nullptr : with.task(name);
   if (task != nullptr) keep_fence(with, name.job, *task);
-  const auto path = with.paths().task(name);
-  must(with.tree().remove(path, troupe::any_version), "remove", path);
-  with.forget_task(name);
+  with.remove_run_part(name);
 }
 
 void archive_run(book& with, const std::string& job, const std::string& run, instant key_until) {
@@ -205,8 +203,7 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
     text.insert(text.find('\n'), troupe::formatted(" start_id={}", record.start_id));
   if (key_until > with.elapsed())
     text.insert(text.find('\n'), std::string{key_until_field} + std::to_string(key_until));
-  const auto path = with.paths().run(job, run);
-  for (const auto& child : with.tree().children(path))
+  for (const auto& child : with.run_parts(job, run))
     remove_finished_task(with, {job, run, child});
   with.order_of(job).remove_run(run);
   with.forget_run(job, run);

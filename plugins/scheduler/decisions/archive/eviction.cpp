@@ -261,7 +261,7 @@ private:
     if (!with_.run(job_, name)->timer.empty()) return;  // Its failure is not announced yet.
     const auto path = with_.paths().run(job_, name);
     const auto tasks = with_.tree().children_after(path, {}, max_evicted_tasks);
-    count(tasks.size() + 4, small_record_bytes + estimate_children(with_, path));
+    count(std::max<std::size_t>(tasks.size(), 1) + 4, estimate_run(with_, path));
     if (tasks.size() < max_evicted_tasks) {
       if (with_.run(job_, name)->state == run_state::failed) count_failure(end);
       return archive_run(with_, job_, name, end + with_.common().keep_runs);

@@ -38,12 +38,12 @@ std::size_t estimate_finished_runs(book& with, const std::string& job) {
                                               : with.tree().sample_children(parent);
   std::vector<std::size_t> sizes;
   for (const auto& name : names)
-    sizes.push_back(estimate_children(with, parent + "/" + name));
+    sizes.push_back(estimate_run(with, parent + "/" + name));
   std::ranges::sort(sizes);
   // The lower quartile, because an estimate that is too high would evict too early.
   auto run_bytes = sizes.at(sizes.size() / 4);
   if (with.common().retention->of(job).finished) run_bytes += index_entry_bytes;
-  return (count - active) * (small_record_bytes + run_bytes);
+  return (count - active) * run_bytes;
 }
 
 }  // namespace
@@ -56,6 +56,13 @@ std::size_t estimate_children(book& with, const std::string& parent) {
   }
   std::ranges::sort(sizes);
   return sizes.empty() ? 0 : sizes[sizes.size() / 2] * children_count(with.tree(), parent);
+}
+
+std::size_t estimate_run(book& with, const std::string& path) {
+  const auto node = with.tree().node(path);
+  if (!node) return 0;
+  const auto own = std::max(small_record_bytes, stored_bytes(path, node->data.size()));
+  return node->stat.num_children == 0 ? own : own + estimate_children(with, path);
 }
 
 std::size_t estimate_past(book& with, const std::string& job) {

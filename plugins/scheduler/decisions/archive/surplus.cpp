@@ -27,15 +27,18 @@ std::size_t gain_of_archiving(book& with, const std::string& job, const std::str
   const auto path = with.paths().run(job, run);
   const auto node = with.tree().node(path);
   const auto sample = with.tree().sample_children(path);
-  if (!node || sample.empty()) return 0;
+  if (!node) return 0;
   std::size_t gain = 0;
   for (const auto& name : sample) {
     const auto child = path + "/" + name;
     const auto bytes = stored_bytes(child, with.tree().node(child).value().data.size());
     gain += bytes_beyond(bytes, name.starts_with('~') ? 0 : archived_task_bytes);
   }
-  gain = gain * static_cast<std::size_t>(node->stat.num_children) / sample.size();
-  return bytes_beyond(gain + stored_bytes(path, node->data.size()), archived_run_bytes);
+  if (!sample.empty())
+    gain = gain * static_cast<std::size_t>(node->stat.num_children) / sample.size();
+  const bool embeds_task = sample.empty() || sample.front().starts_with('~');
+  return bytes_beyond(gain + stored_bytes(path, node->data.size()),
+                      archived_run_bytes + (embeds_task ? archived_task_bytes : 0));
 }
 
 }  // namespace

@@ -250,9 +250,9 @@ std::optional<bool> nodes_guard::is_holder(troupe::tree_view& tree, std::string_
   const auto told = read_assignment(facts->data.view());
   if (!told || told->fence != token.value) return false;
   // An attempt that has timed out keeps its assignment only until it has stopped.
-  const auto stored = told->cancelled ? tree.node(paths_.task(told->task)) : std::nullopt;
+  const auto stored = told->cancelled ? stored_task(tree, paths_, told->task) : std::nullopt;
   task_record task;
-  return !stored || !decode(stored->data.view(), task) || !is_timeout(task.why);
+  return !stored || !decode(stored->view(), task) || !is_timeout(task.why);
 }
 
 bool nodes_guard::receive(troupe::decision_tree& tree,

@@ -54,8 +54,8 @@ task_outcome find_logged_task(book& with, const task_name& name, const troupe::i
     for (auto& task : load_outcome(with, name.job, name.run).tasks)
       if (task.name == name.task) return std::move(task);
   } else if (const auto* const task = with.task(name)) {
-    with.tree().require(with.paths().job(name.job), with.paths().task(name),
-                        troupe::permission_read, caller);
+    with.tree().require(with.paths().job(name.job), with.task_znode(name), troupe::permission_read,
+                        caller);
     return {.name = name.task, .state = task->state, .attempts = task->attempts};
   }
   refuse(troupe::error_code::no_node,

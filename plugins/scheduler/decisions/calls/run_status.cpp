@@ -158,16 +158,16 @@ run_status status_of_run(book& with, const std::string& job, const run_outcome& 
   for (const auto& task : outcome.tasks) {
     const task_name name{job, summary.run, task.name};
     if (!is_executing_task(task) || with.task(name)->progress.empty()) continue;
-    if (is_readable(with.paths().task(name))) status.progress = with.task(name)->progress;
+    if (is_readable(with.task_znode(name))) status.progress = with.task(name)->progress;
     break;
   }
   if (summary.in_backlog && is_readable(with.paths().runs(job)))
     status.parameters = find_in_backlog(with, job, summary.run).value().inputs.parameters;
   // A run without parameters of its own has a copy of those in the definition.
-  const auto path = with.paths().run(job, summary.run) + "/~params";
-  if (const auto node = with.tree().node(path);
-      node && is_readable(path) && is_readable(with.paths().definition(job, summary.revision)))
-    status.parameters = node->data.view();
+  auto parameters = with.run_parameters(job, summary.run);
+  if (!parameters.empty() && is_readable(with.parameters_znode(job, summary.run)) &&
+      is_readable(with.paths().definition(job, summary.revision)))
+    status.parameters = std::move(parameters);
   return status;
 }
 

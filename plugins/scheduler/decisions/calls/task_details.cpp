@@ -38,16 +38,14 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
            troupe::formatted("there is no task {} in the run {} of job {}; check the names with "
                              "`troupe tasks explain`",
                              name.task, name.run, name.job));
-  const auto parameters_path = with.paths().run(name.job, name.run) + "/~params";
+  const auto parameters_path = with.parameters_znode(name.job, name.run);
   for (const auto& path :
-       {with.paths().task(name), parameters_path, with.paths().definition(name.job, run->revision)})
+       {with.task_znode(name), parameters_path, with.paths().definition(name.job, run->revision)})
     if (with.tree().node(path))
       with.tree().require(with.paths().job(name.job), path, troupe::permission_read, caller);
-  const auto parameters = with.tree().node(parameters_path);
   const auto& known = with.definition(name.job, run->revision);
   const auto& job = known.job;
-  task_details details{*task, with.definition(name, *task),
-                       parameters ? std::string{parameters->data.view()} : std::string{},
+  task_details details{*task, with.definition(name, *task), with.run_parameters(name.job, name.run),
                        job.grace};
   details.has_secrets = has_secrets(job, details.definition);
   details.has_dependents = !known.downstream[task->definition].empty();

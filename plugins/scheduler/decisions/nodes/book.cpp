@@ -11,7 +11,8 @@ void refuse(troupe::error_code error, const std::string& why) {
 }
 
 book::book(troupe::decision_tree& tree, const settings& common, std::uint64_t random)
-    : ready_lists(tree), tree_(tree), common_(common), random_(random) {}
+    : ready_lists(tree), tree_(tree), common_(common), random_(random),
+      runs_(tree, common.paths, budget) {}
 
 std::uint64_t book::random() noexcept { return random_ = troupe::prng{random_}(); }
 
@@ -28,16 +29,14 @@ dropped_record* book::dropped(std::string_view job) {
 }
 
 run_record* book::run(std::string_view job, std::string_view run) {
-  return runs_.find(tree_, {job, run}, [&] { return paths().run(job, run); });
+  return runs_.run(job, run);
 }
 
 bulk_record* book::bulk(std::string_view job, std::string_view run) {
   return bulks_.find(tree_, {job, run}, [&] { return paths().bulk(job, run); });
 }
 
-task_record* book::task(const task_name& name) {
-  return tasks_.find(tree_, {name.job, name.run, name.task}, [&] { return paths().task(name); });
-}
+task_record* book::task(const task_name& name) { return runs_.task(name); }
 
 pool_record* book::pool(std::string_view pool) {
   return pools_.find(tree_, {pool}, [&] { return paths().pool(pool); });
@@ -65,12 +64,10 @@ void book::set_mount_trigger(trigger_record record) {
 }
 
 record_zxids book::run_zxids(std::string_view job, std::string_view run) const {
-  return runs_.zxids(tree_, paths().run(job, run));
+  return runs_.run_zxids(job, run);
 }
 
-record_zxids book::task_zxids(const task_name& name) const {
-  return tasks_.zxids(tree_, paths().task(name));
-}
+record_zxids book::task_zxids(const task_name& name) const { return runs_.task_zxids(name); }
 
 void book::add_job(std::string_view job, job_record record) {
   jobs_.add(paths().job(job), record);
@@ -93,7 +90,7 @@ run_record& book::add_run(std::string_view job, std::string_view run, run_record
     triggers_.commit(tree_);  // This decision has added the trigger.
     order.insert(run_list::started, entry);
   }
-  return runs_.add(paths().run(job, run), std::move(record), acl_for_data(job, paths().runs(job)));
+  return runs_.add_run(job, run, std::move(record), acl_for_data(job, paths().runs(job)));
 }
 
 void book::set_bulk(std::string_view job, std::string_view run, bulk_record record) {
@@ -111,7 +108,7 @@ void book::drop_bulk(std::string_view job, std::string_view run) {
 }
 
 task_record& book::add_task(const task_name& name, task_record record) {
-  return tasks_.add(paths().task(name), std::move(record));
+  return runs_.add_task(name, std::move(record));
 }
 
 void book::add_pool(std::string_view pool, pool_record record) {
@@ -136,24 +133,40 @@ void book::forget_job(std::string_view job) {
   triggers_.forget(paths().trigger(job));
 }
 
-void book::forget_task(const task_name& name) { tasks_.forget(paths().task(name)); }
-
-void book::forget_run(std::string_view job, std::string_view run) {
-  runs_.forget(paths().run(job, run));
-}
+void book::forget_run(std::string_view job, std::string_view run) { runs_.forget_run(job, run); }
 
 void book::forget_holding(std::string_view worker) { holdings_.forget(paths().inbox(worker)); }
 
-void book::create_later(std::string path, std::string data) {
-  later_.emplace_back(std::move(path), std::move(data));
+void book::set_parameters(std::string_view job, std::string_view run, std::string text) {
+  runs_.set_parameters(job, run, std::move(text));
 }
 
 std::string book::run_parameters(std::string_view job, std::string_view run) {
-  const auto path = paths().run(job, run) + "/~params";
-  for (const auto& [pending, data] : later_)
-    if (pending == path) return data;
-  const auto node = tree_.node(path);
-  return node ? std::string{node->data.view()} : std::string{};
+  return runs_.parameters(job, run);
+}
+
+void book::publish_parameters(const task_name& name, const std::string& worker) {
+  if (!runs_.embeds_parameters(name.job, name.run)) return;
+  const auto node = tree_.node(paths().worker(worker));
+  if (!node || !common_.worker_records->uses_calls(node->data.view()))
+    runs_.move_parameters_out(name.job, name.run);
+}
+
+std::vector<std::string> book::run_parts(const std::string& job, const std::string& run) {
+  return runs_.parts(job, run);
+}
+
+void book::remove_run_part(const task_name& name) { runs_.remove_part(name); }
+
+std::vector<std::string> book::task_names(const std::string& job, const std::string& run,
+                                          const std::string& after, std::size_t limit) {
+  return runs_.task_names(job, run, after, limit);
+}
+
+std::string book::task_znode(const task_name& name) { return runs_.task_znode(name); }
+
+std::string book::parameters_znode(std::string_view job, std::string_view run) {
+  return runs_.parameters_znode(job, run);
 }
 
 const troupe::acl& book::closed_acl(const std::string& path) {
@@ -202,22 +215,16 @@ void book::commit() {
   dropped_.commit(tree_);
   pools_.commit(tree_);
   holdings_.commit(tree_);
-  runs_.commit(tree_);
+  runs_.commit();
   bulks_.commit(tree_);
-  tasks_.commit(tree_);
   for (auto& [path, chunks] : indexes_)
     chunks.commit();
-  for (auto& [path, data] : later_)
-    create_node(tree_, path, troupe::blob{data});
-  later_.clear();
 }
 
 void book::commit_run(std::string_view job, std::string_view run) {
-  const auto path = paths().run(job, run);
-  if (runs_.is_unwritten(path)) return commit();
-  runs_.commit_subtree(tree_, path);
-  bulks_.commit_subtree(tree_, path);
-  tasks_.commit_subtree(tree_, path);
+  if (runs_.is_unwritten(job, run)) return commit();
+  runs_.commit_run(job, run);
+  bulks_.commit_subtree(tree_, paths().run(job, run));
 }
 
 }  // namespace scheduler

@@ -22,6 +22,7 @@
 #include "decisions/nodes/recent_ends.hpp"
 #include "decisions/nodes/retention_hints.hpp"
 #include "decisions/nodes/run_order.hpp"
+#include "decisions/nodes/run_store.hpp"
 #include "decisions/nodes/table.hpp"
 #include "decisions/nodes/work_budget.hpp"
 #include "decisions/nodes/worker_logins.hpp"
@@ -179,13 +180,26 @@ public:
   /// Made at once, because assignments go below it.
   holding_record& add_holding(std::string_view worker);
   void forget_job(std::string_view job);
-  void forget_task(const task_name& name);
   void forget_run(std::string_view job, std::string_view run);
   void forget_holding(std::string_view worker);
-  /// A node that is created after all records.
-  void create_later(std::string path, std::string data);
+
+  /// For a new run, which counts its tasks already.
+  void set_parameters(std::string_view job, std::string_view run, std::string text);
   /// Returns the parameters of a run, also of one that this decision has created.
   std::string run_parameters(std::string_view job, std::string_view run);
+  /// Gives the run the znode `~params` if the worker may be a ZooKeeper client, which reads it.
+  void publish_parameters(const task_name& name, const std::string& worker);
+
+  /// The sorted names of a run's stored tasks, with `~params` and `~bulk`. The run may be corrupt.
+  std::vector<std::string> run_parts(const std::string& job, const std::string& run);
+  /// Removes one of those at once, without reading it.
+  void remove_run_part(const task_name& name);
+  /// The first `limit` stored tasks of a run whose names sort after `after`.
+  std::vector<std::string> task_names(const std::string& job, const std::string& run,
+                                      const std::string& after, std::size_t limit);
+  /// These return the znode whose ACL protects the data. It need not exist.
+  std::string task_znode(const task_name& name);
+  std::string parameters_znode(std::string_view job, std::string_view run);
 
   /// Returns the ACL for a new znode below `parent` that holds a job's parameters or results: the
   /// job's, if every client may read `parent` but not the job. Otherwise it is empty, to inherit.
@@ -225,9 +239,8 @@ private:
   std::optional<trigger_record> mount_trigger_;
   bool is_mount_trigger_changed_ = false;
   table<dropped_record> dropped_;
-  table<run_record> runs_;
+  run_store runs_;
   table<bulk_record> bulks_;
-  table<task_record> tasks_;
   table<pool_record> pools_;
   table<holding_record> holdings_;
   std::map<std::string, packed_index> indexes_;
@@ -238,7 +251,6 @@ private:
     std::uint32_t revision = 0;
     const known_job* known = nullptr;  ///< One of `definitions_`, or null.
   } last_definition_;
-  std::vector<std::pair<std::string, std::string>> later_;
 };
 
 /// Refuses the decision.

@@ -116,7 +116,7 @@ std::uint64_t fence_floor(book& with) {
 std::vector<task_name> tasks_of(book& with, const std::string& job, const std::string& run) {
   std::vector<task_name> names;
   with.commit_run(job, run);  // some may have been made by this decision
-  for (auto& name : with.tree().children(with.paths().run(job, run)))
+  for (auto& name : with.run_parts(job, run))
     if (!name.starts_with('~')) names.push_back({job, run, std::move(name)});
   return names;
 }

@@ -76,9 +76,25 @@ public:
   Record& add(const std::string& path, Record record, troupe::acl list = {}) {
     auto& one = slots_[path];
     one.is_new = true;
+    one.is_embedded = false;
     one.list = std::move(list);
     return one.record.emplace(std::move(record));
   }
+
+  /// Keeps a record that another znode stores. `commit` skips it until `give_znode`.
+  Record& embed(const std::string& path, Record record) {
+    auto& kept = slots_[path];
+    kept.is_embedded = true;
+    return kept.record.emplace(std::move(record));
+  }
+  void give_znode(const std::string& path) {
+    auto& kept = slots_.at(path);
+    kept.is_embedded = false;
+    kept.is_new = true;
+  }
+
+  /// Whether `find` would read nothing.
+  [[nodiscard]] bool has_read(const std::string& path) const { return slots_.contains(path); }
 
   /// Forgets a record whose node is removed by other means.
   void forget(const std::string& path) { slots_[path].record.reset(); }
@@ -111,7 +127,7 @@ private:
     troupe::blob was;
     record_zxids zxids;
     troupe::acl list;  ///< For the znode of a new record.
-    bool is_new = false;
+    bool is_new = false, is_embedded = false;
   };
 
   slot& load(troupe::decision_tree& tree, std::string wanted) {
@@ -126,7 +142,7 @@ private:
   }
 
   static void write(troupe::decision_tree& tree, const std::string& path, slot& one) {
-    if (!one.record) return;
+    if (!one.record || one.is_embedded) return;
     const auto bytes = one.is_new ? encode(*one.record) : encode_update(*one.record, one.was);
     if (one.is_new) {
       create_node(tree, path, bytes, std::move(one.list));

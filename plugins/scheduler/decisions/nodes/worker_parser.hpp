@@ -1,6 +1,7 @@
 /// Parses the records of workers for the decisions of one leader.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +23,14 @@ public:
     if (!parsed) return nullptr;
     text_ = text;
     return &record_.emplace(std::move(*parsed));
+  }
+
+  /// Whether the worker announces a feature that a ZooKeeper client cannot have.
+  bool uses_calls(std::string_view text) {
+    const auto* const record = parse(text);
+    return record != nullptr && std::ranges::any_of(record->features, [](const auto& feature) {
+             return feature == next_task_feature || feature == brief_polls_feature;
+           });
   }
 
 private:

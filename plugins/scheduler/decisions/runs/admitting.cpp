@@ -145,7 +145,7 @@ void store_inputs(book& with, const std::string& job, const run_offer& offer, ru
   const auto& parameters =
       inputs.takes_job_parameters() ? newest_definition(with, job).parameters : inputs.parameters;
   if (parameters.empty()) return;
-  with.create_later(with.paths().run(job, offer.run) + "/~params", parameters);
+  with.set_parameters(job, offer.run, parameters);
   with.budget.add_bytes(parameters.size());
 }
 

@@ -218,10 +218,10 @@ bool release_started_run(book& with, const std::string& job, const std::string& 
   constexpr std::size_t max_tasks = 250, accesses_per_task = 10;
   if (!remove_hold_mark(with, job, run)) return false;
   if (readable_run(with, job, run) == nullptr) return true;
-  for (const auto& child : with.tree().children_after(with.paths().run(job, run), {}, max_tasks)) {
+  for (const auto& child : with.task_names(job, run, {}, max_tasks)) {
     if (!with.budget.may_write()) break;
     const task_name name{job, run, child};
-    auto* const task = child.starts_with('~') ? nullptr : with.task(name);
+    auto* const task = with.task(name);
     with.budget.spend(work_kind::search, accesses_per_task);
     if (task == nullptr || !is_outside(*task)) continue;
     with.budget.add_bytes(task->item.size() + task->attempts.size() * most_words);

@@ -129,8 +129,7 @@ private:
       if (is_over(task->state)) uncount_outcome(with_, item, *task, run_);
       arm(with_, timer_of(item), 0, task->timer);
       group.fence = std::max(group.fence, task->fence);
-      with_.forget_task(item);
-      must(with_.tree().remove(path, troupe::any_version), "remove", path);
+      with_.remove_run_part(item);
     }
     return true;
   }

@@ -43,12 +43,11 @@ void let_go(book& with, const task_name& name, task_record& task) {
 
 /// Removes a child of a run. Returns the cost, in the unit of `most_tasks_removed`.
 std::size_t remove_child(book& with, const task_name& name, bool run_is_readable) {
-  const auto path = with.paths().task(name);
-  const auto node = with.tree().node(path);
+  const auto stored = stored_task(with.tree(), with.paths(), name);
   std::size_t cost = 1;
   // What cannot be read is in indexes that find out by themselves that it is gone.
   task_record probe;
-  if (node && !name.task.starts_with('~') && decode(node->data.view(), probe)) {
+  if (stored && !name.task.starts_with('~') && decode(stored->view(), probe)) {
     auto& task = *with.task(name);
     if (!is_over(task.state) && task.state != task_state::blocked) cost = 2;
     if (run_is_readable) {
@@ -58,8 +57,7 @@ std::size_t remove_child(book& with, const task_name& name, bool run_is_readable
     }
     keep_fence(with, name.job, task);
   }
-  with.forget_task(name);
-  remove_node(with, path);
+  with.remove_run_part(name);
   return cost;
 }
 
@@ -72,7 +70,7 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
   const bool known = facts && decode(facts->data.view(), whole);
   const bool is_readable = known && readable_definition(with, job, whole.revision) != nullptr;
   const auto limit = spent + most_tasks_removed;
-  auto children = with.tree().children(path);
+  auto children = with.run_parts(job, run);
   std::erase(children, bulk_znode);
   auto child = children.begin();
   for (; child != children.end() && spent < limit; ++child)
@@ -134,7 +132,7 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
     for (const auto& run : runs) {
       const auto facts = with.tree().node(with.paths().run(job, run));
       const auto tasks = facts ? static_cast<std::size_t>(facts->stat.num_children) : 0;
-      if (removed > 0 && removed + tasks > most) return true;
+      if (removed > 0 && removed + std::max<std::size_t>(tasks, 1) > most) return true;
       if (remove_run(with, job, run, removed)) return true;
     }
   }

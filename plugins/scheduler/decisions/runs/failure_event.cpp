@@ -97,7 +97,7 @@ failure_json announced_task(book& with, const task_name& name, const troupe::ide
                      {"error", ""},
                      {"log", ""}};
   if (task.attempts.empty() ||
-      !with.tree().allows_object({}, with.paths().task(name), troupe::permission_read, reader))
+      !with.tree().allows_object({}, with.task_znode(name), troupe::permission_read, reader))
     return shown;
   const auto& last = task.attempts.back();
   shown["worker"] = last.worker;

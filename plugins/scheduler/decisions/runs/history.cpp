@@ -60,6 +60,8 @@ public:
     const bool is_repairable =
         record.state == run_state::failed && end + keep_failed_ > with_.elapsed();
     if (!is_repairable && !is_newest) return false;
+    if (record.retained_end == 0 && record.tasks == 1)
+      with_.budget.add_bytes(max_embedded_task_bytes + max_embedded_parameter_bytes);
     record.retained_end = end;
     return true;
   }
@@ -144,6 +146,8 @@ private:
 
   /// Returns false if this decision stops before the run.
   bool visit(const std::string& entry, std::size_t most) {
+    reply_.more = !with_.budget.may_write();
+    if (reply_.more) return false;
     const bool is_by_name = place_.walk == run_walk::by_name;
     const auto run = is_by_name ? entry : run_in_entry(entry);
     const bool is_readable = !with_.aside().has_run(with_.paths(), job_, run);

@@ -30,9 +30,8 @@ struct task_survey {
 
 /// Reads a task without keeping it in the transaction context, which would encode it again.
 task_record read_for_repair(book& with, const task_name& name) {
-  const auto path = with.paths().task(name);
-  const auto node = with.tree().node(path);
-  if (!node) {
+  const auto stored = stored_task(with.tree(), with.paths(), name);
+  if (!stored) {
     refuse(
         troupe::error_code::no_node,
         troupe::formatted(
@@ -40,7 +39,7 @@ task_record read_for_repair(book& with, const task_name& name) {
             name.run));
   }
   task_record task;
-  if (!decode(node->data.view(), task)) refuse_unreadable(path);
+  if (!decode(stored->view(), task)) refuse_unreadable(with.task_znode(name));
   return task;
 }
 

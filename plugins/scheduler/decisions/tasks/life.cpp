@@ -248,6 +248,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
   with.seen.waited.push_back(std::max<duration>(with.elapsed() - task.ready, 0));
 
   move(with, name, task, task_state::assigned, reason::assigned);
+  with.publish_parameters(name, worker);
   // A worker that may read a closed job must be able to write its report.
   auto list = with.acl_for_data(name.job, with.paths().inbox(worker));
   for (auto& entry : list)

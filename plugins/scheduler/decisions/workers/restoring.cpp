@@ -89,7 +89,7 @@ struct restore_cursor {
 };
 
 void withhold_task(book& with, const task_name& name) try {
-  auto* const task = name.task.starts_with('~') ? nullptr : with.task(name);
+  auto* const task = with.task(name);
   if (task == nullptr || task->place.empty()) return;
   with.budget.add_bytes(task->item.size() + task->attempts.size() * most_words);
   remove_ready(with, *task);
@@ -100,8 +100,7 @@ void withhold_task(book& with, const task_name& name) try {
 
 /// Takes the tasks of the cursor's run out of the ready index. Returns false if more remain.
 bool withhold_tasks(book& with, const std::string& job, restore_cursor& cursor) {
-  const auto path = with.paths().run(job, cursor.run);
-  for (auto& task : with.tree().children_after(path, cursor.last_task, cursor.steps_left + 1)) {
+  for (auto& task : with.task_names(job, cursor.run, cursor.last_task, cursor.steps_left + 1)) {
     if (cursor.steps_left == 0 || !with.budget.may_write()) return false;
     --cursor.steps_left;
     withhold_task(with, {job, cursor.run, task});

@@ -56,8 +56,8 @@ const demand* next_demand(book& with, const std::string& job, const std::string&
   const auto* const record = with.job(job);
   if (record == nullptr || record->deleted || record->paused) return nullptr;
   if (const auto* const run = with.run(job, name)) {
-    for (auto& child : with.tree().children_after(with.paths().run(job, name), {}, max_tasks)) {
-      const auto* const task = child.starts_with('~') ? nullptr : with.task({job, name, child});
+    for (const auto& child : with.task_names(job, name, {}, max_tasks)) {
+      const auto* const task = with.task({job, name, child});
       if (task == nullptr || task->expanded) continue;
       if (task->state == task_state::ready || (task->deferred && task->until <= with.elapsed()))
         return &with.definition(job, run->revision).demands.at(task->definition);

@@ -140,6 +140,18 @@ void ring_entry(book& with, const std::string& entry, const troupe::sdk::outages
   }
 }
 
+/// A ZooKeeper client may have taken the name, and so the tasks, of a worker that used calls.
+void publish_inbox_parameters(book& with, const std::string& worker) {
+  const auto node = with.tree().node(with.paths().worker(worker));
+  if (!node || with.common().worker_records->uses_calls(node->data.view())) return;
+  constexpr std::size_t max_tasks = 512;
+  for (const auto& entry : with.tree().children_after(with.paths().inbox(worker), {}, max_tasks)) {
+    const auto name = task_of(entry);
+    if (name && !with.aside().has_run(with.paths(), name->job, name->run))
+      with.publish_parameters(*name, worker);
+  }
+}
+
 }  // namespace
 
 tick_reply tick(book& with, std::size_t most, const troupe::sdk::outages& outages) {
@@ -237,6 +249,7 @@ std::optional<std::string> greet(book& with, const std::string& worker) {
   if (std::exchange(holding.session, session) != session) {
     holding.begins = false;
     end_stall(holding);
+    if (present != nullptr && holding.tasks > 0) publish_inbox_parameters(with, worker);
   }
   const auto said = read_worker(facts->data.view());
   if (!said) {
