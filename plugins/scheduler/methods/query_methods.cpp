@@ -13,8 +13,8 @@
 #include "decisions/calls/overview.hpp"
 #include "decisions/calls/run_status.hpp"
 #include "decisions/calls/task_list.hpp"
+#include "decisions/sources/jobs.hpp"
 #include "methods/codec/result_fields.hpp"
-#include "methods/start_methods.hpp"
 
 namespace scheduler {
 namespace {
