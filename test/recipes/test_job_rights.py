@@ -76,6 +76,25 @@ class Grants(RecipeAccessCase):
                 owner.call("tasks", method, **parameters).ok()
                 self.audited(operation=method, outcome="ok", path=f"{MOUNT}/{path}")
 
+    def test_admin_drains_a_zookeeper_clients_worker(self) -> None:
+        path = f"{MOUNT}/workers/centre"
+        self.define_job(self.root, "parcels", command="").ok()
+        token = self.access.add_user("centre", f"read,write {MOUNT}")
+        client = self.kazoo(f"centre:{token}")
+        client.create(path, b"slots: 1\njobs: parcels\n", ephemeral=True)
+        self.assertIn(f"lacks the permission admin on {path}:", self.assert_denied(
+            self.access.api(token).call("tasks", "drain_worker", worker="centre")))
+        operator = self.user("operator", f"admin {path}")
+        self.assertEqual(operator.call("tasks", "drain_worker", worker="centre").ok().json["tasks"],
+                         0)
+        self.audited(operation="drain_worker", outcome="ok", path=path)
+        workers = self.root.call("tasks", "list_workers").ok().json["workers"]
+        self.assertEqual([worker["worker"] for worker in workers if worker["drained"]], ["centre"])
+        self.start_job(self.root, "parcels").ok()
+        self.assertEqual(client.get_children(f"{MOUNT}/inbox/centre"), [])
+        operator.call("tasks", "drain_worker", worker="centre", draining=False).ok()
+        wait_until(lambda: client.get_children(f"{MOUNT}/inbox/centre"), "the task is assigned")
+
     def test_an_identical_definition_needs_only_read_and_changes_nothing(self) -> None:
         action = {"webhook": self.receiver.url}
         self.define_job(self.root, "same", on_failure=action).ok()
