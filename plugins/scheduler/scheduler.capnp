@@ -745,6 +745,7 @@ struct TriggerRecord {
   deletion @37 :BacklogDeletion;  # Absent unless deleted runs are still stored.
   heldInLine @38 :UInt32;       # The backlog's runs with `wasInLine`.
   heldFromSequence @39 :UInt64;  # With `heldFrom`, the first run that `keepsLine` has not examined.
+  hold @40 :BacklogHold;        # Absent unless a restore has yet to hold runs of the backlog.
 
   struct Stop {
     job @0 :Text;               # The hash of the job's name.
@@ -769,6 +770,13 @@ struct BacklogRecord {
   bytes @12 :UInt64;            # The approximate size of all runs.
   repairedLast @13 :Bool;       # A repair of `rerun_failed` has taken the last place.
   keepsLine @14 :Bool;          # The decision has no `heldUntil`, and spares runs with `wasInLine`.
+}
+
+struct BacklogHold {
+  sequence @0 :UInt64;          # It covers the runs up to this number.
+  runs @1 :UInt32;              # At most so many of them are not held yet.
+  clockOffset @2 :Int64;        # The sum of the clock steps before the restore.
+  cursor @3 :Data;              # The key in the backlog's index at which the holding continues.
 }
 
 struct BacklogDeletion {

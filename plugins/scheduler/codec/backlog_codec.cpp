@@ -41,6 +41,17 @@ backlog_record backlog_of(wire::BacklogRecord::Reader from) {
           .repaired_last = from.getRepairedLast()};
 }
 
+void put(const backlog_hold& hold, wire::BacklogHold::Builder to) {
+  to.setSequence(hold.sequence);
+  to.setRuns(hold.runs);
+  to.setClockOffset(hold.clock_offset);
+  to.setCursor(data_of(hold.cursor));
+}
+
+backlog_hold hold_of(wire::BacklogHold::Reader from) {
+  return {from.getSequence(), from.getRuns(), from.getClockOffset(), string_of(from.getCursor())};
+}
+
 void put(const backlog_deletion& deletion, wire::BacklogDeletion::Builder to) {
   auto list = to.initCutoffs(static_cast<unsigned>(deletion.cutoffs.size()));
   for (unsigned i = 0; i < list.size(); ++i) {

@@ -14,6 +14,8 @@ namespace scheduler {
 
 void put(const backlog_record& record, wire::BacklogRecord::Builder to);
 backlog_record backlog_of(wire::BacklogRecord::Reader from);
+void put(const backlog_hold& hold, wire::BacklogHold::Builder to);
+backlog_hold hold_of(wire::BacklogHold::Reader from);
 void put(const backlog_deletion& deletion, wire::BacklogDeletion::Builder to);
 backlog_deletion deletion_of(wire::BacklogDeletion::Reader from);
 

@@ -80,7 +80,8 @@ troupe::blob encode(const trigger_record& record) {
     const bool has_deletion = !record.deletion.cutoffs.empty();
     const bool has_postponed = record.backlog.postponed != 0;
     const bool has_held_line = record.backlog.held_in_line > 0 || record.backlog.decided.keeps_line;
-    const auto [words, pointers] = has_deletion    ? std::pair{20U, 10U}
+    const auto [words, pointers] = has_held_line   ? std::pair{22U, 10U}
+                                   : has_deletion  ? std::pair{20U, 10U}
                                    : has_postponed ? std::pair{20U, 9U}
                                    : has_backlog   ? std::pair{19U, 9U}
                                    : has_incidents ? std::pair{19U, 8U}
@@ -89,7 +90,9 @@ troupe::blob encode(const trigger_record& record) {
                                    : is_newest     ? std::pair{14U, 6U}
                                    : is_extended   ? std::pair{13U, 5U}
                                                    : std::pair{5U, 4U};
-    auto root = init_record<wire::TriggerRecord>(pointer, has_held_line, words, pointers);
+    const bool is_being_held = record.backlog.is_being_held();
+    auto root = init_record<wire::TriggerRecord>(pointer, is_being_held, words, pointers);
+    if (is_being_held) put(record.backlog.hold, root.initHold());
     if (has_held_line) {
       root.setHeldInLine(record.backlog.held_in_line);
       root.setHeldFromSequence(record.backlog.decided.from_sequence);
@@ -178,6 +181,7 @@ bool decode(std::string_view bytes, trigger_record& to) {
     to.backlog.due_lanes = root.getDueLanes();
     to.backlog.held_in_line = root.getHeldInLine();
     to.backlog.decided.from_sequence = root.getHeldFromSequence();
+    if (root.hasHold()) to.backlog.hold = hold_of(root.getHold());
     if (root.hasDeletion()) to.deletion = deletion_of(root.getDeletion());
     to.catching_up = root.getCatchingUp();
     to.stopping_until = root.getStoppingUntil();

@@ -90,6 +90,16 @@ TEST_CASE("no deleted run starts before the clean-up reaches it", "[backlog][del
   CHECK(f.stored_runs() == 0);
 }
 
+TEST_CASE("deleting a small tenant reads no run of a large one", "[backlog][deletion]") {
+  deletion_desk f;
+  f.submit("a", 2'000);
+  f.submit("z", 1, GENERATE(0, 60'000));
+  f.budget.accesses = 200;
+  CHECK(f.delete_runs("z") == 1);
+  CHECK(f.trigger().deletion == backlog_deletion{});
+  CHECK_FALSE(f.has_node("/tasks/eu/.sdk/data/backlog/j/runs/k-z0"));
+}
+
 TEST_CASE("overlapping deletions count each run once", "[backlog][deletion]") {
   deletion_desk f;
   f.submit("a", 2'000);

@@ -29,13 +29,20 @@ constexpr duration hour = 3'600'000;
 struct restorable_job : backlog_desk {
   using backlog_desk::backlog_desk;
 
-  void restore(bool run_missed = false) {
-    const troupe::restore_info info{.epoch = ++epoch, .time = tree.now(), .run_missed = run_missed};
+  /// `step` is the age of a backup that is so old that its restore counts as a clock step.
+  void restore(bool run_missed = false, duration step = 0) {
     auto contents = tree.contents();
+    const troupe::restore_info info{.epoch = ++epoch,
+                                    .source_zxid = {contents.last_zxid},
+                                    .time = {tree.now().ms + step},
+                                    .run_missed = run_missed};
     contents.last_zxid = info.token_floor();
     tree.restore(std::move(contents));
+    if (step != 0) tree.step_calendar(troupe::milliseconds{step});
     std::string position;
+    hook_steps = 0;
     do {
+      ++hook_steps;
       position = decide([&](book& with) { return handle_restore(with, info, position); });
     } while (!position.empty());
     decide([](book& with) { confirm_workers_after(with, {}); });
@@ -61,6 +68,7 @@ struct restorable_job : backlog_desk {
   }
 
   std::uint32_t epoch = 6;
+  std::size_t hook_steps = 0;  ///< The transactions of the last restore.
 };
 
 TEST_CASE("a restore holds the runs that were in line, and later runs flow", "[restore]") {
@@ -86,6 +94,62 @@ TEST_CASE("a restore holds the runs that were in line, and later runs flow", "[r
   f.ring();
   CHECK(f.execute(200) == keys);
   CHECK(f.health().held.empty());
+}
+
+TEST_CASE("one cut-off holds a large backlog, and other jobs run at once", "[restore]") {
+  restorable_job f;
+  f.postpone("postponed", 1'000);
+  f.set_paused(true);
+  f.start_many("r", 700, {"j", {}, false, 1});
+  f.ring();
+  f.start_later("booked", 1'000);
+  f.set_paused(false);
+  f.decide([](book& with) { define_job(with, job("other", {task("a")})); });
+  const auto active = f.trigger().placed_count();
+  const auto runs = f.trigger().active_count() + f.trigger().backlog.size();
+  REQUIRE(f.trigger().backlog.in_line > 600);
+  f.pass(hour);
+  f.restore();
+  CHECK(f.hook_steps <= 3);
+  REQUIRE(f.trigger().backlog.is_being_held());
+  CHECK_THAT(f.health().held, Contains(std::to_string(runs) + " runs"));
+  CHECK_THAT(f.summary("r699").waiting, Contains("it is held"));
+  CHECK_THROWS_WITH(f.release("k-r699"), Contains("try again shortly"));
+  f.start("new");
+  f.decide([](book& with) { request_run(with, {"other", {"elsewhere"}}); });
+  CHECK(f.execute(9) == run_keys{"elsewhere"});
+  CHECK(f.trigger().placed_count() == active);
+  const bool releases = GENERATE(false, true);
+  if (releases) CHECK(f.release("") == runs);
+  f.ring();
+  CHECK(f.trigger().backlog.hold == backlog_hold{});
+  CHECK(f.execute(1'000).size() == (releases ? runs + 1 : 1));
+}
+
+TEST_CASE("below level 9, the restore hook itself moves all runs of a backlog", "[restore]") {
+  restorable_job f;
+  f.start_many("r", 200, {"j", {}, false, hour});
+  f.tree.ensemble_level = {troupe::min_level};
+  f.restore();
+  CHECK(f.trigger().backlog.hold == backlog_hold{});
+  CHECK(f.status().held == 200);
+}
+
+TEST_CASE("held runs keep their dates, however old the backup is", "[restore]") {
+  restorable_job f;
+  f.set_paused(true);
+  f.start_later("line", 1);
+  f.start_later("booked", hour);
+  f.ring();
+  const auto dates = [&] { return std::pair{f.summary("line").due, f.summary("booked").due}; };
+  const auto before = dates();
+  f.restore(false, 120 * hour);
+  CHECK(dates() == before);
+  f.release_all();
+  f.set_paused(false);
+  f.ring();
+  CHECK(f.execute(9) == run_keys{"line", "booked"});
+  CHECK(dates() == before);
 }
 
 TEST_CASE("a restore holds the runs that had started", "[restore]") {

@@ -117,6 +117,15 @@ struct held_decision {
   bool operator==(const held_decision&) const = default;
 };
 
+/// The cut-off with which a restore holds a backlog, until each of its runs has been moved.
+struct backlog_hold {
+  std::uint64_t sequence = 0;  ///< It covers the runs up to this number; 0 if there is none.
+  std::uint32_t runs = 0;      ///< At most so many covered runs have yet to be moved.
+  duration clock_offset = 0;   ///< The sum of the clock steps before the restore.
+  std::string cursor = {};     ///< The key in the backlog's index at which the moves continue.
+  bool operator==(const backlog_hold&) const = default;
+};
+
 /// The part of a job's trigger that describes its backlog.
 struct backlog_record {
   std::uint32_t in_line = 0, scheduled = 0, held = 0;
@@ -132,12 +141,17 @@ struct backlog_record {
   std::uint32_t postponed = 0;      ///< The active runs that wait here.
   std::uint32_t due_lanes = 0;      ///< The lanes whose first postponed run waits for its turn.
   std::uint32_t held_in_line = 0;   ///< The runs with `was_in_line`.
+  backlog_hold hold = {};
 
   /// The runs that have not started.
   [[nodiscard]] std::uint32_t size() const noexcept { return in_line + scheduled + held; }
   /// The runs that `max_backlog` limits.
   [[nodiscard]] std::uint32_t total() const noexcept { return size() + postponed; }
-  [[nodiscard]] bool has_line() const noexcept { return in_line > 0 || due_lanes > 0; }
+  /// Meanwhile, no run takes a turn, and no start time comes.
+  [[nodiscard]] bool is_being_held() const noexcept { return hold.sequence != 0; }
+  [[nodiscard]] bool has_line() const noexcept {
+    return (in_line > 0 || due_lanes > 0) && !is_being_held();
+  }
   bool operator==(const backlog_record&) const = default;
 };
 

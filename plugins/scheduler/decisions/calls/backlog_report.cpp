@@ -63,7 +63,10 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
   summary.tenant = run.inputs.tenant;
   summary.priority = run.inputs.priority;
   summary.in_backlog = true;
-  if (run.state == backlog_state::scheduled) {
+  if (const auto date = date_if_unmoved(with, job, run)) {
+    summary.due = *date;
+    summary.waiting = why_run_is_held(job, run.run);
+  } else if (run.state == backlog_state::scheduled) {
     summary.waiting = "its start time is " + local_time_text({}, summary.due);
   } else if (run.state == backlog_state::held) {
     summary.waiting = why_run_is_held(job, run.run);
@@ -142,6 +145,8 @@ std::string explain_events(book& with, const std::string& job) {
 
 std::string backlog_obstacle(book& with, const std::string& job) {
   if (with.job(job)->deleted) return "the job is being deleted";
+  if (trigger_of(with, job).backlog.is_being_held())
+    return "the runs from before a restore are being held, and later runs start after that";
   if (with.job(job)->paused || all_are_paused(with)) return "the job is paused";
   const auto line = line_of_job(with, job);
   if (is_at_max_active(line)) {

@@ -270,16 +270,6 @@ std::optional<postponed_run> oldest_due_run(book& with, const std::string& job) 
   return postponed_run_at(first->key, first->value);
 }
 
-std::optional<postponed_run> next_sleeping_run(book& with, const std::string& job) {
-  if (trigger_of(with, job).backlog.postponed == 0) return std::nullopt;
-  auto index = index_of_backlog(with, job);
-  const auto lane = index.first<backlog_keys::sleeping_lane>();
-  if (!lane) return std::nullopt;
-  const auto first = index.first<backlog_keys::postponed>(lane->value);
-  if (!first) refuse_unreadable(index.path());
-  return postponed_run_at(first->key, first->value);
-}
-
 postponed_run take_oldest_due(book& with, const std::string& job) {
   auto run = oldest_due_run(with, job).value();
   remove_postponed(with, job, run);
@@ -309,14 +299,6 @@ std::optional<backlog_run> first_held_run(book& with, const std::string& job, in
   const auto first = index_of_backlog(with, job).scan_from(start, 1);
   if (first.empty()) return std::nullopt;
   return indexed_run(with, job, first.front().value);
-}
-
-std::optional<backlog_run> first_run_in_line(book& with, const std::string& job) {
-  if (trigger_of(with, job).backlog.in_line == 0) return std::nullopt;
-  auto index = index_of_backlog(with, job);
-  const auto first = index.first<backlog_keys::in_line>();
-  if (!first) refuse_unreadable(index.path());
-  return indexed_run(with, job, first->value);
 }
 
 backlog_page list_backlog(book& with, const std::string& job, const std::string& after,
@@ -352,6 +334,17 @@ std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::stri
   if (trigger_of(with, job).backlog.total() == 0) return 0;
   const auto size = index_of_backlog(with, job).find(backlog_keys::size_of_tenant{tenant});
   return static_cast<std::uint32_t>(size.value_or(0));
+}
+
+std::vector<run_in_line> first_runs_of_tenant(book& with, const std::string& job,
+                                              const std::string& tenant, std::size_t limit) {
+  std::vector<run_in_line> runs;
+  for (auto& run : list_postponed(with, job, limit, tenant))
+    runs.emplace_back(std::move(run));
+  auto index = index_of_backlog(with, job);
+  for (const auto& entry : scan_lanes(index.untyped(), tenant, {}, limit - runs.size()))
+    runs.emplace_back(indexed_run(with, job, entry.second));
+  return runs;
 }
 
 stored_runs read_stored_runs(book& with, const std::string& job, const std::string& from,

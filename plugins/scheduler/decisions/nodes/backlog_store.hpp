@@ -74,8 +74,6 @@ using run_in_line = std::variant<backlog_run, postponed_run>;
 run_in_line take_next_in_line(book& with, const std::string& job);
 /// Returns the postponed run that has been due for the longest time.
 std::optional<postponed_run> oldest_due_run(book& with, const std::string& job);
-/// Returns the earliest postponed run of the lanes that take no turns yet. It is never a held one.
-std::optional<postponed_run> next_sleeping_run(book& with, const std::string& job);
 /// Removes and returns that run, out of turn. There must be one.
 postponed_run take_oldest_due(book& with, const std::string& job);
 /// Notes the turn of a run that starts without having been in line.
@@ -90,8 +88,6 @@ std::optional<start_time> next_start_time(book& with, const std::string& job);
 /// Returns the held run with the earliest start date from `from` on.
 std::optional<backlog_run> first_held_run(book& with, const std::string& job, instant from,
                                           std::uint64_t from_sequence = 0);
-/// Returns the first run in line by priority and tenant, regardless of the turns.
-std::optional<backlog_run> first_run_in_line(book& with, const std::string& job);
 
 struct backlog_page {
   std::vector<backlog_run> runs;
@@ -104,6 +100,9 @@ backlog_page list_backlog(book& with, const std::string& job, const std::string&
                           std::size_t limit, const std::optional<std::string>& tenant);
 
 std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::string& tenant);
+/// Returns up to `limit` runs from the tenant's lanes, which lack its held and scheduled runs.
+std::vector<run_in_line> first_runs_of_tenant(book& with, const std::string& job,
+                                              const std::string& tenant, std::size_t limit);
 
 struct stored_runs {
   std::vector<run_in_line> runs;

@@ -40,15 +40,26 @@ instant held_date(const postponement& place) {
   return place.until - held_due_base;
 }
 
+std::optional<instant> date_if_unmoved(book& with, const std::string& job, const backlog_run& run) {
+  const auto& backlog = trigger_of(with, job).backlog;
+  const auto& hold = backlog.hold;
+  if (!backlog.is_being_held() || run.sequence > hold.sequence || run.state == backlog_state::held)
+    return std::nullopt;
+  // The restore of an old backup is a clock step, which must not move the dates of its runs.
+  const auto date = run.is_date ? run.time : run.time + hold.clock_offset;
+  if (run.state == backlog_state::scheduled) return date;
+  return std::min(date, with.mount_trigger().lost_until);
+}
+
 void release_unstarted(book& with, const std::string& job, backlog_run run) {
   if (const auto date = date_of(with, run); date > with.now())
     move_in_backlog(with, job, std::move(run), backlog_state::scheduled, date);
   else
-    move_in_backlog(with, job, std::move(run), backlog_state::in_line, with.elapsed());
+    move_in_backlog(with, job, std::move(run), backlog_state::in_line, date - with.clock_offset());
 }
 
-void hold_postponed(book& with, const std::string& job, const postponed_run& run) {
-  set_due_time(with, job, run, held_due_base + run.place.until + with.clock_offset());
+void hold_postponed(book& with, const std::string& job, const postponed_run& run, instant date) {
+  set_due_time(with, job, run, held_due_base + date);
 }
 
 void release_postponed(book& with, const std::string& job, const postponed_run& run) {
@@ -121,7 +132,9 @@ std::vector<std::string> first_marked_runs(book& with, const std::string& job, s
 }
 
 std::uint32_t count_held_runs(book& with, const std::string& job) {
-  auto runs = trigger_of(with, job).backlog.held + count_held_postponed(with, job);
+  const auto& backlog = trigger_of(with, job).backlog;
+  auto runs = backlog.held + count_held_postponed(with, job);
+  if (backlog.is_being_held()) runs = std::min(runs + backlog.hold.runs, backlog.total());
   if (!may_have_hold_marks(with)) return runs;
   if (const auto marks = with.tree().node(hold_marks_path(with, job)))
     runs += static_cast<std::uint32_t>(marks->stat.num_children);

@@ -18,11 +18,15 @@ bool is_held_by_restore(const postponement& place);
 /// Returns the due time of a postponed run that a restore holds.
 instant held_date(const postponement& place);
 
-/// Puts a held run that has not started in line, or books it again if its start time is ahead.
+/// Returns the run's own date, if the backlog's `hold` covers the run and has yet to move it.
+std::optional<instant> date_if_unmoved(book& with, const std::string& job, const backlog_run& run);
+
+/// Puts a held run that has not started in line, or books it again if its start time is ahead. It
+/// keeps its date.
 void release_unstarted(book& with, const std::string& job, backlog_run run);
 
 /// These change the run's entry in the backlog, and its record if that is readable.
-void hold_postponed(book& with, const std::string& job, const postponed_run& run);
+void hold_postponed(book& with, const std::string& job, const postponed_run& run, instant date);
 void release_postponed(book& with, const std::string& job, const postponed_run& run);
 
 /// Returns the held postponed run with the earliest date from `from` on.
@@ -45,7 +49,7 @@ bool remove_hold_mark(book& with, const std::string& job, const std::string& run
 bool has_hold_mark(book& with, const std::string& job, const std::string& run);
 std::vector<std::string> first_marked_runs(book& with, const std::string& job, std::size_t limit);
 
-/// Counts the held runs of all kinds.
+/// Counts the held runs of all kinds, and those that the backlog's `hold` has yet to move.
 std::uint32_t count_held_runs(book& with, const std::string& job);
 /// Returns the names of up to `limit` of them.
 std::vector<std::string> list_held_runs(book& with, const std::string& job, std::size_t limit);

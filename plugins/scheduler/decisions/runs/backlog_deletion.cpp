@@ -7,8 +7,10 @@
 #include <troupe/base/text.hpp>
 
 #include "decisions/nodes/backlog_cutoffs.hpp"
+#include "decisions/nodes/backlog_keys.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/runs/backlog_holding.hpp"
 #include "decisions/runs/deleting.hpp"
 
 namespace scheduler {
@@ -77,6 +79,33 @@ void remove_stored_if_cut_off(book& with, const std::string& job, const run_in_l
   with.budget.spend(work_kind::backlog_deletion);
 }
 
+/// Pays for reading one more page of runs, if the deletion needs that and the decision can.
+bool begin_deletion_page(book& with, const std::string& job) {
+  constexpr std::size_t parameter_bytes_per_access = 2'048, accesses_per_run = 3;
+  const auto& trigger = trigger_of(with, job);
+  auto& budget = with.budget;
+  const auto max_search = work_budget::share(work_kind::search) / 2;  // Fire times need the rest.
+  if (trigger.deletion.cutoffs.empty() || !budget.may_write() ||
+      !budget.allows(work_kind::backlog_deletion, deletion_page_runs) ||
+      !budget.allows(work_kind::batch_task) || budget.spent(work_kind::search) >= max_search)
+    return false;
+  if (trigger.backlog.total() == 0) refuse_unreadable(with.paths().trigger(job));
+  const auto run_bytes = static_cast<std::size_t>(trigger.backlog.bytes / trigger.backlog.total());
+  budget.spend(work_kind::search,
+               deletion_page_runs * (accesses_per_run + run_bytes / parameter_bytes_per_access));
+  return true;
+}
+
+/// Takes a tenant's deleted runs from the front of its lanes, and reads no other tenant's run.
+void remove_from_lanes(book& with, const std::string& job, const std::string& tenant) {
+  for (bool has_removed = true; has_removed && begin_deletion_page(with, job);) {
+    const auto before = with.budget.spent(work_kind::backlog_deletion);
+    for (const auto& run : first_runs_of_tenant(with, job, tenant, deletion_page_runs))
+      remove_stored_if_cut_off(with, job, run);
+    has_removed = with.budget.spent(work_kind::backlog_deletion) > before;
+  }
+}
+
 }  // namespace
 
 std::uint32_t delete_backlog_runs(book& with, const std::string& job,
@@ -88,7 +117,9 @@ std::uint32_t delete_backlog_runs(book& with, const std::string& job,
   }
   const auto runs = tenant ? cut_off_tenant(with, job, *tenant) : cut_off_all(with, job);
   if (runs == 0) return 0;
-  trigger_of(with, job).deletion.cursor.clear();
+  // A tenant's lanes need no walk, so that begins with the runs that are in no lane.
+  trigger_of(with, job).deletion.cursor.assign(tenant ? 1 : 0, backlog_keys::held::tag);
+  if (tenant) remove_from_lanes(with, job, *tenant);
   continue_backlog_deletion(with, job);
   with.events.freed_jobs.push_back(job);  // This arms the job's timer.
   with.seen.notices.push_back(
@@ -99,18 +130,12 @@ std::uint32_t delete_backlog_runs(book& with, const std::string& job,
 }
 
 void continue_backlog_deletion(book& with, const std::string& job) {
-  constexpr std::size_t parameter_bytes_per_access = 2'048, accesses_per_run = 3;
   auto& trigger = trigger_of(with, job);
-  auto& budget = with.budget;
-  const auto max_search = work_budget::share(work_kind::search) / 2;  // Fire times need the rest.
-  while (!trigger.deletion.cutoffs.empty() && budget.may_write() &&
-         budget.allows(work_kind::backlog_deletion, deletion_page_runs) &&
-         budget.allows(work_kind::batch_task) && budget.spent(work_kind::search) < max_search) {
-    if (trigger.backlog.total() == 0) refuse_unreadable(with.paths().trigger(job));
-    const auto run_bytes =
-        static_cast<std::size_t>(trigger.backlog.bytes / trigger.backlog.total());
-    budget.spend(work_kind::search,
-                 deletion_page_runs * (accesses_per_run + run_bytes / parameter_bytes_per_access));
+  // One tenant in a decision, so that the walk gets a part of the budget.
+  if (const auto& cutoffs = trigger.deletion.cutoffs; !cutoffs.empty()) {
+    if (const auto tenant = cutoffs.front().tenant) remove_from_lanes(with, job, *tenant);
+  }
+  while (begin_deletion_page(with, job)) {
     // A run that comes due moves before the cursor, so the walk starts again after the last page.
     auto page = read_stored_runs(with, job, trigger.deletion.cursor, deletion_page_runs);
     trigger.deletion.cursor = std::move(page.next);
@@ -124,7 +149,11 @@ void remove_if_cut_off(book& with, const std::string& job, const std::string& ru
   if (with.aside().has_run(with.paths(), job, run) || with.aside().has(with.paths().trigger(job)))
     return;
   const auto* trigger = with.trigger(job);
-  if (trigger == nullptr || trigger->deletion.cutoffs.empty() || with.job(job)->deleted) return;
+  if (trigger == nullptr ||
+      (trigger->deletion.cutoffs.empty() && !trigger->backlog.is_being_held()) ||
+      with.job(job)->deleted)
+    return;
+  hold_if_covered(with, job, run);
   if (auto stored = stored_in_backlog(with, job, run))
     remove_stored_if_cut_off(with, job, std::move(*stored));
   if (const auto* record = with.run(job, run); record != nullptr && record->is_postponed())

@@ -142,8 +142,8 @@ bool has_backlog_line(book& with, const std::string& job) {
 
 bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
                           reserve_use reserve) {
-  if (with.job(job)->paused || all_are_paused(with)) return false;
   auto& backlog = trigger_of(with, job).backlog;
+  if (with.job(job)->paused || all_are_paused(with) || backlog.is_being_held()) return false;
   std::size_t wanted = 0;  // A lower bound, so that most runs need no new count of ready tasks.
   while (has_backlog_line(with, job)) {
     if (!may_leave_in_decision(with, job)) return false;
@@ -191,7 +191,8 @@ bool start_from_backlog_now(book& with, const std::string& job, const std::strin
 }
 
 bool leave_line_early(book& with, const std::string& job, const run_in_line& run) {
-  if (with.job(job)->paused || all_are_paused(with) || !may_leave_in_decision(with, job))
+  if (with.job(job)->paused || all_are_paused(with) || !may_leave_in_decision(with, job) ||
+      trigger_of(with, job).backlog.is_being_held())
     return false;
   if (const auto* postponed = std::get_if<postponed_run>(&run)) {
     if (postponed->place.until > with.elapsed()) return false;
@@ -251,6 +252,7 @@ void dismiss_postponed(book& with, const std::string& job, const postponed_run& 
 
 void apply_held_decision(book& with, const std::string& job) {
   auto& backlog = trigger_of(with, job).backlog;
+  if (backlog.is_being_held()) return;
   auto& decided = backlog.decided;
   for (; decided.until != 0 && may_move_in_backlog(with);
        with.budget.spend(work_kind::backlog_move)) {
@@ -278,12 +280,14 @@ void apply_held_decision(book& with, const std::string& job) {
 instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   const auto& backlog = trigger_of(with, job).backlog;
   if (with.job(job)->deleted) return 0;
-  const bool has_line = has_backlog_line(with, job);
-  if (!has_line && backlog.total() == 0 && backlog.decided.until == 0) return 0;
   // The timers of the next 100 ms share a bucket. Work that this decision has no budget for goes
   // into the previous one, which is due.
   const auto at_once = with.elapsed() - 99;
-  if (backlog.decided.until != 0 || runs_cut_off(trigger_of(with, job)) > 0) return at_once;
+  if (backlog.is_being_held() || backlog.decided.until != 0 ||
+      runs_cut_off(trigger_of(with, job)) > 0)
+    return at_once;
+  const bool has_line = has_backlog_line(with, job);
+  if (!has_line && backlog.total() == 0) return 0;
   const auto next = next_due_time(with, job);
   if (next && *next <= with.elapsed()) return at_once;
   const auto or_next = [&](instant at) { return next ? std::min(at, *next) : at; };

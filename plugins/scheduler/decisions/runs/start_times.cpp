@@ -2,6 +2,7 @@
 
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/backlog_store.hpp"
+#include "decisions/nodes/job_state.hpp"
 #include "decisions/tasks/life.hpp"
 
 namespace scheduler {
@@ -12,6 +13,7 @@ bool may_move_in_backlog(const book& with) {
 }
 
 void admit_due_runs(book& with, const std::string& job) {
+  if (trigger_of(with, job).backlog.is_being_held()) return;
   while (may_move_in_backlog(with) && wake_next_lane(with, job))
     with.budget.spend(work_kind::backlog_move);
   for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {

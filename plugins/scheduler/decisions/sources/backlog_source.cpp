@@ -10,6 +10,7 @@
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
+#include "decisions/runs/backlog_holding.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/rerun_failed.hpp"
@@ -86,6 +87,7 @@ void feed_class(book& with, const class_record& kind, std::size_t free_slots) {
 std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run,
                                 held_scope scope) {
   const auto& trigger = trigger_of(with, job);
+  if (!run.empty() || scope != held_scope::all) refuse_while_holding(with, job);
   auto runs = run.empty() ? count_held_runs(with, job) : 0;
   if (runs > 0) {
     const bool keeps_line = scope == held_scope::booked;
@@ -110,6 +112,7 @@ std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::s
 }
 
 std::uint32_t release_held_runs(book& with, const std::string& job, const std::string& run) {
+  if (!run.empty()) refuse_while_holding(with, job);
   const auto held = count_held_runs(with, job);
   if (held == 0 || with.job(job)->deleted ||
       (!run.empty() && !release_one_held_run(with, job, run))) {

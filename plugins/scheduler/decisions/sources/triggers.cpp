@@ -18,6 +18,7 @@
 #include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
+#include "decisions/runs/backlog_holding.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/rerun_failed.hpp"
@@ -297,6 +298,7 @@ void fire(book& with, const std::string& job) {
   const bool is_on = !record->paused && !record->deleted;
   if (!record->deleted) {
     continue_backlog_deletion(with, job);
+    continue_backlog_hold(with, job);
     admit_due_runs(with, job);
     apply_held_decision(with, job);
   }
@@ -367,6 +369,7 @@ void backfill(book& with, const std::string& job, instant from, instant until,
   const auto& definition = newest_definition(with, job);
   auto& trigger = trigger_of(with, job);
   if (!with.job(job)->deleted && count_held_runs(with, job) > 0 && from > 0 && until >= from) {
+    refuse_while_holding(with, job);
     // Start times are shown without their milliseconds, so the range includes its last second.
     const auto end = std::min(until, std::numeric_limits<instant>::max() - 999) / 1000 * 1000 + 999;
     if (const auto first = first_held_date(with, job, from); first && *first <= end) {

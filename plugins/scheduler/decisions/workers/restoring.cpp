@@ -11,7 +11,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
-#include "decisions/runs/start_times.hpp"
+#include "decisions/runs/backlog_holding.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/watching.hpp"
 
@@ -125,31 +125,16 @@ bool hold_started_runs(book& with, const std::string& job, restore_cursor& curso
 }
 
 /// Holds all runs of the backlog: a user may have started or cancelled even one whose time is still
-/// ahead. The recipe has served no call since the restore. Returns false if more remain.
-bool hold_backlog(book& with, const std::string& job) {
-  const auto& mount = with.mount_trigger();
-  const auto lost_until = mount.lost_until - mount.gaps.clock_offset;  // In elapsed time.
+/// ahead. The recipe has served no call since the restore. Returns false if the hook must continue.
+bool hold_backlog(book& with, const std::string& job, const troupe::restore_info& restore) {
   auto& backlog = trigger_of(with, job).backlog;
   backlog.decided = {};  // It would apply to runs that the operator has not seen.
-  if (backlog.sequence == 0) return true;
-  for (; may_move_in_backlog(with); with.budget.spend(work_kind::backlog_move)) {
-    if (auto run = first_run_in_line(with, job)) {
-      const auto date = std::min(run->time, lost_until) + with.clock_offset();
-      move_in_backlog(with, job, std::move(*run), backlog_state::held, date);
-    } else if (const auto next = next_start_time(with, job)) {
-      auto booked = stored_in_backlog(with, job, next->run);
-      if (!booked || booked->state != backlog_state::scheduled)
-        refuse_unreadable(with.paths().backlog_run(job, next->run));
-      const auto date = date_of(with, *booked);
-      move_in_backlog(with, job, std::move(*booked), backlog_state::held, date);
-    } else if (!wake_next_lane(with, job)) {
-      auto postponed = oldest_due_run(with, job);
-      if (!postponed) postponed = next_sleeping_run(with, job);
-      if (!postponed) return true;
-      hold_postponed(with, job, *postponed);
-    }
-  }
-  return false;
+  // A leader of release 0.8.0 would ignore the cut-off, so below level 9 the hook moves all runs.
+  const bool may_leave_rest = with.tree().has_level(troupe::feature_level::v0_9);
+  if (may_leave_rest || !backlog.is_being_held())
+    begin_backlog_hold(with, job, with.tree().clock_offset(restore.source_zxid).count());
+  continue_backlog_hold(with, job);
+  return may_leave_rest || !backlog.is_being_held();
 }
 
 /// A worker stops a run of the lost interval when it reconnects. No report can confirm that stop.
@@ -168,7 +153,7 @@ bool restore_job(book& with, const std::string& job, const troupe::restore_info&
   if (record == nullptr || record->deleted || record->revision == 0) return true;
   auto& trigger = trigger_of(with, job);
   if (!restore.run_missed) {
-    if (!hold_started_runs(with, job, cursor) || !hold_backlog(with, job)) return false;
+    if (!hold_started_runs(with, job, cursor) || !hold_backlog(with, job, restore)) return false;
     wait_for_lost_runs(with, job);
   }
   if (trigger.backlog.sequence != 0) {  // No run is left for `scheduler_backlog_restored`.
@@ -177,7 +162,8 @@ bool restore_job(book& with, const std::string& job, const troupe::restore_info&
     trigger.backlog.restored_at = 0;
   }
   // The timer's decision knows the time zones, and arms it again for the end of the wait.
-  if (trigger.stopping_until > with.elapsed() || trigger.backlog.due_lanes > 0)
+  if (trigger.stopping_until > with.elapsed() || trigger.backlog.due_lanes > 0 ||
+      trigger.backlog.is_being_held())
     arm(with, timer_of(job), with.elapsed(), trigger.timer);
   return true;
 } catch (const troupe::decision_refused&) {
