@@ -5,18 +5,14 @@
 ///           /triggers                        the fence with which new jobs begin; lost fire times
 ///           /triggers/<job>                  when it is due, which runs are active
 ///           /triggers/<job>/dropped          instants that became no runs
-///           /triggers/<job>/executing/<run>  an index of active runs, if max_active exceeds 100
-///           /triggers/<job>/waiting/<run>    the same; its data is the run's ticket
-///           /triggers/<job>/line/<ticket>    the waiting runs in the order of their arrival
-///           /triggers/<job>/started/<entry>  the runs outside the history, by start
-///           /triggers/<job>/failed/<entry>   those of them that have failed
-///           /triggers/<job>/keys/<run>       the history's folders that have a keyed run
+///           /triggers/<job>/order/<chunk>    the lists of its runs (job_lists.hpp)
+///           /triggers/<job>/<list>/<entry>   the same, as written at level 8
 ///           /triggers/<job>/followed/<run>   runs to follow, beyond the 1,000 in the record
 ///           /triggers/<job>/followed_order/<entry>   the same, in the order of their ends
 ///           /triggers/<job>/undecided/<follower>/<entry>   ends that a follower has yet to judge
 ///           /triggers/<job>/held/<run>       the started runs that a restore holds
 ///           /triggers/<job>/rerun            the progress of `rerun_failed`
-///           /runs/<job>/<run>                a run
+///           /runs/<job>/<run>                a run, which may hold the next two (run_store.hpp)
 ///           /runs/<job>/<run>/<task>         a task
 ///           /runs/<job>/<run>/~params        what the run was given
 ///           /runs/<job>/<run>/~bulk          progress of a cancellation, rerun or deletion

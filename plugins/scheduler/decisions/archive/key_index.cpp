@@ -1,14 +1,13 @@
 #include "decisions/archive/key_index.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include <troupe/base/text.hpp>
 
 namespace scheduler {
 namespace {
 
-/// A key that is used again and again keeps only its newest folders.
-constexpr std::size_t max_folders_of_key = 32;
 constexpr std::size_t key_entry_bytes = 320;
 constexpr std::string_view before_all_folders = "0";
 
@@ -33,18 +32,16 @@ void key_index::open() {
 void key_index::insert(const std::string& run, const std::string& folder) {
   if (due_of(run)) return;
   auto folders = folders_of(run);
-  const bool exists = !folders.empty();
   const auto place = std::ranges::lower_bound(folders, folder);
   if (place != folders.end() && *place == folder) return;
   folders.insert(place, folder);
-  if (folders.size() > max_folders_of_key) folders.erase(folders.begin());
-  store(run, folders, exists);
+  store(run, folders);
 }
 
 void key_index::erase(const std::string& run, const std::string& folder) {
   if (due_of(run)) return;
   auto folders = folders_of(run);
-  if (std::erase(folders, folder) > 0) store(run, folders, true);
+  if (std::erase(folders, folder) > 0) store(run, folders);
 }
 
 bool key_index::catch_up() {
@@ -66,23 +63,22 @@ bool key_index::catch_up() {
 }
 
 std::vector<std::string> key_index::folders_of(const std::string& run) {
-  const auto entry = with_.tree().node(path_ + "/" + run);
+  const auto entry = with_.lists_of(job_).find(job_list::keys, run);
   if (!entry) return {};
-  const auto folders = troupe::split(entry->data.view(), " ");
+  const auto folders = troupe::split(*entry, " ");
   return {folders.begin(), folders.end()};
 }
 
-void key_index::store(const std::string& run, const std::vector<std::string>& folders,
-                      bool exists) {
-  const auto path = path_ + "/" + run;
-  if (folders.empty()) return must(with_.tree().remove(path, troupe::any_version), "remove", path);
-  auto text = folders.front();
-  for (std::size_t i = 1; i < folders.size(); ++i)
-    text.append(" ").append(folders[i]);
-  if (exists)
-    must(with_.tree().set_data(path, troupe::blob{text}, troupe::any_version), "write", path);
-  else
-    must(with_.tree().create({path, troupe::blob{text}, {}}, {}).error, "create", path);
+void key_index::store(const std::string& run, const std::vector<std::string>& folders) {
+  std::string text;
+  for (const auto& folder : folders | std::views::reverse) {
+    // A key that is used again and again keeps only its newest folders.
+    if (text.size() + 1 + folder.size() > job_lists::max_value_bytes) break;
+    text.insert(0, text.empty() ? folder : folder + " ");
+  }
+  auto& lists = with_.lists_of(job_);
+  lists.erase(job_list::keys, run);
+  if (!text.empty()) lists.insert(job_list::keys, run, text);
 }
 
 }  // namespace scheduler

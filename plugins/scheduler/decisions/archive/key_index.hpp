@@ -1,7 +1,7 @@
 /// Finds a keyed run in the history without a search.
 ///
-/// triggers/<job>/keys/<run> names the folders that have a run of that name, in ascending order and
-/// separated by blanks. While older folders remain to be indexed, the data of `keys` is a cursor.
+/// The job's list `keys` has, for each name, the folders with such a run, in ascending order and
+/// separated by blanks. While older folders remain to be indexed, triggers/<job>/keys has a cursor.
 #pragma once
 
 #include <optional>
@@ -32,7 +32,7 @@ public:
 
 private:
   std::vector<std::string> folders_of(const std::string& run);
-  void store(const std::string& run, const std::vector<std::string>& folders, bool exists);
+  void store(const std::string& run, const std::vector<std::string>& folders);
 
   book& with_;
   const std::string job_, path_;

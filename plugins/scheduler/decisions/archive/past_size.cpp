@@ -11,6 +11,7 @@ namespace scheduler {
 namespace {
 
 constexpr std::size_t max_measured_folders = 256, max_sorted_runs = 5'000;
+constexpr std::size_t packed_entry_bytes = 64;
 
 std::size_t estimate_history(book& with, const std::string& job) {
   const auto history = with.paths().history(job);
@@ -42,7 +43,8 @@ std::size_t estimate_finished_runs(book& with, const std::string& job) {
   std::ranges::sort(sizes);
   // The lower quartile, because an estimate that is too high would evict too early.
   auto run_bytes = sizes.at(sizes.size() / 4);
-  if (with.common().retention->of(job).finished) run_bytes += index_entry_bytes;
+  if (with.common().retention->of(job).finished)
+    run_bytes += with.lists_of(job).packs() ? packed_entry_bytes : index_entry_bytes;
   return (count - active) * run_bytes;
 }
 

@@ -67,8 +67,13 @@ void measure_surplus(book& with, const std::string& job) {
     if (has_surplus(with, hints)) {
       // The smallest sample, because writes must not get room that eviction cannot free.
       auto gain = SIZE_MAX;
-      for (const auto& entry : order.after(run_list::started, {}, sampled_runs))
-        gain = std::min(gain, gain_of_archiving(with, job, run_in_entry(entry)));
+      hints.gains_znodes = true;
+      for (const auto& entry : order.after(run_list::started, {}, sampled_runs)) {
+        const auto run = run_in_entry(entry);
+        gain = std::min(gain, gain_of_archiving(with, job, run));
+        if (children_count(with.tree(), with.paths().run(job, run)) == 0)
+          hints.gains_znodes = false;
+      }
       hints.gain_per_run = gain == SIZE_MAX ? 0 : gain;
     }
   }
@@ -82,9 +87,10 @@ void offer_surplus(book& with, const std::string& job) {
   const auto surplus = surplus_of(with, hints);
   const auto runs = static_cast<std::int64_t>(surplus.successes + surplus.failures);
   const auto gain = static_cast<std::int64_t>(hints.gain_per_run.value_or(0));
-  // Archiving frees at least one znode. An offer without znodes is withdrawn.
+  // An offer without znodes is withdrawn, so one that frees only bytes still names one.
+  const auto znodes = hints.gains_znodes ? runs : std::min<std::int64_t>(runs, 1);
   const auto data_gain = std::max<std::int64_t>(gain - 2 * std::int64_t{index_entry_bytes}, 0);
-  troupe::reclaimable offer{{runs, runs * data_gain, runs * gain}};
+  troupe::reclaimable offer{{znodes, runs * data_gain, runs * gain}};
   offer.recent_messages.emplace();  // No client can watch it, and all of it goes at nine tenths.
   ledger->offer(surplus_path(with, job), std::move(offer));
 }

@@ -165,11 +165,13 @@ bool nodes_guard::is_broken(troupe::tree_view& tree, std::string_view path) cons
   const auto folder = take_name(rest);
   take_name(rest);
   const bool first = rest.empty();
-  take_name(rest);
+  const auto second_name = take_name(rest);
   const bool second = !first && rest.empty();
   if (folder == "jobs") return first ? !decodes<job_record>(bytes) : !decode_job(bytes);
   if (folder == "triggers") {
     if (first) return !decodes<trigger_record>(bytes);
+    if (second_name == job_lists_znode && !second)
+      return !decodes<index_entries>(bytes);
     return second && path.ends_with("/dropped") && !decodes<dropped_record>(bytes);
   }
   if (folder == "runs" && troupe::base_name(path) == bulk_znode)

@@ -1,6 +1,7 @@
 #include "decisions/nodes/active_runs.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -15,54 +16,57 @@
 namespace scheduler {
 namespace {
 
-/// One of the znodes below a job's trigger whose children stand for runs.
-class run_index {
+/// Begins the key of a packed entry, which so sorts after the names of all runs.
+constexpr char packed_entry_mark = '~';
+
+/// The list `waiting` or `executing`. A run's key is its name at level 8. From level 9 it is its
+/// entry in the `run_order`, so that the runs of one transaction share a chunk.
+class active_list {
 public:
-  run_index(book& with, const std::string& job, const char* name)
-      : with_(with), path_(with.paths().trigger(job) + "/" + name) {}
+  active_list(book& with, const std::string& job, job_list list)
+      : with_(with), job_(job), lists_(with.lists_of(job)), list_(list) {}
 
-  void insert(const std::string& name, const std::string& data = {}) {
-    if (!with_.tree().node(path_)) {
-      with_.commit();  // This decision may have added the trigger.
-      create_node(with_.tree(), path_, {});
+  void insert(const std::string& run, const std::string& value) {
+    const bool is_added = lists_.insert(list_, lists_.packs() ? packed_key(run) : run, value);
+    TROUPE_CHECK(is_added, "a job with a run has its trigger");
+  }
+
+  /// Returns the run's key and value.
+  std::optional<packed_index::entry> find(const std::string& run) {
+    for (const bool is_packed : {lists_.packs(), !lists_.packs()}) {
+      auto key = is_packed ? packed_key(run) : run;
+      if (auto value = lists_.find(list_, key))
+        return packed_index::entry{std::move(key), std::move(*value)};
     }
-    create_node(with_.tree(), path_ + "/" + name, troupe::blob{data});
-    with_.index_heads.erase(path_);
+    return std::nullopt;
   }
 
-  /// Returns the entry's data, or nothing if there was no such entry.
-  std::optional<std::string> erase(const std::string& name) {
-    const auto path = path_ + "/" + name;
-    const auto entry = with_.tree().node(path);
+  /// Returns the entry's value, or nothing if there was no such entry.
+  std::optional<std::string> erase(const std::string& run) {
+    auto entry = find(run);
     if (!entry) return std::nullopt;
-    must(with_.tree().remove(path, troupe::any_version), "remove", path);
-    with_.index_heads.erase(path_);
-    return std::string{entry->data.view()};
-  }
-
-  std::vector<std::string> first(std::size_t count, const std::string& after = {}) {
-    if (count == 0) return {};
-    return with_.tree().children_after(path_, after, count);
-  }
-
-  /// These two refuse the decision if the index is empty.
-  void require_entry() {
-    const auto node = with_.tree().node(path_);
-    if (!node || node->stat.num_children == 0) refuse_unreadable(path_);
-  }
-
-  const std::string& head() {
-    auto& name = with_.index_heads[path_];
-    if (!name.empty()) return name;
-    const auto names = first(1);
-    if (names.empty()) refuse_unreadable(path_);
-    return name = names.front();
+    lists_.erase(list_, entry->first);
+    return std::move(entry->second);
   }
 
 private:
+  std::string packed_key(const std::string& run) {
+    return packed_entry_mark +
+           order_entry(with_.run_creation(job_, run).value_or(troupe::zxid{}), run);
+  }
+
   book& with_;
-  const std::string path_;
+  const std::string& job_;
+  job_lists& lists_;
+  const job_list list_;
 };
+
+/// Refuses the decision if the list is empty, although the trigger counts entries.
+std::string first_active_key(book& with, const std::string& job, job_list list) {
+  auto key = with.lists_of(job).first(list);
+  if (key.empty()) refuse_unreadable(with.paths().trigger(job));
+  return key;
+}
 
 /// Tickets sort in the order of their issue, and end with a dot and the run's name.
 std::string line_ticket(troupe::zxid issued, std::uint32_t position, const std::string& run) {
@@ -74,7 +78,7 @@ constexpr const char* deferred_mark = "deferred";
 
 void index_as_executing(book& with, const std::string& job, const std::string& run,
                         bool is_deferred = false) {
-  run_index{with, job, "executing"}.insert(run, is_deferred ? deferred_mark : "");
+  active_list{with, job, job_list::executing}.insert(run, is_deferred ? deferred_mark : "");
   auto& trigger = trigger_of(with, job);
   ++trigger.indexed_executing;
   if (is_deferred) ++trigger.deferred;
@@ -83,9 +87,10 @@ void index_as_executing(book& with, const std::string& job, const std::string& r
 /// Returns false if the index does not have the run as a waiting one.
 bool leave_line(book& with, const std::string& job, const std::string& run) {
   auto& count = trigger_of(with, job).indexed_waiting;
-  const auto ticket = count == 0 ? std::nullopt : run_index{with, job, "waiting"}.erase(run);
+  const auto ticket =
+      count == 0 ? std::nullopt : active_list{with, job, job_list::waiting}.erase(run);
   if (!ticket) return false;
-  run_index{with, job, "line"}.erase(*ticket);
+  with.lists_of(job).erase(job_list::line, *ticket);
   --count;
   return true;
 }
@@ -99,10 +104,10 @@ void count_indexed_runs(book& with, const std::string& job, job_line& line) {
     line.last_executing.clear();
     // A count without entries would hold the job's runs back for ever, and without an error.
     if (line.rules.policy != overlap_policy::allow || load.counted() >= line.rules.most_active)
-      run_index{with, job, "executing"}.require_entry();
+      first_active_key(with, job, job_list::executing);
   }
   if (trigger.indexed_waiting == 0) return;
-  auto name = run_index{with, job, "line"}.head();
+  auto name = first_active_key(with, job, job_list::line);
   name.erase(0, name.find('.') + 1);
   const auto* run = readable_run(with, job, name);
   if (run == nullptr) {
@@ -137,22 +142,22 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
                     10);  // A source then leaves its further requests to the next decision.
   if (!record.waiting) return index_as_executing(with, job, run);
   const auto ticket = line_ticket(with.tree().next_zxid(), trigger.indexed_waiting++, run);
-  run_index{with, job, "waiting"}.insert(run, ticket);
-  run_index{with, job, "line"}.insert(ticket);
+  active_list{with, job, job_list::waiting}.insert(run, ticket);
+  with.lists_of(job).insert(job_list::line, ticket);
 }
 
 void remove_active_run(book& with, const std::string& job, const std::string& run) {
   auto& trigger = trigger_of(with, job);
   if (std::erase(trigger.active, run) > 0 || leave_line(with, job, run)) return;
   if (trigger.indexed_executing == 0) return;
-  const auto mark = run_index{with, job, "executing"}.erase(run);
+  const auto mark = active_list{with, job, job_list::executing}.erase(run);
   if (mark) --trigger.indexed_executing;
   if (mark == deferred_mark && trigger.deferred > 0) --trigger.deferred;
 }
 
 bool set_deferred(book& with, const std::string& job, const std::string& run, bool is_deferred) {
-  const auto entry = with.tree().node(with.paths().trigger(job) + "/executing/" + run);
-  if (is_deferred == (entry && entry->data.view() == deferred_mark)) return false;
+  const auto entry = active_list{with, job, job_list::executing}.find(run);
+  if (is_deferred == (entry && entry->second == deferred_mark)) return false;
   remove_active_run(with, job, run);
   index_as_executing(with, job, run, is_deferred);
   return true;
@@ -166,11 +171,12 @@ std::vector<std::string> active_runs(book& with, const std::string& job,
                                      std::uint32_t max_indexed) {
   const auto& trigger = trigger_of(with, job);
   auto runs = trigger.active;
-  for (const auto& [index, count] : {std::pair{"waiting", trigger.indexed_waiting},
-                                     std::pair{"executing", trigger.indexed_executing}}) {
-    const auto names = run_index{with, job, index}.first(std::min(count, max_indexed));
-    runs.insert(runs.end(), names.begin(), names.end());
-    with.budget.spend(work_kind::search, 2 * names.size());
+  for (const auto& [list, count] : {std::pair{job_list::waiting, trigger.indexed_waiting},
+                                    std::pair{job_list::executing, trigger.indexed_executing}}) {
+    if (count == 0) continue;
+    const auto keys = with.lists_of(job).after(list, {}, std::min(count, max_indexed));
+    std::ranges::transform(keys, std::back_inserter(runs), run_at_cursor);
+    with.budget.spend(work_kind::search, 2 * keys.size());
   }
   for (auto& postponed : list_postponed(with, job, max_indexed)) {
     runs.push_back(std::move(postponed.run));
@@ -183,14 +189,19 @@ std::vector<std::string> active_runs_after(book& with, const std::string& job,
                                            const std::string& after, std::size_t limit) {
   auto runs = trigger_of(with, job).active;
   std::erase_if(runs, [&](const std::string& run) { return run <= after; });
-  for (const auto* const index : {"waiting", "executing"}) {
-    const auto names = run_index{with, job, index}.first(limit, after);
+  for (const auto list : {job_list::waiting, job_list::executing}) {
+    const auto names = with.lists_of(job).after(list, after, limit);
     runs.insert(runs.end(), names.begin(), names.end());
     with.budget.spend(work_kind::search, 2 * names.size());
   }
   std::ranges::sort(runs);
   runs.resize(std::min(runs.size(), limit));
   return runs;
+}
+
+std::string run_at_cursor(const std::string& cursor) {
+  if (!cursor.starts_with(packed_entry_mark)) return cursor;
+  return run_in_entry(std::string_view{cursor}.substr(1));
 }
 
 const run_record* readable_run(book& with, const std::string& job, const std::string& run) {
@@ -238,7 +249,7 @@ job_line line_of_job(book& with, const std::string& job) {
 
 std::string executing_run(book& with, const std::string& job, const job_line& line) {
   if (!line.last_executing.empty()) return line.last_executing;
-  return run_index{with, job, "executing"}.head();
+  return run_at_cursor(first_active_key(with, job, job_list::executing));
 }
 
 std::string waiting_reason(book& with, const std::string& job, const std::string& run) {

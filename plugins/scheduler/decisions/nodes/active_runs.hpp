@@ -1,7 +1,7 @@
 /// A job's unfinished runs, and what they mean for the admission of another one.
 ///
 /// The job's trigger lists them. If `max_active` exceeds `max_listed_runs`, the runs outside a
-/// backfill are in an index instead (layout.hpp), so that admission reads only the trigger's
+/// backfill are in an index instead (job_lists.hpp), so that admission reads only the trigger's
 /// counts. So are the runs that repairs and `--now` add to a long list.
 #pragma once
 
@@ -16,7 +16,7 @@ namespace scheduler {
 /// Adds a run that has just become active.
 void add_active_run(book& with, const std::string& job, const std::string& run);
 
-/// Does nothing if the run is postponed or not active. The run's record may be corrupt or gone.
+/// Does nothing if the run is postponed or not active. The run must exist, but may be corrupt.
 void remove_active_run(book& with, const std::string& job, const std::string& run);
 
 /// Notes that a run has stopped waiting.
@@ -31,9 +31,11 @@ bool set_deferred(book& with, const std::string& job, const std::string& run, bo
 std::vector<std::string> active_runs(book& with, const std::string& job,
                                      std::uint32_t max_indexed = UINT32_MAX);
 
-/// The first `limit` active runs whose names sort after `after`, in order.
+/// Returns the cursors of the first `limit` active runs after the cursor `after`, which is empty at
+/// first. A walk misses no run that stays active.
 std::vector<std::string> active_runs_after(book& with, const std::string& job,
                                            const std::string& after, std::size_t limit);
+std::string run_at_cursor(const std::string& cursor);
 
 struct job_line {
   overlap_rules rules;

@@ -50,6 +50,10 @@ packed_index& book::index(const std::string& path) {
   return indexes_.try_emplace(path, tree_, path, budget).first->second;
 }
 
+job_lists& book::lists_of(const std::string& job) {
+  return lists_.try_emplace(job, tree_, paths(), job, budget).first->second;
+}
+
 const trigger_record& book::mount_trigger() {
   if (mount_trigger_) return *mount_trigger_;
   const auto parent = tree_.node(paths().folder("triggers"));
@@ -84,11 +88,11 @@ dropped_record& book::add_dropped(std::string_view job) {
 }
 
 run_record& book::add_run(std::string_view job, std::string_view run, run_record record) {
-  auto order = order_of(std::string{job});
+  auto& lists = lists_of(std::string{job});
   const auto entry = order_entry(tree_.next_zxid(), run);
-  if (!order.insert(run_list::started, entry)) {
+  if (!lists.insert(job_list::started, entry)) {
     triggers_.commit(tree_);  // This decision has added the trigger.
-    order.insert(run_list::started, entry);
+    lists.insert(job_list::started, entry);
   }
   return runs_.add_run(job, run, std::move(record), acl_for_data(job, paths().runs(job)));
 }
@@ -219,6 +223,8 @@ void book::commit() {
   bulks_.commit(tree_);
   for (auto& [path, chunks] : indexes_)
     chunks.commit();
+  for (auto& [name, lists] : lists_)
+    lists.commit();
 }
 
 void book::commit_run(std::string_view job, std::string_view run) {

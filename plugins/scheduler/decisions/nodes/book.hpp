@@ -17,6 +17,7 @@
 #include "core/znodes/records.hpp"
 #include "decisions/nodes/change_set.hpp"
 #include "decisions/nodes/definition_cache.hpp"
+#include "decisions/nodes/job_lists.hpp"
 #include "decisions/nodes/list_buffer.hpp"
 #include "decisions/nodes/packed_index.hpp"
 #include "decisions/nodes/recent_ends.hpp"
@@ -157,7 +158,16 @@ public:
   [[nodiscard]] record_zxids run_zxids(std::string_view job, std::string_view run) const;
   [[nodiscard]] record_zxids task_zxids(const task_name& name) const;
 
-  [[nodiscard]] run_order order_of(const std::string& job) { return {tree_, paths(), job}; }
+  /// The transaction that has created a run, which may be corrupt. Nothing if there is no such run.
+  std::optional<troupe::zxid> run_creation(std::string_view job, std::string_view run) {
+    return runs_.creation(job, run);
+  }
+
+  /// These two are valid until `forget_lists`.
+  job_lists& lists_of(const std::string& job);
+  [[nodiscard]] run_order order_of(const std::string& job) {
+    return {tree_, paths(), job, lists_of(job)};
+  }
   /// Of a run that this decision has read or added.
   [[nodiscard]] std::string order_entry_of(std::string_view job, std::string_view run) const {
     return order_entry(run_zxids(job, run).created, run);
@@ -179,6 +189,8 @@ public:
   void drop_pool(std::string_view pool);
   /// Made at once, because assignments go below it.
   holding_record& add_holding(std::string_view worker);
+  /// Discards the unwritten changes of lists whose znodes are about to be removed.
+  void forget_lists(const std::string& job) { lists_.erase(job); }
   void forget_job(std::string_view job);
   void forget_run(std::string_view job, std::string_view run);
   void forget_holding(std::string_view worker);
@@ -217,8 +229,6 @@ public:
   std::string subject;
 
   decision_events events;
-  /// The first children of the indexes of active runs, by path, until such an index changes.
-  std::map<std::string, std::string> index_heads;
   /// The lists of the ready index. `commit` does not flush them.
   list_buffer ready_lists;
 
@@ -244,6 +254,7 @@ private:
   table<pool_record> pools_;
   table<holding_record> holdings_;
   std::map<std::string, packed_index> indexes_;
+  std::map<std::string, job_lists> lists_;  ///< By job.
   std::map<std::string, troupe::acl> closed_acls_;  ///< The results of `closed_acl`.
   std::map<std::string, std::shared_ptr<const known_job>> definitions_;
   struct {

@@ -51,6 +51,7 @@ public:
     instant next_full_walk = 0;  ///< Until then, a large job's compaction skips its young runs.
     std::optional<finished_runs> finished = {};    ///< Empty while the `run_order` is incomplete.
     std::optional<std::size_t> gain_per_run = {};  ///< The bytes that archiving a run frees.
+    bool gains_znodes = false;  ///< Archiving a run that is one znode frees none.
     settled_runs settled = {};
     /// `overlap: replace` has nothing to cancel up to this active run.
     std::string replaced_until = {};

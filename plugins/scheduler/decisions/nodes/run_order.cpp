@@ -17,20 +17,24 @@ std::uint64_t zxid_in_entry(std::string_view entry) {
   return troupe::take_number<std::uint64_t>(digits, 16).value_or(0);
 }
 
-/// The tree lists children only in ascending order. So this searches ever wider ranges of zxids
+job_list stored_list_of(run_list list) {
+  return list == run_list::started ? job_list::started : job_list::failed;
+}
+
+/// A list can be read only in ascending order. So this searches ever wider ranges of zxids
 /// below the cursor, and halves a range that has more entries than a page.
 class backward_search {
 public:
-  backward_search(troupe::decision_tree& tree, std::string path, std::string end, std::size_t limit,
+  backward_search(job_lists& lists, job_list searched, std::string end, std::size_t limit,
                   std::size_t& accesses)
-      : tree_(tree), path_(std::move(path)), end_(std::move(end)), limit_(limit),
+      : lists_(lists), searched_(searched), end_(std::move(end)), limit_(limit),
         accesses_(accesses) {}
 
-  std::vector<std::string> run() {
+  std::vector<std::string> run(troupe::zxid newest) {
     const auto first = list({}, backward_page);
     if (first.size() < backward_page) return newest_of(first);
     const auto oldest = zxid_in_entry(first.front());
-    auto high = std::min(zxid_in_entry(end_), tree_.next_zxid().value) + 1;
+    auto high = std::min(zxid_in_entry(end_), newest.value) + 1;
     for (std::uint64_t width = backward_page; high > oldest && found_.size() < limit_;) {
       const auto low = high - std::min(width, high - oldest);
       collect(low, high);
@@ -44,7 +48,7 @@ private:
   /// Lists the entries that sort before `end_` and `below`.
   std::vector<std::string> list(const std::string& after, std::size_t limit,
                                 const std::string& below = "~") {
-    auto entries = tree_.children_after(path_, after, limit);
+    auto entries = lists_.after(searched_, after, limit);
     accesses_ += 1 + entries.size();
     std::erase_if(entries, [&](const auto& entry) { return entry >= end_ || entry >= below; });
     return entries;
@@ -79,8 +83,9 @@ private:
     append(entries);
   }
 
-  troupe::decision_tree& tree_;
-  const std::string path_, end_;
+  job_lists& lists_;
+  const job_list searched_;
+  const std::string end_;
   const std::size_t limit_;
   std::size_t& accesses_;
   std::vector<std::string> found_;
@@ -96,46 +101,24 @@ std::string run_in_entry(std::string_view entry) {
   return std::string{entry.substr(std::min(entry.size(), entry_zxid_digits + 1))};
 }
 
-std::size_t children_count(troupe::tree_view& tree, const std::string& path) {
-  const auto node = tree.node(path);
-  return node ? static_cast<std::size_t>(node->stat.num_children) : 0;
-}
-
-std::string run_order::path_of(run_list list) const {
-  return paths_.trigger(job_) + (list == run_list::started ? "/started" : "/failed");
-}
-
 bool run_order::is_complete() {
   return size(run_list::started) >= children_count(tree_, paths_.runs(job_));
 }
 
-std::size_t run_order::size(run_list list) { return children_count(tree_, path_of(list)); }
+std::size_t run_order::size(run_list list) { return lists_.size(stored_list_of(list)); }
 
-bool run_order::insert(run_list list, const std::string& entry) {
-  using troupe::error_code;
-  const auto parent = path_of(list);
-  const auto path = parent + "/" + entry;
-  auto error = tree_.create({path, {}, {}}, {}).error;
-  if (error == error_code::no_node) {
-    // The index of a closed job is closed too.
-    error = tree_.create({parent, {}, tree_.acl_of(paths_.runs(job_))}, {}).error;
-    if (error == error_code::no_node) return false;
-    if (error == error_code::ok) error = tree_.create({path, {}, {}}, {}).error;
-  }
-  if (error != error_code::node_exists) must(error, "create", path);
-  return true;
+void run_order::insert(run_list list, const std::string& entry) {
+  if (!lists_.find(stored_list_of(list), entry)) lists_.insert(stored_list_of(list), entry);
 }
 
 void run_order::erase(run_list list, const std::string& entry) {
-  const auto path = path_of(list) + "/" + entry;
-  const auto error = tree_.remove(path, troupe::any_version);
-  if (error != troupe::error_code::no_node) must(error, "remove", path);
+  lists_.erase(stored_list_of(list), entry);
 }
 
 void run_order::adopt(const std::string& run) {
   constexpr std::size_t entries_bytes = 1'024;
   const auto node = tree_.node(paths_.run(job_, run));
-  if (!node || !tree_.has_room(path_of(run_list::started), entries_bytes)) return;
+  if (!node || !tree_.has_room(paths_.trigger(job_), entries_bytes)) return;
   const auto entry = order_entry(node->stat.czxid, run);
   insert(run_list::started, entry);
   run_record record;
@@ -153,13 +136,15 @@ void run_order::remove_run(const std::string& run) {
 
 std::vector<std::string> run_order::after(run_list list, const std::string& cursor,
                                           std::size_t limit) {
-  return tree_.children_after(path_of(list), cursor, limit);
+  return lists_.after(stored_list_of(list), cursor, limit);
 }
 
 std::vector<std::string> run_order::before(run_list list, const std::string& cursor,
                                            std::size_t limit, std::size_t& accesses) {
   const auto end = cursor.empty() ? order_entry({UINT64_MAX}, {}) : cursor;
-  return backward_search{tree_, path_of(list), end, limit, accesses}.run();
+  constexpr std::size_t opening_accesses = 10;  // For the trigger's children and the first chunk.
+  accesses += opening_accesses;
+  return backward_search{lists_, stored_list_of(list), end, limit, accesses}.run(tree_.next_zxid());
 }
 
 }  // namespace scheduler

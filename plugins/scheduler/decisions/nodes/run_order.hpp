@@ -14,6 +14,7 @@
 #include <troupe/base/decision.hpp>
 
 #include "core/znodes/layout.hpp"
+#include "decisions/nodes/job_lists.hpp"
 
 namespace scheduler {
 
@@ -25,15 +26,15 @@ std::string run_in_entry(std::string_view entry);
 
 class run_order {
 public:
-  run_order(troupe::decision_tree& tree, const layout& paths, std::string job)
-      : tree_(tree), paths_(paths), job_(std::move(job)) {}
+  run_order(troupe::decision_tree& tree, const layout& paths, std::string job, job_lists& lists)
+      : tree_(tree), paths_(paths), job_(std::move(job)), lists_(lists) {}
 
   /// Whether every run has its entry.
   [[nodiscard]] bool is_complete();
   [[nodiscard]] std::size_t size(run_list list);
 
-  /// Does nothing if the entry exists. Returns false if the job's trigger has no znode yet.
-  bool insert(run_list list, const std::string& entry);
+  /// Does nothing if the entry exists.
+  void insert(run_list list, const std::string& entry);
   void erase(run_list list, const std::string& entry);
   /// Adds the missing entries of a run as the tree has it, if there is room for them.
   void adopt(const std::string& run);
@@ -48,14 +49,10 @@ public:
                                   std::size_t& accesses);
 
 private:
-  [[nodiscard]] std::string path_of(run_list list) const;
-
   troupe::decision_tree& tree_;
   const layout& paths_;
   const std::string job_;
+  job_lists& lists_;
 };
-
-/// The number of a znode's children; 0 if it is missing.
-std::size_t children_count(troupe::tree_view& tree, const std::string& path);
 
 }  // namespace scheduler

@@ -112,6 +112,12 @@ record_zxids run_store::run_zxids(std::string_view job, std::string_view name) c
   return runs_.zxids(tree_, paths_.run(job, name));
 }
 
+std::optional<troupe::zxid> run_store::creation(std::string_view job, std::string_view name) {
+  const auto path = paths_.run(job, name);
+  if (runs_.has_read(path) && znode(job, name) != nullptr) return runs_.zxids(tree_, path).created;
+  return tree_.node(path).transform([](const auto& node) { return node.stat.czxid; });
+}
+
 record_zxids run_store::task_zxids(const task_name& name) const {
   const auto found = embedded_.find(paths_.run(name.job, name.run));
   if (found == embedded_.end() || found->second.name != name)

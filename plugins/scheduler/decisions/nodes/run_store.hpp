@@ -47,6 +47,7 @@ public:
   std::string task_znode(const task_name& name);
   std::string parameters_znode(std::string_view job, std::string_view name);
   [[nodiscard]] record_zxids run_zxids(std::string_view job, std::string_view name) const;
+  std::optional<troupe::zxid> creation(std::string_view job, std::string_view name);
   [[nodiscard]] record_zxids task_zxids(const task_name& name) const;
   [[nodiscard]] bool is_unwritten(std::string_view job, std::string_view name) const;
 

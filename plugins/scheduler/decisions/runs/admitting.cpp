@@ -90,7 +90,9 @@ bool replace_runs(book& with, const std::string& job) {
   hints.replaced_until_expires = with.elapsed() + cursor_life;
   for (auto after = hints.replaced_until; may_look_back(with);) {
     const auto page = active_runs_after(with, job, after, page_runs);
-    if (!replace_among(with, job, page)) return false;
+    auto names = page;
+    std::ranges::transform(page, names.begin(), run_at_cursor);
+    if (!replace_among(with, job, names)) return false;
     if (page.size() < page_runs) {
       hints.replaced_until.clear();
       return true;

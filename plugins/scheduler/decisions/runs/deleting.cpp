@@ -88,13 +88,13 @@ bool remove_run(book& with, const std::string& job, const std::string& run, std:
     end_postponement(with, job, run, *with.run(job, run));
   }
   with.drop_bulk(job, run);
-  with.order_of(job).remove_run(run);
-  with.forget_run(job, run);
   if (auto* trigger = with.trigger(job)) {
     remove_active_run(with, job, run);
     remove_hold_mark(with, job, run);
     if (trigger->newest_finished == run) trigger->failing = false;
   }
+  with.order_of(job).remove_run(run);
+  with.forget_run(job, run);
   ++spent;
   return false;
 }
@@ -140,6 +140,7 @@ bool delete_some(book& with, const std::string& job, std::size_t most) {
   forget_failure_action(with, job);
   auto left = most - std::min(removed, most);
   if (delete_backlog(with, job, left) || remove_logs(with, job, left)) return true;
+  with.forget_lists(job);
   for (const auto& path : {with.paths().history(job), with.paths().runs(job),
                            with.paths().events(job), with.paths().trigger(job)})
     if (remove_below(with, path, left)) return true;

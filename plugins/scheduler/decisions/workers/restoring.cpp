@@ -74,7 +74,7 @@ constexpr char job_phase_mark = '/';
 /// A position in the first phase: `job_phase_mark`, and these fields on lines of their own.
 struct restore_cursor {
   std::string last_job = {};     ///< The last job that is done.
-  std::string run = {};          ///< The last run of the next job that has its mark.
+  std::string run = {};          ///< The cursor of the next job's last marked run.
   std::string last_task = {};    ///< The last child of that run that is done.
   std::size_t steps_left = 256;  ///< The runs and tasks that this transaction may still handle.
 
@@ -100,10 +100,11 @@ void withhold_task(book& with, const task_name& name) try {
 
 /// Takes the tasks of the cursor's run out of the ready index. Returns false if more remain.
 bool withhold_tasks(book& with, const std::string& job, restore_cursor& cursor) {
-  for (auto& task : with.task_names(job, cursor.run, cursor.last_task, cursor.steps_left + 1)) {
+  const auto run = run_at_cursor(cursor.run);
+  for (auto& task : with.task_names(job, run, cursor.last_task, cursor.steps_left + 1)) {
     if (cursor.steps_left == 0 || !with.budget.may_write()) return false;
     --cursor.steps_left;
-    withhold_task(with, {job, cursor.run, task});
+    withhold_task(with, {job, run, task});
     cursor.last_task = std::move(task);
   }
   return true;
@@ -119,7 +120,7 @@ bool hold_started_runs(book& with, const std::string& job, restore_cursor& curso
     --cursor.steps_left;
     cursor.run = next.front();
     cursor.last_task.clear();
-    add_hold_mark(with, job, cursor.run);
+    add_hold_mark(with, job, run_at_cursor(cursor.run));
   }
   return false;
 }
