@@ -8,6 +8,7 @@
 #include "comparison.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/runs/backlog_holding.hpp"
 #include "decisions/sources/jobs.hpp"
 
 namespace scheduler_model {
@@ -114,6 +115,21 @@ inline std::vector<std::string> follow_backlog(book& with, const std::string& jo
                  "a run leaves the backlog with an old definition: " + name);
   }
   return left;
+}
+
+/// Does the work that a restore leaves to the jobs' timers. The model holds all runs at once.
+template <class Server>
+void finish_backlog_holds(Server& server) {
+  const auto hold_more = [](book& with) {
+    bool has_more = false;
+    for (const auto& job : with.tree().children(with.paths().folder("triggers"))) {
+      continue_backlog_hold(with, job);
+      has_more = has_more || trigger_of(with, job).backlog.is_being_held();
+    }
+    return has_more;
+  };
+  while (server.decide(hold_more)) {
+  }
 }
 
 inline void compare_backlog(book& with, const std::string& job, const job_model& model) {

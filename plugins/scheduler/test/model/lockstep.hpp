@@ -14,7 +14,6 @@
 #include "decisions/nodes/restored_workers.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/announcing.hpp"
-#include "decisions/runs/backlog_holding.hpp"
 #include "decisions/runs/ending.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 #include "decisions/sources/backlog_source.hpp"
@@ -121,15 +120,7 @@ public:
     do {
       decide([&, position = next](book& with) { next = handle_restore(with, info, position); });
     } while (!next.empty());
-    for (const auto& entry : state.models) {
-      const auto hold_more = [&job = entry.first](book& with) {
-        if (with.trigger(job) == nullptr) return false;
-        continue_backlog_hold(with, job);
-        return with.trigger(job)->backlog.is_being_held();
-      };
-      while (server.decide(hold_more)) {
-      }
-    }
+    finish_backlog_holds(server);
     server.decide([](book& with) { confirm_workers_after(with, {}); });
     for (const auto& name : assigned)
       follow_attempt(name);
