@@ -183,8 +183,12 @@ class Backlog(BacklogCase):
         while (answer := job.start(accepted, parameters="p" * 1_000)).status == 200:
             accepted += 1
         self.assertRegex(answer.json["detail"], 'job "limited" has .* quota')
-        self.assertIn(accepted, range(40, 100))
+        self.assertIn(accepted, range(30, 52))  # An ended run takes about 2 kB.
         self.troupe("quota-set", "/troupe/tasks/jobs/limited", "--hard-bytes", "1")
+        Submitter(self.api, "limited", backlog=20_000)  # A full quota refuses no other limit.
+        refusal = self.api.call("tasks", "define_job",
+                                job={"name": "limited", "tasks": [{"name": "other"}]})
+        self.assertEqual(refusal.json["code"], "quota_exceeded")
         self.assertCountEqual(job.execute(accepted), [str(number) for number in range(accepted)])
 
 

@@ -88,7 +88,7 @@ class Lists(ListCase):
             self.define(job, **keys)
             self.troupe("quota-set", f"/troupe/tasks/jobs/{job}", "--hard-bytes", "60000")
             runs = runs_of(range(1_000), parameters="p" * 1_000)
-            self.assertIn(self.start_until_refused(job, runs), range(20, 60))
+            self.assertIn(self.start_until_refused(job, runs), range(15, 60))
 
     def test_a_list_has_limits_and_needs_its_job(self) -> None:
         self.define("limits", backlog=2_000)

@@ -6,6 +6,7 @@
 
 #include "core/runs/upgrade_changes.hpp"
 #include "core/znodes/text.hpp"
+#include "decisions/archive/backlog_room.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -55,8 +56,9 @@ void survey_backlog(book& with, const std::string& job, job_health& health) {
   health.is_backlog_full = is_near(backlog.total(), with.common().counts.backlog) ||
                            (rules.backlog > 0 && backlog.in_line > 0 &&
                             is_near(unfinished, rules.most_active + rules.backlog));
-  // A backlog is refused once less than a quarter of its size is free.
-  const auto bytes = static_cast<std::size_t>(trigger.backlog.bytes / 3);
+  // The backlog could not grow by a ninth.
+  const auto reserve = backlog_reserve(with, job);
+  const auto bytes = reserve + ((reserve + static_cast<std::size_t>(trigger.backlog.bytes)) / 9);
   if (bytes > 0 && !with.tree().has_room(health.path, bytes)) health.is_backlog_full = true;
 }
 

@@ -67,7 +67,7 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common,
   } else {
     const auto grant =
         demand_right(tree, common.paths, call.who, right_of(served, plan), plan.object);
-    if (plan.adds_work) tree.spare_reserve();
+    if (plan.adds_work && !plan.defines_job) tree.spare_reserve();  // A definition decides later.
     book with{tree, common, call.number};
     call_context in{with, call, plan, offer};
     if (offer != nullptr) with.ready_lists.open();

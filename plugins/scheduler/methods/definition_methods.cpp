@@ -15,6 +15,7 @@
 #include "core/cron/portable_schedule.hpp"
 #include "core/runs/new_schedule.hpp"
 #include "core/runs/unused_keys.hpp"
+#include "decisions/archive/past_size.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/runs/announcing.hpp"
 #include "decisions/sources/jobs.hpp"
@@ -119,6 +120,16 @@ void put_revision(std::uint32_t revision, calls::DefineJobResults::Builder resul
   results.setKeepsUniqueKeys(true);
 }
 
+/// The errors of a full job advise other limits, so such a change may use the reserve above a full
+/// quota or tree. The size of the job's revisions bounds what repeated changes can take there.
+bool only_changes_limits(book& with, job_definition before, const job_definition& job) {
+  constexpr std::size_t max_revision_bytes = 256 << 10;
+  before.overlap = job.overlap;
+  before.days_kept = job.days_kept;
+  before.unique_keys = job.unique_keys;
+  return before == job && estimate_children(with, with.paths().job(job.name)) <= max_revision_bytes;
+}
+
 /// Returns 0 for a job that does not exist.
 std::uint32_t current_revision(book& with, const std::string& job) {
   const auto* const record = is_name(job) ? with.job(job) : nullptr;
@@ -163,6 +174,8 @@ void serve_define_job(call_context& in, calls::DefineJobParams::Reader params,
                                               : define_job(in.with, job, in.call.who);
   put_revision(revision, results);
   store_failure_action(in.with, job, in.call.who);
+  if (before == 0 || !only_changes_limits(in.with, in.with.definition(job.name, before).job, job))
+    in.with.tree().spare_reserve();
   if (before == 0 || before == revision) return;
   in.with.seen.redefinitions.push_back(
       {job.name, revision, calling_user(in),

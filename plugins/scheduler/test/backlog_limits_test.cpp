@@ -182,6 +182,56 @@ TEST_CASE("a backlog drains without room, beside an event that cannot start", "[
   CHECK(ended == 10);
 }
 
+/// Has the limit `tree.max_bytes`, and counts every znode as the server does.
+class limited_tree final : public forwarding_tree {
+public:
+  limited_tree(troupe::testing::memory_tree& tree, std::size_t max_bytes)
+      : forwarding_tree(tree), tree_(tree), max_bytes_(max_bytes) {}
+
+  [[nodiscard]] std::size_t used_bytes() const {
+    std::size_t bytes = 0;
+    for (const auto& [path, znode] : tree_.contents().nodes)
+      bytes += stored_bytes(path, znode.data.size());
+    return bytes;
+  }
+  bool has_room(std::string_view /*path*/, std::size_t bytes) override {
+    return used_bytes() + bytes <= max_bytes_;
+  }
+
+private:
+  const troupe::testing::memory_tree& tree_;
+  std::size_t max_bytes_;
+};
+
+TEST_CASE("full backlogs leave a fifth of the tree free once their runs have ended", "[backlog]") {
+  constexpr std::size_t max_bytes = 256 << 10;
+  backlog_desk f{1};
+  f.definition.name = "other";
+  f.define();
+  const auto jobs = GENERATE(backlog_desk::run_keys{"j"}, backlog_desk::run_keys{"j", "other"});
+  limited_tree limited{f.tree, max_bytes};
+  const auto empty_bytes = limited.used_bytes();
+  std::size_t accepted = 0;
+  for (const auto& name : jobs) {
+    const auto fill = [&] {
+      for (; accepted < 2'000; ++accepted) {
+        f.pass(1);
+        f.transact([&](troupe::testing::memory_tree& /*tree*/) {
+          book with{limited, f.common, 1};
+          request_run(with, {name, {std::to_string(accepted)}});
+          commit_decision(with);
+        });
+      }
+    };
+    CHECK_THROWS_WITH(fill(), Contains("all that its room allows"));
+  }
+  CHECK(accepted > 120);
+  f.ring();
+  REQUIRE(f.execute(accepted).size() == accepted);
+  // The runs are too recent for an eviction. The margin is for the estimates of their size.
+  CHECK(limited.used_bytes() - empty_bytes < (max_bytes - empty_bytes) * 9 / 10);
+}
+
 TEST_CASE("a corrupt backlog quarantines its job, which can be deleted", "[backlog]") {
   backlog_desk f{1};
   f.start_many("r", 3);

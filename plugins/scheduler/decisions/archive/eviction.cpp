@@ -6,6 +6,7 @@
 
 #include "core/runs/watermark.hpp"
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/backlog_room.hpp"
 #include "decisions/archive/outcome.hpp"
 #include "decisions/archive/past_size.hpp"
 #include "decisions/archive/surplus.hpp"
@@ -334,6 +335,7 @@ void measure_past(book& with, const std::string& job) {
   if (record == nullptr || record->deleted) return forget_past(with, job);
   with.budget.spend(work_kind::eviction, 100);  // For the samples.
   measure_surplus(with, job);
+  note_backlog_reserve(with, job);
   // A quiet job may have something to evict by now, such as expired keys.
   auto& idle_until = with.common().retention->of(job).idle_until;
   if (idle_until > with.elapsed() + eviction_idle_time) idle_until = 0;

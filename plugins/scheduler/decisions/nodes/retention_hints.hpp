@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include <troupe/base/check.hpp>
 
@@ -20,6 +21,37 @@ namespace scheduler {
 inline std::size_t stored_bytes(const std::string& path, std::size_t data_bytes) {
   return 160 + path.size() + data_bytes;
 }
+
+/// The bytes that must stay free beside each backlog (backlog_room.hpp). No entry has 0 bytes.
+class backlog_reserves {
+public:
+  struct reserve {
+    std::size_t bytes = 0;
+    std::string quota = {};  ///< The job's fullest quota, which other jobs may share.
+  };
+
+  [[nodiscard]] const std::map<std::string, reserve>& jobs() const noexcept { return jobs_; }
+  [[nodiscard]] std::size_t total_without(const std::string& job) const {
+    const auto own = jobs_.find(job);
+    return total_ - (own == jobs_.end() ? 0 : own->second.bytes);
+  }
+  void set(const std::string& job, std::size_t bytes) {
+    total_ = total_without(job) + bytes;
+    if (bytes == 0)
+      jobs_.erase(job);
+    else
+      jobs_[job].bytes = bytes;
+  }
+  void set_quota(const std::string& job, std::string quota) {
+    jobs_.at(job).quota = std::move(quota);
+  }
+
+  instant renewed_at = 0;  ///< Elapsed time.
+
+private:
+  std::map<std::string, reserve> jobs_;
+  std::size_t total_ = 0;
+};
 
 /// The hints select a job and shorten searches. A decision that is rolled back may leave wrong
 /// ones, so only the tree decides whether a record may go. For decisions, which run on one thread.
@@ -79,8 +111,10 @@ public:
   void forget(const std::string& job) {
     set_bytes(job, 0);
     jobs_.erase(job);
+    backlogs.set(job, 0);
   }
 
+  backlog_reserves backlogs;
   instant next_check = 0;              ///< Of `jobs_over_budget`.
   std::set<std::string> crowded_jobs;  ///< They need a compaction now.
 

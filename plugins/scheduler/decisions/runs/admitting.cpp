@@ -8,6 +8,7 @@
 #include <troupe/base/text.hpp>
 
 #include "decisions/archive/archive.hpp"
+#include "decisions/archive/backlog_room.hpp"
 #include "decisions/archive/eviction.hpp"
 #include "decisions/archive/fire_times.hpp"
 #include "decisions/nodes/active_runs.hpp"
@@ -177,7 +178,6 @@ std::int32_t rank_of(const job_definition& definition, const run_offer& offer) {
   return std::ranges::max_element(definition.tasks, {}, &task_definition::priority)->priority;
 }
 
-/// A backlog leaves a fifth of its room free, so that its runs can leave at full speed.
 void require_room_in_backlog(book& with, const std::string& job, std::size_t run_bytes) {
   const auto& backlog = trigger_of(with, job).backlog;
   const auto refuse_run = [&](const char* reason) {
@@ -187,10 +187,10 @@ void require_room_in_backlog(book& with, const std::string& job, std::size_t run
   if (backlog.total() >= with.common().counts.backlog)
     refuse_run("is the limit; try again when some have started, or spread them over several jobs");
   if (backlog.size() == 0) return;
-  const auto bytes = run_bytes + static_cast<std::size_t>(backlog.bytes / 4);
-  if (with.tree().has_room(with.paths().job(job), bytes)) return;
-  enforce_budget(with, job, bytes);
-  if (with.tree().has_room(with.paths().job(job), bytes)) return;
+  const auto wanted = reserve_for_run(with, job, run_bytes);
+  if (wanted == 0) return;
+  enforce_budget(with, job, wanted);
+  if (reserve_for_run(with, job, run_bytes) == 0) return;
   refuse_run("is all that its room allows; try again when some have started, or raise the job's "
              "quota (see `troupe quota`), max_mount_bytes or tree.max_bytes");
 }
