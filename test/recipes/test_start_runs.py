@@ -101,7 +101,7 @@ class Lists(ListCase):
         self.assertEqual(self.start("limits", []).ok().json["accepted"], 0)
         self.assertEqual(self.start("missing", []).status, 404)
         self.start("limits", runs_of("abcd")).ok()  # These start at once, which costs more.
-        self.assertEqual(self.start("limits", runs_of(range(1_000))).ok().json["accepted"], 1_000)
+        self.assertEqual(self.start("limits", runs_of(range(1_000))).ok().json["accepted"], 400)
 
     def test_a_run_takes_few_bytes_of_the_log(self) -> None:
         def logged() -> int:
@@ -110,19 +110,19 @@ class Lists(ListCase):
         self.define("small", backlog=10_000)
         self.start("small", runs_of("abcd")).ok()
         before = logged()
-        runs = runs_of((f"order-{i}" for i in range(1_000)), parameters="p" * 100, tenant="acme")
+        runs = runs_of((f"order-{i}" for i in range(400)), parameters="p" * 100, tenant="acme")
         self.api.with_key("small").call("tasks", "start_runs", job="small", runs=runs).ok()
         wait_until(lambda: logged() > before + 100 * len(runs), "the metric")
         self.assertLess(logged() - before, 600 * len(runs))
 
     def test_a_retry_after_a_crash_gets_the_first_answer(self) -> None:
-        self.define("crash", max_active=1, backlog=500)
+        self.define("crash", max_active=1, backlog=300)
 
         def start() -> Any:
             return self.api.with_key("list").call("tasks", "start_runs", job="crash",
                                                   runs=runs_of([0, *range(999)]))
         first = start().ok().json
-        self.assertEqual(first["started"], [True, False] + [True] * 500)
+        self.assertEqual(first["started"], [True, False] + [True] * 300)
         self.server.kill9()
         self.server.start()
         wait_until(lambda: self.api.serves() and start().status == 200, "the restart")

@@ -77,9 +77,12 @@ void fire_all(book& with, const work& what) {
   }
 }
 
-/// Runs with many tasks are enough for one decision, and so are large results.
+/// Runs with many tasks are enough for one decision, and so are many outcomes and large results.
 bool has_done_enough(const book& with) {
-  return with.budget.spent_tasks() > most_begun_beside || !with.budget.may_write();
+  constexpr std::size_t max_outcomes_beside = 128;
+  const auto outcomes = with.seen.succeeded + with.seen.retried + with.seen.dead;
+  return with.budget.spent_tasks() > most_begun_beside || outcomes > max_outcomes_beside ||
+         !with.budget.may_write();
 }
 
 }  // namespace

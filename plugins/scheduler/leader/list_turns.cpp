@@ -6,6 +6,14 @@
 #include <troupe/base/check.hpp>
 
 namespace scheduler {
+namespace {
+
+/// A decision handles no more of a longer list.
+std::size_t runs_in_turn(const planned_call& list) {
+  return std::min<std::size_t>(list.plan.listed_runs, work_budget::max_listed_starts);
+}
+
+}  // namespace
 
 void list_turns::add(const std::string& user, planned_call list) {
   TROUPE_CHECK(list.plan.listed_runs <= max_runs_per_start, "the call's plan has checked the list");
@@ -21,7 +29,7 @@ std::vector<planned_call> list_turns::take_ready() {
     if (!fits(lists.front())) break;  // Small lists must not starve a large one.
     last_user_ = user;
     for (; !lists.empty() && fits(lists.front()); lists.pop_front()) {
-      runs_in_progress_ += lists.front().plan.listed_runs;
+      runs_in_progress_ += runs_in_turn(lists.front());
       ready.push_back(std::move(lists.front()));
     }
     if (lists.empty()) waiting_.erase(next);
@@ -30,8 +38,8 @@ std::vector<planned_call> list_turns::take_ready() {
 }
 
 void list_turns::finish(const planned_call& list) {
-  TROUPE_CHECK(runs_in_progress_ >= list.plan.listed_runs, "a list ends only once");
-  runs_in_progress_ -= list.plan.listed_runs;
+  TROUPE_CHECK(runs_in_progress_ >= runs_in_turn(list), "a list ends only once");
+  runs_in_progress_ -= runs_in_turn(list);
 }
 
 bool list_turns::remove(std::uint64_t number) {
@@ -48,7 +56,7 @@ bool list_turns::remove(std::uint64_t number) {
 }
 
 bool list_turns::fits(const planned_call& list) const {
-  return runs_in_progress_ + list.plan.listed_runs <= max_runs_per_start;
+  return runs_in_progress_ + runs_in_turn(list) <= work_budget::max_listed_starts;
 }
 
 }  // namespace scheduler

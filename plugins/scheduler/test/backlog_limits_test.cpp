@@ -11,6 +11,7 @@
 #include "backlog_desk.hpp"
 #include "codec/index_entries.hpp"
 #include "decisions/runs/backlog_runs.hpp"
+#include "decisions/work.hpp"
 #include "model/tree_with_quotas.hpp"
 
 namespace scheduler_tests::backlog_limits {
@@ -138,6 +139,7 @@ TEST_CASE("the most reports of one call fit a decision beside a backlog", "[back
   CHECK(f.decide([&](book& with) {
     for (const auto& [name, by] : held)
       complete(with, name, by, "", {});
+    CHECK_FALSE(assign_in_call(with, {}).has_value());  // The batch would make the turn too long.
     return assign_batch(with, {}).given_out;
   }) == 64);
 }

@@ -38,12 +38,12 @@ struct list_desk : backlog_desk {
 TEST_CASE("a list writes each record and each chunk of the index once", "[start_list]") {
   list_desk desk;
   REQUIRE(desk.start_list(list_of("first", 10)) == 10);
-  REQUIRE(desk.start_list(list_of("r", 1'000)) == 1'000);
+  REQUIRE(desk.start_list(list_of("r", 1'000)) == 400);
   std::map<std::string, int> writes;
   for (const auto& path : desk.tree.changed())
     ++writes[path];
   CHECK(writes.at("/tasks/eu/triggers/j") == 1);
-  CHECK(writes.size() < 1'050);
+  CHECK(writes.size() < 430);
   for (const auto& [path, count] : writes)
     CHECK(count <= (path.contains("/index/") ? 1 : 2));
 }
@@ -51,14 +51,14 @@ TEST_CASE("a list writes each record and each chunk of the index once", "[start_
 TEST_CASE("a list of costly runs is cut short, and its repetition gets as far", "[start_list]") {
   list_desk desk{max_active_limit, 0};
   std::size_t expected = 0;
-  SECTION("runs that start at once") { expected = 125; }
+  SECTION("runs that start at once") { expected = 50; }
   SECTION("runs that wait for each other") {
     desk.definition.overlap.policy = overlap_policy::queue;
-    expected = 125;
+    expected = 50;
   }
   SECTION("runs of many tasks") {
     desk.definition.tasks.front().shards = GENERATE(50U, 900U);
-    expected = desk.definition.tasks.front().shards == 50 ? 3 : 1;
+    expected = desk.definition.tasks.front().shards == 50 ? 2 : 1;
   }
   SECTION("large parameters of the job") {
     desk.definition.parameters.assign(64 << 10, 'p');
@@ -132,7 +132,7 @@ TEST_CASE("users take turns with their lists, and small lists share a turn", "[s
     lists.add("large", number, 1'000);
   CHECK(lists.next() == numbers{1});
   for (std::uint64_t number = 11; number <= 14; ++number)
-    lists.add("small", number, 300);
+    lists.add("small", number, 130);
   CHECK(lists.turns.take_ready().empty());
   CHECK(lists.next() == numbers{11, 12, 13});
   CHECK(lists.turns.remove(2));
@@ -168,7 +168,7 @@ TEST_CASE("a single start and another user's list pass a user's many lists", "[s
   const auto send_as = [&](const std::string& address, const std::string& prefix) {
     const std::vector<troupe::identity> who{{"ip", address}};
     return servers.calls.start_list(
-        leader, {list_of(prefix, 600), {}, std::make_shared<const decltype(who)>(who)});
+        leader, {list_of(prefix, 300), {}, std::make_shared<const decltype(who)>(who)});
   };
   std::vector<std::uint64_t> flood;
   for (const char prefix : std::string{"abcdefgh"})
@@ -180,7 +180,7 @@ TEST_CASE("a single start and another user's list pass a user's many lists", "[s
   CHECK(std::ranges::count_if(flood, ended) <= 2);
   REQUIRE(servers.ensemble.run_until([&] { return std::ranges::all_of(flood, ended); }));
   for (const auto call : flood)
-    CHECK(scheduler_caller::started_of(servers.host.find(call)->results).size() == 600);
+    CHECK(scheduler_caller::started_of(servers.host.find(call)->results).size() == 300);
 }
 
 TEST_CASE("the runs answer a list's retry whose result was evicted", "[start_list]") {

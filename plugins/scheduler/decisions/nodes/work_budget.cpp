@@ -19,7 +19,7 @@ constexpr work_rate work_rate_of(work_kind kind) {
   case work_kind::eviction:
     return {1, 3'000};
   case work_kind::listed_start:
-    return {8, 1'000};
+    return {8, work_budget::max_listed_starts};
   case work_kind::backlog_start:
   case work_kind::backlog_move:
     return {20, 64};

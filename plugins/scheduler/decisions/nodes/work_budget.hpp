@@ -38,6 +38,9 @@ public:
   /// Of payloads, parameters, results, items and index chunks. All other data is small.
   static constexpr std::size_t max_bytes = 2 << 20;
 
+  /// The share of `listed_start`. So many runs join a backlog in well under 20 ms.
+  static constexpr std::size_t max_listed_starts = 400;
+
   /// The units of `kind` that one decision may use.
   [[nodiscard]] static std::size_t share(work_kind kind);
 
