@@ -65,8 +65,10 @@ TEST_CASE("a free slot takes the run that the rules of dispatch name", "[model][
   using namespace scenarios;
   for (const auto scenario : {urgent_run_behind_two_backlogs, regional_backlogs,
                               equal_costs_and_a_busy_worker, one_list_for_one_slot}) {
-    dispatch_history history;
-    check_dispatch(history, [&] { scenario(history); });
+    for (const auto levels : {level_plan::lowest(), level_plan{}}) {
+      dispatch_history history{levels};
+      check_dispatch(history, [&] { scenario(history); });
+    }
   }
 }
 
@@ -75,7 +77,7 @@ TEST_CASE("a backlog loses, repeats and strands no run, and starts none early",
   check_mixed_work(12);
 }
 
-TEST_CASE("an urgent run or another tenant's only run is among the next five to start",
+TEST_CASE("an urgent run or another tenant's only run is among the next three to start",
           "[model][fleet][backlog]") {
   check_latecomers(12);
 }

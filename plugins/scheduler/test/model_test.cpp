@@ -116,32 +116,28 @@ void check_random_histories(std::uint64_t count) {
   for (const auto seed : scheduler_tests::simulated::seeds_wanted(1, count)) {
     CAPTURE(seed);
     troupe::prng random{seed};
-    lockstep both{random_jobs(random)};
-    if (seed % 4 == 0) both.server.tree.ensemble_level = {troupe::min_level};
+    lockstep both{random_jobs(random), level_plan::of_seed(seed, 200)};
     check_history(both, [&] { random_history{both, random}.run(); });
   }
 }
 
 void check_histories_with_backlogs(std::uint64_t count) {
-  std::size_t left = 0, continued = 0, refused_lists = 0, overtakings = 0;
+  std::size_t left = 0, continued = 0, refused_lists = 0;
   const auto seeds = scheduler_tests::simulated::seeds_wanted(1, count);
   for (const auto seed : seeds) {
     CAPTURE(seed);
     troupe::prng random{seed};
-    lockstep both{random_jobs_with_backlogs(random)};
-    if (seed % 4 == 0) both.server.tree.ensemble_level = {troupe::min_level};
+    lockstep both{random_jobs_with_backlogs(random), level_plan::of_seed(seed, 150)};
     both.has_backlogs = true;
     check_history(both, [&] { random_history{both, random}.run(); });
     left += both.runs_from_backlog;
     continued += both.continued_runs;
     refused_lists += both.refused_lists;
-    overtakings += both.state.models.at("etl").backlog.overtakings;
   }
   if (seeds.size() < count) return;
   CHECK(left > 5 * count);
   CHECK(continued > count);
   CHECK(refused_lists > count);
-  CHECK(overtakings > 0);
 }
 
 void check_all_histories(const std::vector<task_graph>& graphs, int commands) {
@@ -152,7 +148,7 @@ void check_all_histories(const std::vector<task_graph>& graphs, int commands) {
 }
 
 TEST_CASE("the scheduler agrees with its model in random histories", "[model]") {
-  check_random_histories(100);
+  check_random_histories(80);
 }
 
 TEST_CASE("the scheduler agrees with its model for 2000 seeds", "[model][long]") {

@@ -1,8 +1,7 @@
 /// Compares a job's backlog with its model.
 ///
-/// A run may leave in the decision that makes its place, or at the job's timer. The model therefore
-/// takes from the scheduler how many runs have left, and checks which, and that each was allowed
-/// to.
+/// A run leaves when a worker has a slot for it, which the model of a job does not know. It therefore
+/// takes from the scheduler which runs have left, and checks that each had a place and led its lane.
 #pragma once
 
 #include "comparison.hpp"
@@ -28,19 +27,6 @@ inline waiting_run waiting_run_of(const run_request& request, const job_definiti
           .priority = has_priority ? request.inputs.priority : usual_priority(job),
           .since = std::max(now + request.delay, request.start_at),
           .has_own_priority = has_priority};
-}
-
-/// Counts the READY tasks of the runs that the model knows as started.
-inline std::size_t ready_tasks(const stored_runs& runs, const job_model& model) {
-  std::size_t count = 0;
-  for (const auto& [name, run] : runs) {
-    if (run.state != run_state::active || !model.runs.contains(name)) continue;
-    if (std::ranges::count(model.failed_to_repair, name) > 0) continue;
-    if (model.backlog.is_postponed(name)) continue;
-    for (const auto& [part, task] : run.parts)
-      if (task.state == task_state::ready) ++count;
-  }
-  return count;
 }
 
 /// Ends the model's waits after RetryLater whose timers have rung. A postponed run has none.
@@ -70,22 +56,20 @@ inline std::deque<std::string> failed_runs(const stored_runs& runs) {
 }
 
 /// Repairs the model's next failed runs, as far as the scheduler has come.
-inline void follow_rerun_failed(const stored_runs& runs, job_model& model, bool counts_ready) {
+inline void follow_rerun_failed(const stored_runs& runs, job_model& model) {
   while (!model.failed_to_repair.empty()) {
     const auto name = model.failed_to_repair.front();
     if (runs.at(name).state == run_state::failed) return;
-    MODEL_EXPECT(model.is_rerun_due() ||
-                     model.is_shared_repair_due(counts_ready ? ready_tasks(runs, model) : 0),
+    MODEL_EXPECT(model.is_rerun_due() || model.may_repair_in_turn(),
                  "a repair begins without a place: " + name);
     model.failed_to_repair.pop_front();
     model.change(name, [](run_model& run) { return run.rerun(); });
   }
 }
 
-/// Returns the runs that have left. `counts_ready` is false if free slots may have let them leave.
+/// Returns the runs that have left.
 inline std::vector<std::string> follow_backlog(book& with, const std::string& job,
-                                               const stored_runs& runs, job_model& model,
-                                               bool counts_ready) {
+                                               const stored_runs& runs, job_model& model) {
   auto& backlog = model.backlog;
   const auto next_due = next_lane_due(with, job).value_or(model.clock + 1);
   if (trigger_of(with, job).backlog.scheduled < backlog.count(backlog_model::scheduled) ||
@@ -106,11 +90,12 @@ inline std::vector<std::string> follow_backlog(book& with, const std::string& jo
     MODEL_EXPECT(backlog.is_postponed(found->name) ? found->since <= model.clock
                                                    : found->state == backlog_model::in_line,
                  "a run starts early: " + observed);
-    MODEL_EXPECT(model.is_backlog_due(counts_ready ? ready_tasks(runs, model) : 0),
-                 "a run leaves the backlog without a place: " + observed);
+    MODEL_EXPECT(model.may_leave_backlog(), "a run leaves the backlog without a place: " + observed);
+    const auto& head = backlog.head_of_lane(*found);
+    MODEL_EXPECT(&head == found, observed + " leaves the backlog before " + head.name);
     const auto known = model.runs.size();
-    const auto& name = left.emplace_back(model.start_from_backlog());
-    MODEL_EXPECT(has_left(name), observed + " leaves the backlog instead of " + name);
+    const auto& name = left.emplace_back(found->name);
+    model.start_from_backlog(name);
     MODEL_EXPECT(model.runs.size() == known || runs.at(name).revision == with.job(job)->revision,
                  "a run leaves the backlog with an old definition: " + name);
   }
@@ -152,7 +137,7 @@ inline void compare_backlog(book& with, const std::string& job, const job_model&
                               backlog_state::held};
   for (const auto& run : backlog.runs) {
     const auto found = find_in_backlog(with, job, run.name);
-    MODEL_EXPECT(found && found->inputs.tenant == run.tenant &&
+    MODEL_EXPECT(found && found->inputs.tenant == run.tenant && found->rank == run.priority &&
                      found->state == states.at(static_cast<std::size_t>(run.state)),
                  "a run of the backlog differs: " + job + "." + run.name);
   }

@@ -11,7 +11,8 @@ namespace scheduler_model {
 
 class backlog_history {
 public:
-  explicit backlog_history(std::uint64_t seed) : random_(seed) {
+  explicit backlog_history(std::uint64_t seed)
+      : random_(seed), server_(level_plan::of_seed(seed, 200), keep_runs) {
     server_.on_change = [this] { observe(); };
   }
 
@@ -48,8 +49,8 @@ public:
       const auto before = assigned_.size();
       const auto run = random_.chance(1, 2) ? submit("large", 9, 0) : submit("small", 3, 0);
       for (int steps = 0; !assigned_.contains(run); ++steps) {
-        MODEL_EXPECT(assigned_.size() < before + 5 && steps < 100,
-                     run + " is not among the next five to start");
+        MODEL_EXPECT(assigned_.size() < before + 3 && steps < 100,
+                     run + " is not among the next three to start");
         if (random_.chance(1, 10)) server_.elect();
         step();
       }
@@ -181,14 +182,12 @@ private:
       return task.attempt == 0 || (task.attempt == 1 && is_held(task.state));
     });
     MODEL_EXPECT(first <= max_active_, "a run exceeds max_active: " + name);
-    std::size_t all_slots = 0;
-    for (const auto& [worker, slots] : slots_)
-      all_slots += slots;
-    MODEL_EXPECT(fresh <= 4 + all_slots, "a run leaves the backlog too soon: " + name);
+    // Only a start that finds no line and no READY task creates its run without a slot.
+    MODEL_EXPECT(fresh <= 1, "a run leaves the backlog without a slot: " + name);
   }
 
   troupe::prng random_;
-  looped_desk server_{keep_runs};
+  looped_desk server_;
   std::deque<library_model> workers_;
   std::map<std::string, std::size_t> slots_;
   std::map<std::string, instant> start_times_, waiting_;  ///< Of all runs, and of those that wait.

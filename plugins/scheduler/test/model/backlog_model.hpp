@@ -1,12 +1,10 @@
-/// The reference model of a job's backlog: which waiting run is next. It keeps one list, and
-/// searches all of it for each answer.
+/// The reference model of a job's backlog: which runs wait, and the order within each lane. It keeps
+/// one list, and searches all of it for each answer. `dispatch_model` has the choice among lanes.
 #pragma once
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -45,7 +43,7 @@ public:
   }
 
   [[nodiscard]] bool is_empty() const { return runs.empty() && postponed.empty(); }
-  [[nodiscard]] bool has_line() const { return !turns_.empty(); }
+  [[nodiscard]] bool has_line() const { return count(in_line) > 0 || !due_.empty(); }
   [[nodiscard]] bool is_postponed(const std::string& name) const {
     return std::ranges::count(postponed, name, &waiting_run::name) > 0;
   }
@@ -88,7 +86,7 @@ public:
     if (run.number == 0) run.number = ++arrivals_;
     const auto place = std::ranges::upper_bound(runs, age_of(run), {}, age_of);
     auto& added = *runs.insert(place, std::move(run));
-    if (added.since <= now) join_line(added);
+    if (added.since <= now) added.state = in_line;
   }
 
   /// A run whose start time lies in a lost interval may have run, so it is held.
@@ -97,11 +95,7 @@ public:
       review_lane(lane_of(run), now);
     for (auto& run : runs) {
       if (run.state != scheduled || run.since > now) continue;
-      if (run.since <= lost_until) {
-        run.state = held;
-      } else {
-        join_line(run);
-      }
+      run.state = run.since <= lost_until ? held : in_line;
     }
   }
 
@@ -113,7 +107,6 @@ public:
       if (run.since < never) run.since += never;
     sort_postponed();
     due_.clear();
-    drop_empty_lanes();
   }
 
   [[nodiscard]] std::vector<std::string> held_runs() const {
@@ -128,7 +121,6 @@ public:
     for (auto run : std::vector{runs}) {
       if (run.state != held || run.since < from || run.since / 1'000 > until / 1'000) continue;
       remove(run.name);
-      run.since = std::max(run.since, now);
       run.state = scheduled;
       add(std::move(run), now);
     }
@@ -143,42 +135,23 @@ public:
 
   void remove(const std::string& name) {
     std::erase_if(runs, [&](const auto& run) { return run.name == name; });
-    drop_empty_lanes();
   }
 
-  /// A run has started without waiting.
-  void note_turn(const waiting_run& run) { last_[run.priority] = lane_of(run); }
-
-  /// Takes the next run out of the line, which must not be empty.
-  std::string take(instant now) {
-    const auto urgent = *candidate(std::ranges::max(turns_).first);
-    auto next = urgent;
-    const auto rank = [now](const waiting_run& run) {
-      const auto importance = run.priority * 100 + (now - run.since) * 100 / ageing_period;
-      return std::tuple{importance, -run.since, run.priority};
-    };
-    for (const auto& [priority, tenant] : turns_)
-      if (!has_overtaken_ && rank(*candidate(priority)) > rank(next)) next = *candidate(priority);
-    has_overtaken_ = next.name != urgent.name;
-    overtakings += has_overtaken_ ? 1 : 0;
-    note_turn(next);
-    std::erase(turns_, lane_of(next));
-    turns_.push_back(lane_of(next));
-    end_postponement(next.name, now);
-    remove(next.name);
-    return next.name;
+  /// The run keeps its age.
+  void set_priority(const std::string& name, std::int32_t priority) {
+    std::ranges::find(runs, name, &waiting_run::name)->priority = priority;
   }
 
-  /// Takes the postponed run that has been due for the longest time, out of turn.
-  std::string take_oldest_due(instant now) {
-    auto name = postponed.front().name;
-    end_postponement(name, now);
-    return name;
+  /// Returns the first run of the same lane that is postponed, or else in line, as `run` is.
+  [[nodiscard]] const waiting_run& head_of_lane(const waiting_run& run) const {
+    if (is_postponed(run.name)) return *first_postponed(lane_of(run));
+    return *std::ranges::find_if(runs, [&](const waiting_run& other) {
+      return other.state == in_line && lane_of(other) == lane_of(run);
+    });
   }
 
   std::vector<waiting_run> runs;       ///< By `since`, and then by submission.
   std::vector<waiting_run> postponed;  ///< Likewise. These have started, and have no `state`.
-  std::size_t overtakings = 0;
 
 private:
   using lane = std::pair<std::int32_t, std::string>;  ///< A priority and a tenant.
@@ -190,27 +163,11 @@ private:
   }
   void sort_postponed() { std::ranges::sort(postponed, {}, age_of); }
 
-  void join_line(waiting_run& run) {
-    run.state = in_line;
-    join_turns(lane_of(run));
-  }
-
-  void join_turns(const lane& turn) {
-    if (std::ranges::count(turns_, turn) == 0) turns_.push_back(turn);
-  }
-
-  void drop_empty_lanes() {
-    std::erase_if(turns_, [&](const lane& turn) { return first_of(turn) == nullptr; });
-    if (turns_.empty()) has_overtaken_ = false;
-  }
-
-  void review_lane(const lane& turn, instant now) {
-    if (const auto* first = first_postponed(turn); first != nullptr && first->since <= now) {
-      due_.insert(turn);
-      return join_turns(turn);
-    }
-    due_.erase(turn);
-    drop_empty_lanes();
+  void review_lane(const lane& owner, instant now) {
+    if (const auto* first = first_postponed(owner); first != nullptr && first->since <= now)
+      due_.insert(owner);
+    else
+      due_.erase(owner);
   }
 
   [[nodiscard]] const waiting_run* first_postponed(const lane& turn) const {
@@ -218,26 +175,7 @@ private:
     return found == postponed.end() ? nullptr : &*found;
   }
 
-  /// A postponed run that is due goes ahead of its lane's other runs.
-  [[nodiscard]] const waiting_run* first_of(const lane& turn) const {
-    if (due_.contains(turn)) return first_postponed(turn);
-    for (const auto& run : runs)
-      if (run.state == in_line && lane_of(run) == turn) return &run;
-    return nullptr;
-  }
-
-  /// The tenant that had a priority's last turn gets its next one only if no other waits there.
-  [[nodiscard]] const waiting_run* candidate(std::int32_t priority) const {
-    const auto last = last_.contains(priority) ? last_.at(priority) : lane{-1, ""};
-    for (const auto& turn : turns_)
-      if (turn.first == priority && turn != last) return first_of(turn);
-    return first_of(last);
-  }
-
-  std::vector<lane> turns_;  ///< The lanes that have runs in line, in the order of their turns.
-  std::map<std::int32_t, lane> last_;  ///< By priority.
-  std::set<lane> due_;                 ///< The lanes in which a postponed run is known to be due.
-  bool has_overtaken_ = false;
+  std::set<lane> due_;  ///< The lanes in which a postponed run is known to be due.
   std::size_t arrivals_ = 0;
 };
 

@@ -13,7 +13,7 @@ namespace scheduler_model {
 
 class dispatch_history {
 public:
-  dispatch_history() {
+  explicit dispatch_history(level_plan levels) : server(levels) {
     server.on_change = [this] { model.observe(server.stored, server.now()); };
   }
 

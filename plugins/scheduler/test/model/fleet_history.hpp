@@ -14,7 +14,8 @@ public:
   /// Selects a guarantee, so that one failure does not hide another.
   enum class guarantee : std::uint8_t { no_task_is_stranded, priorities_and_waiting_take_turns };
 
-  fleet_history(std::uint64_t seed, guarantee checked) : random_(seed), checked_(checked) {
+  fleet_history(std::uint64_t seed, guarantee checked)
+      : random_(seed), checked_(checked), server_(level_plan::of_seed(seed, 1'000)) {
     auto definition = scheduler_tests::job("j", {scheduler_tests::task("t")});
     definition.overlap.most_active = max_active_limit;
     definition.cancel_grace = 5'000;

@@ -67,12 +67,13 @@ public:
     backfill_.evicted.insert(name);
   }
 
-  /// `tasks run`, while the job has so many READY tasks. Returns false for a refusal.
-  bool request(const waiting_run& run, bool now, std::size_t ready) {
+  /// `tasks run`. Returns false for a refusal. A run with a place may still wait for a worker in
+  /// the backlog, so `has_started` is the scheduler's choice.
+  bool request(const waiting_run& run, bool now, bool has_started) {
     if (!has_run(run.name)) {
       const auto unchanged = backlog;
       submitted_[run.name] = run;
-      if (quota_full || !submit(run, now, ready)) {
+      if (quota_full || !submit(run, now, has_started)) {
         backlog = unchanged;
         return false;
       }
@@ -100,33 +101,40 @@ public:
     if (backlog.is_postponed(name)) backlog.postpone(runs.at(name).in_backlog, clock);
   }
 
+  void set_waiting_priority(const std::string& name, std::int32_t priority) {
+    backlog.set_priority(name, priority);
+    submitted_.at(name).priority = priority;
+    submitted_.at(name).has_own_priority = true;
+  }
+
   void pass_start_times() { backlog.pass_start_times(clock, lost_until); }
 
   /// Whether a run may leave the backlog. The job's other sources come first.
-  [[nodiscard]] bool is_backlog_due(std::size_t ready) const {
-    if (is_paused || !backlog.has_line() || !has_place(ready)) return false;
+  [[nodiscard]] bool may_leave_backlog() const {
+    if (is_paused || !backlog.has_line() || !has_place()) return false;
     if (!quota_full) return !has_prior_request();
     return counted_runs() + (backlog.due_lanes() > 0 ? 0 : backlog.postponed.size()) < 4;
   }
 
-  /// In a job with a backlog, `rerun --failed` shares the backlog's places.
-  [[nodiscard]] bool is_shared_repair_due(std::size_t ready) const {
-    return !failed_to_repair.empty() && rules_.backlog > 0 && !is_paused && has_place(ready) &&
-           !has_prior_request();
+  /// In a job with a `backlog`, a run also waits for a free slot.
+  [[nodiscard]] bool is_backlog_due() const { return rules_.backlog == 0 && may_leave_backlog(); }
+
+  /// There, `rerun --failed` shares the backlog's places.
+  [[nodiscard]] bool may_repair_in_turn() const {
+    return rules_.backlog > 0 && !is_paused && has_place() && !has_prior_request();
   }
 
   [[nodiscard]] bool is_rerun_due() const {
     return !failed_to_repair.empty() && rules_.backlog == 0 && !is_at_max_active();
   }
 
-  std::string start_from_backlog() {
-    const bool may_create = !quota_full || active_.size() < 4 || backlog.due_lanes() == 0;
-    auto name = may_create ? backlog.take(clock) : backlog.take_oldest_due(clock);
+  void start_from_backlog(const std::string& name) {
+    backlog.end_postponement(name, clock);
+    backlog.remove(name);
     if (runs.contains(name))
       runs.at(name).graph.end_waits(clock);
     else
       create(name, origin::manual);
-    return name;
   }
 
   [[nodiscard]] std::size_t deferred_runs() const {
@@ -291,12 +299,10 @@ private:
     return !line_.empty() || !follows.empty() || !events.empty() || is_backfill_due() ||
            is_rerun_due();
   }
-  [[nodiscard]] bool has_place(std::size_t ready) const {
-    return !is_at_max_active() && !must_wait() && (rules_.backlog == 0 || ready < 4);
-  }
+  [[nodiscard]] bool has_place() const { return !is_at_max_active() && !must_wait(); }
 
   /// Accepts a new key, or returns false.
-  bool submit(const waiting_run& run, bool now, std::size_t ready) {
+  bool submit(const waiting_run& run, bool now, bool has_started) {
     pass_start_times();
     const auto in_line = backlog.count(backlog_model::in_line);
     if (run.since > clock) {
@@ -309,8 +315,7 @@ private:
     } else if ((backlog.due_lanes() > 0 ? 0 : counted_runs()) + in_line >=
                rules_.most_active + rules_.backlog) {
       return false;
-    } else if (!backlog.has_line() && has_place(ready)) {
-      backlog.note_turn(run);
+    } else if (!backlog.has_line() && has_place() && has_started) {
       create(run.name, origin::manual);
     } else {
       backlog.add(run, clock);

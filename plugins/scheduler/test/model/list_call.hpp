@@ -46,7 +46,7 @@ private:
   bool request_in(job_model& model, const run_request& request) {
     const auto run = waiting_run_of(request, both_.definition_of(job_), model.clock);
     return !both_.is_key_refused(job_, run.name) &&
-           model.request(run, request.now, ready_tasks(both_.state.stored[job_], model));
+           model.request(run, request.now, both_.state.stored[job_].contains(run.name));
   }
 
   void follow(std::size_t position, const run_reply& reply) {

@@ -35,7 +35,8 @@ struct lockstep_backup {
 
 class lockstep : public scheduler_driver {
 public:
-  explicit lockstep(std::vector<modelled_job> defined) : scheduler_driver(std::move(defined)) {
+  explicit lockstep(std::vector<modelled_job> defined, level_plan levels = {})
+      : scheduler_driver(std::move(defined), levels) {
     change_leader();
     decide([](book& with) { set_pool(with, "p", 5, false); });
     for (const auto& job : jobs) {
@@ -145,10 +146,10 @@ public:
     auto& model = state.models.at(wanted.job);
     auto& runs = state.stored[wanted.job];
     const auto run = waiting_run_of(wanted, definition_of(wanted.job), model.clock);
-    const bool accepted = call(!is_key_refused(wanted.job, run.name) &&
-                                   model.request(run, wanted.now, ready_tasks(runs, model)),
-                               [&](book& with) { request_run(with, wanted); });
-    if (accepted) state.open_requests[wanted.job][run.name] = origin::manual;
+    const bool is_free = !is_key_refused(wanted.job, run.name);
+    const auto refusal = try_call([&](book& with) { request_run(with, wanted); });
+    if (agree(is_free && model.request(run, wanted.now, runs.contains(run.name)), refusal))
+      state.open_requests[wanted.job][run.name] = origin::manual;
     if (wanted.now && runs.contains(run.name)) runs[run.name].may_overlap = true;
   }
 
@@ -308,7 +309,7 @@ public:
       if (is_held(task.state) && task.fence != fences[i]) end_attempt(before[i], task_state::ready);
       follow_attempt(before[i]);
     }
-    follow_backlogs(label != "assign");
+    follow_backlogs();
     for (const auto& name : held_tasks())
       follow_attempt(name);
   }
@@ -423,9 +424,8 @@ private:
     if (!state.full_job.empty() || now <= state.quota_changed_at + 1'100) return;
     for (const auto& [job, model] : state.models) {
       MODEL_EXPECT(!model.backlog.has_missed(now - 100), "a start time had no effect: " + job);
-      const auto ready = ready_tasks(state.stored[job], model);
-      if (!model.is_line_due() && !model.is_backlog_due(ready) &&
-          !model.is_shared_repair_due(ready) && (model.is_paused || !model.is_rerun_due()))
+      if (!model.is_line_due() && !model.is_backlog_due() &&
+          (model.is_paused || !model.is_rerun_due()))
         continue;
       const auto timer = server.decide([&](book& with) { return with.trigger(job)->timer; });
       MODEL_EXPECT(!timer.empty() && !is_armed_after(timer, now),

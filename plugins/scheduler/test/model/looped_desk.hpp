@@ -9,13 +9,18 @@
 #include "../desk.hpp"
 #include "decisions/sources/events.hpp"
 #include "leader/leader_loop.hpp"
+#include "level_plan.hpp"
 #include "stored_state.hpp"
 
 namespace scheduler_model {
 
 class looped_desk : public scheduler_tests::desk {
 public:
-  explicit looped_desk(duration keep_runs = one_day) : keep_runs_(keep_runs) { elect(); }
+  explicit looped_desk(level_plan levels, duration keep_runs = one_day)
+      : levels_(levels), keep_runs_(keep_runs) {
+    levels_.apply(tree);
+    elect();
+  }
 
   [[nodiscard]] instant now() const { return tree.now().ms; }
 
@@ -40,6 +45,7 @@ public:
   }
 
   void commit(const std::function<void(book&)>& decision) {
+    levels_.apply(tree);
     decide([&](book& with) {
       with.ready_lists.open();  // As in a start or a report.
       decision(with);
@@ -76,6 +82,9 @@ public:
       loop_->on_committed(done, monotonic_now());
     }
   }
+
+  /// The leader does this after a call has ended a drain.
+  void request_batch() { loop_->add({step_kind::assign}); }
 
   /// The leader does this for each job once a minute.
   void compact(const std::string& job) {
@@ -119,10 +128,11 @@ private:
       loop_->on_change({common.paths, path, deleted ? node_deleted : written},
                        final_batch.has_value());
     }
-    read_changes(tree, common.paths, stored);
+    read_changes(tree, common, stored);
     on_change();
   }
 
+  level_plan levels_;
   duration keep_runs_;
   instant elected_at_ = 0;
   std::vector<std::pair<instant, duration>> pauses_;  ///< Their ends and lengths, in this term.

@@ -97,6 +97,7 @@ public:
     const bool has_restores = random_.chance(1, 3);
     if (both_.jobs.size() > 1 && random_.chance(1, 4)) begin_with_backfill();
     for (int i = 0; i < (both_.has_backlogs ? 150 : 200); ++i) {
+      both_.begin_step();
       both_.loses_decisions = random_.chance(1, 10);
       both_.pass(1);
       step();
@@ -158,7 +159,15 @@ private:
     if (choice < 16) return both_.cancel({job.name, run.name});
     if (choice == 16) return both_.remove_run({job.name, run.name});
     if (choice == 17) return both_.repair({job.name, run.name});
+    if (choice == 18) return set_waiting_priority({job.name, run.name});
     both_.request({job.name, {run.name.substr(2)}, random_.chance(1, 2)});
+  }
+
+  void set_waiting_priority(const run_name& name) {
+    const auto priority = static_cast<std::int32_t>(random_.below(3));
+    both_.state.models.at(name.job).set_waiting_priority(name.run, priority);
+    both_.move_tasks("priority " + name.job + "." + name.run + " " + std::to_string(priority),
+                     [&](book& with) { set_run_priority(with, name, priority); });
   }
 
   /// Whole seconds make runs come due together.
@@ -364,8 +373,6 @@ private:
     case 2:
       return both_.move_tasks("rebalance", [](book& with) { rebalance(with, {100, 8, 256}, ""); });
     case 3:
-      // The model counts all READY tasks, also those with a demand that the job no longer has.
-      if (both_.has_backlogs) return redefine(job);
       pick(job.tasks).needs.pool = random_.chance(1, 2) ? "p" : "";
       return both_.define(job);
     case 4:

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <set>
 
 #include "../desk.hpp"
@@ -11,6 +12,7 @@
 #include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
+#include "level_plan.hpp"
 #include "tree_with_quotas.hpp"
 #include "worker_model.hpp"
 
@@ -36,7 +38,17 @@ class scheduler_driver {
 public:
   using decision = std::function<void(book&)>;
 
-  explicit scheduler_driver(std::vector<modelled_job> defined) : jobs(std::move(defined)) {}
+  scheduler_driver(std::vector<modelled_job> defined, level_plan levels)
+      : jobs(std::move(defined)), levels_(levels) {
+    levels_.apply(server.tree);
+  }
+
+  /// The ensemble's level may rise between two steps of a history.
+  void begin_step() {
+    const auto before = server.tree.ensemble_level.level;
+    levels_.apply(server.tree);
+    if (server.tree.ensemble_level.level != before) note("the level rises");
+  }
 
   /// A new leader has only the tree.
   void change_leader() {
@@ -161,22 +173,16 @@ protected:
   }
 
   /// Tells the models which retries, repairs and runs of a backlog have got their turn.
-  void follow_backlogs(bool counts_ready = true) {
-    // A repair in batches takes READY tasks back for a while.
-    if (std::exchange(has_used_batches_, false)) counts_ready = false;
+  void follow_backlogs() {
     for (auto& entry : state.models) {
       const auto& job = entry.first;
       auto& model = entry.second;
       follow_retries(state.stored[job], model);
-      const auto failed = model.failed_to_repair.size();
-      follow_rerun_failed(state.stored[job], model, counts_ready);
-      // The READY tasks of those repairs may be newer than the runs that have left.
-      const bool is_ordered = counts_ready && model.failed_to_repair.size() == failed;
+      follow_rerun_failed(state.stored[job], model);
       if (model.backlog.is_empty()) continue;
       const auto postponed = model.backlog.postponed.size();
-      const auto left = server.decide([&](book& with) {
-        return follow_backlog(with, job, state.stored[job], model, is_ordered);
-      });
+      const auto left = server.decide(
+          [&](book& with) { return follow_backlog(with, job, state.stored[job], model); });
       for (const auto& run : left)
         note("  " + job + "." + run + " leaves the backlog");
       runs_from_backlog += left.size();
@@ -207,16 +213,25 @@ protected:
     }
   }
 
-  bool call(bool model_accepts, const decision& body) {
+  /// Returns the scheduler's refusal, if any.
+  std::optional<std::string> try_call(const decision& body) {
     try {
       decide(body);
     } catch (const troupe::decision_refused& refusal) {
-      MODEL_EXPECT(!model_accepts, std::string{"only the scheduler refuses: "} + refusal.what());
       note("  refused");
-      return false;
+      return refusal.what();
     }
-    MODEL_EXPECT(model_accepts, "only the model refuses");
-    return true;
+    return std::nullopt;
+  }
+
+  static bool agree(bool model_accepts, const std::optional<std::string>& refusal) {
+    MODEL_EXPECT(!model_accepts || !refusal, "only the scheduler refuses: " + *refusal);
+    MODEL_EXPECT(model_accepts || refusal, "only the model refuses");
+    return model_accepts;
+  }
+
+  bool call(bool model_accepts, const decision& body) {
+    return agree(model_accepts, try_call(body));
   }
 
   hearing send_report(worker_report kind, const task_name& name, const claim& by,
@@ -241,7 +256,6 @@ private:
   struct lost_decision {};
 
   void transact(const decision& body, bool commits) {
-    has_used_batches_ = has_used_batches_ || batch_size > 0;
     tree_with_quotas tree{server.tree, state.full_job, excess_znodes};
     server.transact([&](auto&) {
       book with{tree, server.common, tree.next_zxid().value};
@@ -253,7 +267,7 @@ private:
       commit_decision(with);
       if (!commits) throw lost_decision{};
     });
-    read_changes(server.tree, server.common.paths, state.stored);
+    read_changes(server.tree, server.common, state.stored);
     std::ranges::move(tree.failure_events, std::back_inserter(state.undelivered));
     for (const auto& job : jobs) {
       const auto& name = job.definition.name;
@@ -263,7 +277,7 @@ private:
       model.deleted_until = state.workers.deleted_until(job);
   }
 
-  bool has_used_batches_ = false;
+  level_plan levels_;
   std::set<std::string> worker_names_;  ///< Claims view these names, and outlive a task's record.
 };
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <string>
@@ -43,40 +44,50 @@ inline bool is_revoked(const task_record& task) {
   return task.state == task_state::lost && task.attempts.back().fence < task.fence;
 }
 
-inline void read_task(std::string_view data, stored_task& task, std::uint64_t zxid) {
-  task_record record;
-  MODEL_EXPECT(decode(data, record), "a task is corrupt");
-  if (is_held(task.state) && !is_held(record.state)) task.ended_at = zxid;
-  if (record.attempt != task.attempt) task.began_at = zxid;
-  static_cast<task_record&>(task) = std::move(record);
+inline void read_task(book& with, const task_name& name, stored_run& run, std::uint64_t zxid) {
+  const auto* const record = with.task(name);
+  if (record == nullptr) return void(run.parts.erase(name.task));
+  auto& task = run.parts[name.task];
+  if (is_held(task.state) && !is_held(record->state)) task.ended_at = zxid;
+  if (record->attempt != task.attempt) task.began_at = zxid;
+  static_cast<task_record&>(task) = *record;
 }
 
-/// Follows the changes of the tree's last transaction.
-inline void read_changes(const troupe::testing::memory_tree& tree, const layout& paths,
+/// Follows the changes of the tree's last transaction. It reads through a `book`, which knows the
+/// layouts of all levels. Reading outside a transaction keeps the tree's list of changes.
+inline void read_changes(troupe::testing::memory_tree& tree, const settings& common,
                          stored_jobs& jobs) {
-  const auto prefix = paths.folder("runs") + "/";
+  const auto prefix = common.paths.folder("runs") + "/";
+  const auto zxid = tree.contents().last_zxid;
+  std::optional<book> with;
   for (const auto& path : tree.changed()) {
     if (!path.starts_with(prefix) || troupe::base_name(path).starts_with('~')) continue;
     const auto first = path.find('/', prefix.size());
     if (first == path.npos) continue;
     const auto second = path.find('/', first + 1);
-    auto& runs = jobs[path.substr(prefix.size(), first - prefix.size())];
+    const auto job = path.substr(prefix.size(), first - prefix.size());
     const auto name = path.substr(first + 1, second - first - 1);
-    if (!tree.contents().nodes.contains(path.substr(0, second))) {
-      runs.erase(name);
+    if (!with) with.emplace(tree, common, 0);
+    const auto* const record = with->run(job, name);
+    if (record == nullptr) {
+      jobs[job].erase(name);
       continue;
     }
-    auto& run = runs[name];
+    auto& run = jobs[job][name];
     run.changed = true;
-    const auto node = tree.contents().nodes.find(path);
-    if (node == tree.contents().nodes.end()) {
-      run.parts.erase(path.substr(second + 1));
-    } else if (second == path.npos) {
-      MODEL_EXPECT(decode(node->second.data.view(), run), path + " is corrupt");
-      run.created_at = node->second.stat.czxid.value;
+    if (second != path.npos) {
+      read_task(*with, {job, name, path.substr(second + 1)}, run, zxid);
+      continue;
+    }
+    static_cast<run_record&>(run) = *record;
+    run.created_at = with->run_zxids(job, name).created;
+    // A change of a run's only task may be a change of the run's znode.
+    if (run.tasks > 1) continue;
+    if (run.parts.size() == 1) {
+      read_task(*with, {job, name, run.parts.begin()->first}, run, zxid);
     } else {
-      read_task(node->second.data.view(), run.parts[path.substr(second + 1)],
-                tree.contents().last_zxid);
+      for (const auto& task : with->task_names(job, name, {}, 1))
+        read_task(*with, {job, name, task}, run, zxid);
     }
   }
 }
@@ -162,8 +173,8 @@ private:
       for (const auto& path : std::exchange(entries, {})) {
         const auto children = with_.tree().children(path);
         MODEL_EXPECT(level == 0 || !children.empty(), path + " is left empty");
-        for (const auto& child : children)
-          entries.insert(path + "/" + child);
+        for (const auto& child : children)  // A class has a child `~…` for a backlog's lanes.
+          if (!child.starts_with('~')) entries.insert(path + "/" + child);
       }
     }
     MODEL_EXPECT(entries == expected, "the index " + name + " does not match the records");

@@ -13,7 +13,8 @@ namespace scheduler_model {
 
 class volume_history {
 public:
-  explicit volume_history(std::uint64_t seed) : random_(seed) {
+  explicit volume_history(std::uint64_t seed)
+      : random_(seed), server_(level_plan::of_seed(seed, 100), keep_runs) {
     server_.common.counts = scheduler_tests::small_counts;
     auto definition = scheduler_tests::job("j", {scheduler_tests::task("t")});
     definition.overlap.most_active =
@@ -54,8 +55,8 @@ public:
     bool is_down = true;
     add_worker(3, [&](const std::string& run) {
       if (is_down) return handler_outcome{handler_outcome::fails};
-      MODEL_EXPECT(server_.node_data(server_.common.paths.run("j", run) + "/~params") == run,
-                   "a run has lost its parameters: " + run);
+      const auto kept = server_.decide([&](book& with) { return with.run_parameters("j", run); });
+      MODEL_EXPECT(kept == run, "a run has lost its parameters: " + run);
       return succeed(run);
     });
     const auto failures = many();
@@ -190,7 +191,7 @@ private:
     const auto run = start({"j", {.key = "small" + new_key(), .tenant = "small"}});
     step_until([&] { return effects_.last_started.contains(run); }, run + " does not start");
     // The worker may have had one assignment already.
-    MODEL_EXPECT(effects_.started - before <= 6, run + " is not among the next five to start");
+    MODEL_EXPECT(effects_.started - before <= 4, run + " is not among the next three to start");
   }
 
   void step() {
@@ -216,7 +217,7 @@ private:
   }
 
   troupe::prng random_;
-  looped_desk server_{keep_runs};
+  looped_desk server_;
   handler_effects effects_;
   std::deque<library_model> workers_;
   std::set<std::string> unfinished_;  ///< The runs whose handler has not succeeded.
