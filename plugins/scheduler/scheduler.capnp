@@ -760,7 +760,7 @@ struct BacklogRecord {
   held @2 :UInt32;
   overtook @3 :Bool;            # The run that left last was ahead only through waiting.
   dismissesHeld @4 :Bool;       # The runs from `heldFrom` to `heldUntil` are cancelled, not released.
-  lastTurn @5 :Data;            # For each priority, the tenant that had the last turn.
+  lastTurn @5 :Data;            # Retired: for each priority, the tenant that had the last turn.
   sequence @6 :UInt64;          # The last number that a run or a turn has got.
   heldFrom @7 :Int64;           # The start times of the held runs that an operator has decided on.
   heldUntil @8 :Int64;
@@ -805,6 +805,7 @@ struct BacklogRun {
   user @10 :Text;
   startId @11 :UInt64;          # As in `RunRecord`.
   wasInLine @12 :Bool;          # The run is held, and did not wait for a start time.
+  placement @13 :Placement;
 }
 
 struct DroppedRecord {          # instants that became no runs, oldest first
@@ -861,6 +862,8 @@ struct RunRecord {
   task @31 :Data;               # That task's `TaskRecord`.
   taskWritten @32 :UInt64;      # The zxid of that task's last change.
   parameters @33 :Data;         # Empty if the run has none, or has the znode `~params`.
+  placement @34 :Placement;
+  patientUntil @35 :Int64;      # The end of the placement's patience; elapsed time.
 }
 
 struct RerunRecord {            # The progress of `rerun_failed`.
@@ -945,6 +948,8 @@ struct ClassRecord {
   obstacle @2 :Text;
   job @3 :Text;
   overtaken @4 :Bool;           # The last start went to a lower priority that had waited longer.
+  hasPlacement @5 :Bool;        # `demand` includes the placement of a run.
+  patient @6 :Bool;             # Only a worker with the lowest of the costs fits.
 }
 
 struct PoolRecord {

@@ -1,6 +1,7 @@
 #include "codec/backlog_codec.hpp"
 
 #include "codec/capnp_bytes.hpp"
+#include "codec/placement_codec.hpp"
 #include "codec/record_sizes.hpp"
 
 namespace scheduler {
@@ -77,7 +78,9 @@ backlog_deletion deletion_of(wire::BacklogDeletion::Reader from) {
 troupe::blob encode(const backlog_run& run) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
     const bool has_start_id = run.inputs.start_id != no_start_id;
-    auto root = init_record<wire::BacklogRun>(pointer, has_start_id, 3, 4);
+    const bool is_placed = !run.inputs.placement.empty();
+    auto root = init_record<wire::BacklogRun>(pointer, is_placed, has_start_id ? 4 : 3, 4);
+    if (is_placed) put_placement(run.inputs.placement, root.initPlacement());
     if (has_start_id) root.setStartId(run.inputs.start_id);
     root.setSequence(run.sequence);
     root.setTime(run.time);
@@ -108,11 +111,23 @@ bool decode(std::string_view bytes, backlog_run& to) {
     to.inputs.key = string_of(root.getKey());
     to.inputs.user = string_of(root.getUser());
     to.inputs.start_id = root.getStartId();
+    to.inputs.placement = placement_of(root.getPlacement());
     return read_enum(root.getState(), 3, to.state) && to.rank <= most_priority &&
            to.inputs.priority >= no_priority && to.inputs.priority <= most_priority &&
            to.inputs.tenant.size() <= max_tenant_bytes;
   };
   return decoded<wire::BacklogRun>(bytes, read).value_or(false);
+}
+
+troupe::blob encode(const run_placement& placement) {
+  return encoded<wire::Placement>([&](auto root) { put_placement(placement, root); });
+}
+
+std::optional<run_placement> decode_placement(std::string_view bytes) {
+  const auto read = [](wire::Placement::Reader root) -> std::optional<run_placement> {
+    return placement_of(root);
+  };
+  return decoded<wire::Placement>(bytes, read);
 }
 
 }  // namespace scheduler

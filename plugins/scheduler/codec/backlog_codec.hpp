@@ -23,4 +23,7 @@ backlog_deletion deletion_of(wire::BacklogDeletion::Reader from);
 troupe::blob encode(const backlog_run& run);
 bool decode(std::string_view bytes, backlog_run& to);
 
+troupe::blob encode(const run_placement& placement);
+std::optional<run_placement> decode_placement(std::string_view bytes);
+
 }  // namespace scheduler

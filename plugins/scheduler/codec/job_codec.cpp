@@ -10,6 +10,7 @@
 #include "codec/amounts.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/job_reader.hpp"
+#include "codec/record_sizes.hpp"
 #include "core/znodes/records.hpp"
 
 namespace scheduler {
@@ -20,6 +21,8 @@ namespace {
 /// and so has the bytes that release 0.3.0 writes.
 constexpr std::uint16_t v3_job_words = 9, v3_job_pointers = 5;
 constexpr std::uint16_t v3_task_words = 12, v3_task_pointers = 8;
+/// `Job` has grown by pointers in version 4, and by a word for `tenant_limit`.
+constexpr std::uint16_t v4_job_pointers = 11;
 constexpr unsigned tasks_pointer = 1;  ///< The position of `Job.tasks`.
 
 bool has_v3_size(const job_definition& job) {
@@ -222,6 +225,7 @@ void put(const job_definition& job, wire::Job::Builder root) {
   root.setUniqueKeys(job.unique_keys);
   root.setStrictSecrets(job.strict_secrets);
   root.setBacklog(job.overlap.backlog);
+  if (job.overlap.tenant_limit != 0) root.setTenantLimit(job.overlap.tenant_limit);
   put_v4_keys(job, root);
 }
 
@@ -240,6 +244,7 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
   job.overlap.most_active = root.getMostActive();
   job.overlap.most_queued = root.getMostQueued();
   job.overlap.backlog = root.getBacklog();
+  job.overlap.tenant_limit = root.getTenantLimit();
   job.grace = root.getGraceMs();
   job.cancel_grace = root.getCancelGraceMs();
   job.days_kept = root.getDaysKept();
@@ -259,9 +264,8 @@ std::optional<job_definition> job_of(wire::Job::Reader root) {
 
 troupe::blob encode(const job_definition& job) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    put(job, has_v3_size(job)
-                 ? pointer.initAsAnyStruct(v3_job_words, v3_job_pointers).as<wire::Job>()
-                 : pointer.initAs<wire::Job>());
+    put(job, init_record<wire::Job>(pointer, job.overlap.tenant_limit != 0, v3_job_words,
+                                    has_v3_size(job) ? v3_job_pointers : v4_job_pointers));
   });
 }
 
@@ -285,14 +289,19 @@ troupe::blob encode(const class_record& what) {
     root.setObstacle(text_of(what.obstacle));
     root.setJob(text_of(what.job));
     root.setOvertaken(what.is_overtaken);
+    root.setHasPlacement(what.has_placement);
+    root.setPatient(what.needs.is_patient);
   });
 }
 
 std::optional<class_record> decode_class(std::string_view bytes) {
   return decoded<wire::ClassRecord>(
       bytes, [](wire::ClassRecord::Reader root) -> std::optional<class_record> {
-        return class_record{string_of(root.getJob()), demand_of(root.getDemand()), root.getWeight(),
-                            string_of(root.getObstacle()), root.getOvertaken()};
+        class_record what{string_of(root.getJob()), demand_of(root.getDemand()), root.getWeight(),
+                          string_of(root.getObstacle()), root.getOvertaken(),
+                          root.getHasPlacement()};
+        what.needs.is_patient = root.getPatient();
+        return what;
       });
 }
 

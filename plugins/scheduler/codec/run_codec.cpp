@@ -6,6 +6,7 @@
 #include <schemas/scheduler.capnp.h>
 
 #include "codec/capnp_bytes.hpp"
+#include "codec/placement_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "codec/record_sizes.hpp"
 
@@ -26,10 +27,16 @@ wire::RunRecord::Builder put_run_record(const run_record& record,
                                  : is_extended ? std::pair{8U, 1U}
                                                : std::pair{6U, 1U};
   const bool has_start_id = record.start_id != no_start_id;
+  const bool is_placed = !record.placement.empty();
   auto root =
-      record.is_postponed()
-          ? init_record<wire::RunRecord>(pointer, is_full, 13, 5)
-          : init_record<wire::RunRecord>(pointer, is_full, has_start_id ? 11U : words, pointers);
+      is_full ? init_record<wire::RunRecord>(pointer, is_placed, 14, 8)
+      : record.is_postponed()
+          ? init_record<wire::RunRecord>(pointer, is_placed, 13, 5)
+          : init_record<wire::RunRecord>(pointer, is_placed, has_start_id ? 11U : words, pointers);
+  if (is_placed) {
+    put_placement(record.placement, root.initPlacement());
+    root.setPatientUntil(record.patient_until);
+  }
   if (record.is_postponed()) {
     root.setPostponedUntil(record.postponed.until);
     root.setPostponedSequence(record.postponed.sequence);
@@ -97,6 +104,8 @@ bool read_run_record(wire::RunRecord::Reader root, run_record& to) {
   to.priority = std::int32_t{root.getPriority()};
   to.deferred_tasks = root.getDeferredTasks();
   to.start_id = root.getStartId();
+  to.placement = placement_of(root.getPlacement());
+  to.patient_until = root.getPatientUntil();
   to.postponed = {root.getPostponedUntil(), root.getPostponedSequence(), root.getPostponedRank()};
   return read_enum(root.getState(), 4, to.state) && read_enum(root.getCause(), 5, to.cause) &&
          to.postponed.rank <= most_priority;

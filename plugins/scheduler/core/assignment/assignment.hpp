@@ -39,7 +39,7 @@ assignment assign(const std::vector<open_task>& tasks, const std::vector<open_wo
 
 /// Places as much importance as possible at the least total cost; every worker has its slots, and
 /// labels hold. At most 256 tasks. Resources and `apart` are then heeded in order of importance,
-/// and exactly in a problem that `is_small`.
+/// and exactly in a problem that `is_small`. Equal costs go by load.
 assignment assign_by_cost(const std::vector<open_task>& tasks,
                           const std::vector<open_worker>& workers, const cost_matrix& cost);
 

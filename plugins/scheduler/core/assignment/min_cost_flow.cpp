@@ -101,6 +101,27 @@ bool drop_what_does_not_fit(const std::vector<open_task>& tasks,
   return dropped;
 }
 
+/// The flow knows no loads. This moves each task to the least loaded worker that costs no more.
+void level_loads(const std::vector<open_task>& tasks, const std::vector<open_worker>& workers,
+                 const cost_matrix& cost, assignment& given) {
+  auto occupied = workers_with(tasks, workers, given);
+  for (std::size_t task = 0; task < tasks.size(); ++task) {
+    auto& best = given[task];
+    if (!best) continue;
+    take(tasks[task], occupied[*best]);
+    auto lowest = cost(task, *best);
+    for (std::size_t other = 0; other < occupied.size(); ++other) {
+      if (occupied[other].slots == 0 || occupied[other].load >= occupied[*best].load) continue;
+      if (obstacle_to(tasks[task], occupied[other]) != obstacle::none) continue;
+      if (const auto price = cost(task, other); price <= lowest) {
+        lowest = price;
+        best = other;
+      }
+    }
+    put(tasks[task], occupied[*best]);
+  }
+}
+
 }  // namespace
 
 std::optional<assignment> pair_by_flow(const std::vector<open_task>& tasks,
@@ -168,6 +189,7 @@ assignment assign_by_cost(const std::vector<open_task>& tasks,
   };
   if (drop_what_does_not_fit(tasks, workers, given) && is_small(tasks, workers))
     make_optimal(tasks, workers, by_cost, given);
+  level_loads(tasks, workers, cost, given);
   return given;
 }
 

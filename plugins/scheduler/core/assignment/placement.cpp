@@ -1,6 +1,7 @@
 #include "core/assignment/placement.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include <troupe/base/text.hpp>
 
@@ -65,6 +66,28 @@ std::string missing_worker(std::string_view ready_class, const std::string& stor
   return troupe::formatted("{}: {}", stored_obstacle, to_string(kind_obstacle(needed)));
 }
 
+demand placed_demand(demand needs, const run_placement& placement, bool is_patient) {
+  // The labels of features stay last, so that `obstacle_to` names a missing label first.
+  for (const auto& label : std::views::reverse(placement.labels))
+    if (!std::ranges::contains(needs.labels, label))
+      needs.labels.insert(needs.labels.begin(), label);
+  if (!placement.costs.empty()) needs.costs = placement.costs;
+  needs.is_patient = is_patient && !needs.costs.empty();
+  return needs;
+}
+
+std::int64_t cost_on(const demand& needs, const open_worker& worker) noexcept {
+  if (needs.costs.empty()) return 0;
+  auto cost = most_cost;
+  const auto consider = [&](const std::string& label) {
+    if (const auto found = needs.costs.find(label); found != needs.costs.end())
+      cost = std::min(cost, found->second);
+  };
+  consider(worker.id);
+  std::ranges::for_each(worker.labels, consider);
+  return cost;
+}
+
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept {
   if (worker.jobs && !worker.jobs->admits(task.job)) return obstacle::job;
   const auto& needs = *task.needs;
@@ -72,6 +95,9 @@ obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept 
       needs.labels, [&](const std::string& label) { return !worker.labels.contains(label); });
   const bool has_all = missing == needs.labels.end();
   if (!has_all && !missing->starts_with(feature_label_prefix)) return obstacle::label;
+  if (needs.is_patient && !needs.costs.empty() &&
+      cost_on(needs, worker) > std::ranges::min(std::views::values(needs.costs)))
+    return obstacle::label;
   if (!can_execute(worker.kind, needs.kind)) return kind_obstacle(needs.kind);
   if (!has_all) return obstacle::feature;
   if (!needs.apart.empty() && worker.apart.contains(needs.apart)) return obstacle::apart;

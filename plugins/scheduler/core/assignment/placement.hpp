@@ -82,6 +82,12 @@ constexpr obstacle kind_obstacle(worker_kind needed) noexcept {
 /// obstacle. Returns "" unless that obstacle is a mismatch.
 std::string missing_worker(std::string_view ready_class, const std::string& stored_obstacle);
 
+/// Returns a task's demand in a run with this placement.
+/// @param is_patient whether the run's patience still lasts
+demand placed_demand(demand needs, const run_placement& placement, bool is_patient);
+/// Returns what the demand's `costs` say about the worker; 0 if it has none.
+std::int64_t cost_on(const demand& needs, const open_worker& worker) noexcept;
+
 /// What stands in the way of this task on this worker.
 obstacle obstacle_to(const open_task& task, const open_worker& worker) noexcept;
 /// The worker with the task on it.

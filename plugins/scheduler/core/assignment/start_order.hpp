@@ -1,6 +1,7 @@
 /// The order in which waiting tasks get scarce slots.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -24,15 +25,24 @@ struct planned_start {
 std::vector<planned_start> start_order(std::span<const std::int32_t> priorities,
                                        bool follows_overtaking);
 
-/// The first task of one priority in one class.
+/// Orders the work of one priority: the smallest starts first.
+struct wait_rank {
+  std::int64_t since = 0;   ///< When a task became READY, or when a backlog's lane last had a turn.
+  std::uint32_t round = 0;  ///< 0 for a READY task, and N for the Nth run of a lane.
+  std::uint64_t sequence = 0;  ///< The order of the events within one millisecond.
+  auto operator<=>(const wait_rank&) const = default;
+};
+
+/// The first work of one priority in one class.
 struct ranked_head {
   std::string_view kind;  ///< The name of the class, which breaks ties.
   std::int64_t matters = 0, since = 0;
   std::int32_t priority = 0;
+  wait_rank waits = {};
 };
 
-/// Returns the classes that may have a task among the first `count` starts. Each of those starts
-/// takes the most important or the most urgent of the remaining tasks.
+/// Returns the classes that decide the first `count` starts. The most important or the most urgent
+/// of the remaining tasks gives each start its priority, and `waits` selects the work.
 std::set<std::string_view> leading_kinds(std::vector<ranked_head> heads, std::size_t count);
 
 }  // namespace scheduler

@@ -55,6 +55,7 @@ struct overlap_rules {
   std::uint32_t most_active = 100;
   std::uint32_t most_queued = 10;
   std::uint32_t backlog = 0;  ///< The runs that may wait beyond `most_active`.
+  std::uint32_t tenant_limit = 0;  ///< The limit on each tenant's active runs; 0: none.
   bool operator==(const overlap_rules&) const = default;
 };
 

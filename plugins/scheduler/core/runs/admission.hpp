@@ -72,7 +72,7 @@ struct admission_request {
   /// overlaps by itself, and its queue would never drain.
   bool is_overrun = false;
   bool is_scheduled = false;  ///< The run has a start time that has not come.
-  bool is_saturated = false;  ///< The job has enough ready tasks.
+  bool is_saturated = false;  ///< The run has to wait for a free slot, or for its tenant.
   bool must_run = false;      ///< The event is another recipe's message, which `forbid` lets wait.
 };
 

@@ -131,6 +131,8 @@ std::string problem_of(const job_definition& job) {
     return "max_active must be 1 to 3000, and max_queued 0 to 100";
   }
   if (job.overlap.backlog > max_backlog) return "backlog is above the limit of 1000000; lower it";
+  if (job.overlap.tenant_limit > max_active_limit)
+    return "tenant_limit is above the limit of 3000; lower it";
   if (job.days_kept > most_days_kept) return "history_days is above the limit of 3660; lower it";
   if (job.follows.size() > most_followed) {
     return troupe::formatted("it follows more than {} jobs; remove some", most_followed);
@@ -205,6 +207,16 @@ troupe::result<bool> check_new_job(const job_definition& job) {
                           quote(job.name), quote(task.name), quote(task.each_of))};
   }
   return true;
+}
+
+std::string problem_of_placement(const run_placement& placement, const job_definition& job) {
+  if (placement.patience < 0 || placement.patience > max_duration)
+    return "has a patience that is negative, or over ten years; it is in milliseconds";
+  const auto has_costs = [](const task_definition& task) { return !task.needs.costs.empty(); };
+  if (placement.patience > 0 && placement.costs.empty() &&
+      std::ranges::none_of(job.tasks, has_costs))
+    return "has patience, which has no effect without costs; add costs, or remove patience";
+  return problem_of_needs({{}, placement.labels, {}, {}, placement.costs});
 }
 
 }  // namespace scheduler

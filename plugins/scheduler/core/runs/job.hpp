@@ -30,8 +30,23 @@ struct demand {
   /// zone-a, zone-b, ..., as far as they fit there. Empty: no matter.
   std::string spread = {};
   worker_kind kind = worker_kind::any;  ///< Not encoded; see `demand_with_features`.
+  bool is_patient = false;  ///< Only a worker with the lowest of the `costs` fits.
   bool operator==(const demand&) const = default;
 };
+
+/// What a start changes in the demands of its run's tasks.
+struct run_placement {
+  std::vector<std::string> labels = {};  ///< Added to the tasks' labels. Sorted, and distinct.
+  resources costs = {};                  ///< Unless empty, they replace the tasks' costs.
+  duration patience = 0;  ///< For so long after the run is due, its tasks are patient.
+
+  [[nodiscard]] bool empty() const noexcept {
+    return labels.empty() && costs.empty() && patience == 0;
+  }
+  bool operator==(const run_placement&) const = default;
+};
+/// Different placements among the runs of one backlog.
+inline constexpr std::size_t max_placements = 32;
 
 /// Another rule for failures of one class.
 struct error_rule {
@@ -151,6 +166,10 @@ troupe::result<bool> check_job(const job_definition& job);
 /// The same, and what could never succeed. Only for definitions that are new: earlier versions let
 /// that pass, and what they stored is still read.
 troupe::result<bool> check_new_job(const job_definition& job);
+
+/// Returns what is wrong with a placement for a run of the job, as the rest of a sentence that
+/// begins with "the run". Returns an empty text if it is valid.
+std::string problem_of_placement(const run_placement& placement, const job_definition& job);
 
 /// The priority of a run whose tasks keep those of their definitions.
 inline constexpr std::int32_t no_priority = -1;

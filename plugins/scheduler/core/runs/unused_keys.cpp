@@ -45,6 +45,7 @@ std::string unused_key_of_job(const job_definition& job) {
        misfire.policy == misfire_policy::fire_all},
       {"max_queued", overlap.most_queued != defaults.overlap.most_queued, "`overlap: queue`",
        can_queue},
+      {"tenant_limit", overlap.tenant_limit != 0, "a `backlog`", overlap.backlog > 0},
       {"follow_rule", job.follow_rule != defaults.follow_rule, "`follows`", !job.follows.empty()},
   });
 }

@@ -76,6 +76,7 @@ struct run_inputs {
   bool allow_empty = false;              ///< The job's parameters do not replace empty ones.
   std::string tenant = {};               ///< Tenants take turns in the backlog.
   std::uint64_t start_id = no_start_id;  ///< The same in all attempts of one start.
+  run_placement placement = {};
 
   [[nodiscard]] bool takes_job_parameters() const noexcept {
     return parameters.empty() && !allow_empty;
@@ -131,8 +132,8 @@ struct backlog_record {
   std::uint32_t in_line = 0, scheduled = 0, held = 0;
   std::uint64_t bytes = 0;     ///< The approximate size of all runs.
   std::uint64_t sequence = 0;  ///< The last number that a run or a turn has got.
-  std::string last_turn = {};  ///< Of each priority, the lane that had the last turn.
-  bool overtook = false;       ///< The run that left last was ahead only through waiting.
+  std::string last_turn = {};  ///< Retired. It is kept for a leader of 0.8.0.
+  bool overtook = false;       ///< The classes' `is_overtaken`, while none offers a lane.
   held_decision decided = {};
   std::uint32_t restore_epoch = 0;  ///< The epoch of the mount's fence at the last change.
   std::uint32_t restored = 0;       ///< The runs that were in line at the last restore.
@@ -257,6 +258,8 @@ struct run_record {
   std::uint32_t deferred_tasks = 0;
   std::uint64_t start_id = no_start_id;
   postponement postponed = {};
+  run_placement placement = {};
+  instant patient_until = 0;  ///< The end of the placement's patience, in elapsed time.
 
   [[nodiscard]] bool is_postponed() const noexcept { return postponed.sequence != 0; }
   bool operator==(const run_record&) const = default;
@@ -376,6 +379,7 @@ struct class_record {
   std::uint32_t weight = 1;
   std::string obstacle;  ///< why none of them could be placed when it was last tried
   bool is_overtaken = false;  ///< The last start went to a lower priority (start_order.hpp).
+  bool has_placement = false;  ///< `needs` includes the placement of a run.
   bool operator==(const class_record&) const = default;
 };
 
