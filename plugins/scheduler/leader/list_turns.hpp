@@ -13,8 +13,8 @@
 namespace scheduler {
 
 /// A mount's decisions run in order, and one list takes as long as hundreds of other calls. So the
-/// lists in progress have at most `max_runs_per_start` runs together, and the others wait here. In
-/// its turn, a user starts as many of its lists as fit. No other call waits here.
+/// lists in progress have at most as many runs as one decision handles, and the others wait here.
+/// In its turn, a user starts as many of its lists as fit. No other call waits here.
 class list_turns {
 public:
   void add(const std::string& user, planned_call list);
