@@ -303,7 +303,7 @@ class Restore(BacklogCase):
             [command] = re.findall(r"`troupe (tasks release pay[^`]*)`", advice)
             self.troupe(*command.split())
             self.assertNotIn("held", job.call("describe_run", run=f"k-{key}")["waiting"])
-        self.assertEqual(job.execute(4), ["a", "missed", "b", "other"])
+        self.assertEqual(job.execute(4), ["a", "b", "missed", "other"])  # By their own dates.
         for consequence in ("runs and missed fire times are held", "their keys start them again",
                             "grants and tokens that were removed since are back"):
             self.assertIn(consequence, restore.stderr)
