@@ -942,6 +942,36 @@ struct HoldingRecord {
   workingSlots @11 :UInt32;     # The slots that it was using then.
 }
 
+struct HistoryRecord {          # A run in the history. Its times are dates.
+  run @0 :Text;
+  state @1 :UInt8;              # run_state
+  due @2 :Int64;
+  begun @3 :Int64;
+  ended @4 :Int64;
+  revision @5 :UInt32;
+  taskCount @6 :UInt32;
+  overdue @7 :Bool;
+  priority @8 :Int8 = -1;
+  startedBy @9 :Text;
+  repairedBy @10 :Text;
+  key @11 :Text;                # Only if the run's name is the hash of its key.
+  tenant @12 :Text;
+  keyUntil @13 :Int64;          # Of a run that was evicted: the end of `keep_runs`; elapsed time.
+  startId @14 :UInt64;          # Only if the run holds its key.
+  tasks @15 :List(HistoryTask);
+  hasMoreTasks @16 :Bool;       # `tasks` omits some, or all.
+}
+
+struct HistoryTask {
+  name @0 :Text;
+  state @1 :UInt8;              # task_state
+  why @2 :UInt8;                # reason
+  overdue @3 :Bool;
+  attemptCount @4 :UInt32;
+  firstReady @5 :Int64;
+  attempts @6 :List(Attempt);
+}
+
 struct ClassRecord {
   demand @0 :Demand;
   weight @1 :UInt32;

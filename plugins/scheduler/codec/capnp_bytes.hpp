@@ -31,8 +31,16 @@ template <class Root, class Translate>
 auto decoded(std::string_view bytes, Translate translate)
     -> decltype(translate(std::declval<typename Root::Reader>())) {
   if (bytes.empty() || bytes.size() % sizeof(capnp::word) != 0) return std::nullopt;
-  auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
-  std::memcpy(words.begin(), bytes.data(), bytes.size());
+  const auto count = bytes.size() / sizeof(capnp::word);
+  // The data of a znode is aligned, so reading a part of a large record copies nothing.
+  const bool is_aligned = reinterpret_cast<std::uintptr_t>(bytes.data()) % sizeof(capnp::word) == 0;
+  kj::Array<capnp::word> copy;
+  if (!is_aligned) {
+    copy = kj::heapArray<capnp::word>(count);
+    std::memcpy(copy.begin(), bytes.data(), bytes.size());
+  }
+  const kj::ArrayPtr<const capnp::word> words{
+      is_aligned ? reinterpret_cast<const capnp::word*>(bytes.data()) : copy.begin(), count};
   decltype(translate(std::declval<typename Root::Reader>())) result;
   const auto failure = kj::runCatchingExceptions([&] {
     // A message of tables and texts has no pointers that are worth following twice.

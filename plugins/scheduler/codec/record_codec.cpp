@@ -7,6 +7,7 @@
 
 #include <troupe/base/ids.hpp>
 
+#include "codec/attempt_codec.hpp"
 #include "codec/backlog_codec.hpp"
 #include "codec/capnp_bytes.hpp"
 #include "codec/record_sizes.hpp"
@@ -298,20 +299,6 @@ bool decode(std::string_view bytes, once_record& to) {
 
 namespace {
 
-void put(const attempt_record& one, wire::Attempt::Builder to) {
-  to.setNumber(one.number);
-  to.setFence(one.fence);
-  to.setWorker(text_of(one.worker));
-  to.setAssigned(one.assigned);
-  to.setStarted(one.started);
-  to.setEnded(one.ended);
-  to.setWhy(static_cast<std::uint8_t>(one.why));
-  to.setError(text_of(one.error));
-  to.setExplanation(text_of(one.explanation));
-  to.setLog(text_of(one.log));
-  if (!one.note.empty()) to.setNote(text_of(one.note));
-}
-
 /// Attempts without notes keep the size that they have in release 0.4.0; see `init_record`.
 void put_attempts(const std::vector<attempt_record>& attempts, wire::TaskRecord::Builder root) {
   constexpr std::uint16_t attempts_pointer = 5, data_words = 5, pointers_without_note = 4;
@@ -321,21 +308,7 @@ void put_attempts(const std::vector<attempt_record>& attempts, wire::TaskRecord:
   auto list = pointer.initAsListOfAnyStruct(data_words, pointers_without_note + (has_note ? 1 : 0),
                                             static_cast<unsigned>(attempts.size()));
   for (unsigned i = 0; i < list.size(); ++i)
-    put(attempts[i], list[i].as<wire::Attempt>());
-}
-
-bool read(wire::Attempt::Reader from, attempt_record& to) {
-  to.number = from.getNumber();
-  to.fence = from.getFence();
-  to.worker = string_of(from.getWorker());
-  to.assigned = from.getAssigned();
-  to.started = from.getStarted();
-  to.ended = from.getEnded();
-  to.error = string_of(from.getError());
-  to.explanation = string_of(from.getExplanation());
-  to.log = string_of(from.getLog());
-  to.note = string_of(from.getNote());
-  return read_enum(from.getWhy(), reasons, to.why);
+    put_stored_attempt(attempts[i], list[i].as<wire::Attempt>());
 }
 
 }  // namespace
@@ -400,7 +373,7 @@ bool decode(std::string_view bytes, task_record& to) {
     to.timer = string_of(root.getTimer());
     to.overdue = root.getOverdue();
     for (const auto one : root.getAttempts())
-      if (!read(one, to.attempts.emplace_back())) return false;
+      if (!read_stored_attempt(one, to.attempts.emplace_back())) return false;
     // Somebody holds it, or nobody does: whoever looks at who it is must find one.
     return read_enum(root.getState(), task_states, to.state) &&
            read_enum(root.getWhy(), reasons, to.why) &&

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "decisions/archive/archive.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/runs/admitting.hpp"
@@ -68,9 +69,12 @@ TEST_CASE("manual runs, repairs and failure events wait their turn", "[admission
     f.work();
   }
   CHECK(f.trigger().active.empty());
-  const auto archived = facts_in(f.decide([](book& with) { return outcome_of(with, "j", "k-1"); }));
-  CHECK(archived.value().started_by == "ops");
-  CHECK(archived.value().repaired_by == "admin");
+  const auto archived = f.decide([](book& with) {
+    archive_run(with, "j", "k-1");
+    return find_archived(with, "j", "k-1").value().summary;
+  });
+  CHECK(archived.started_by == "ops");
+  CHECK(archived.repaired_by == "admin");
 }
 
 TEST_CASE("`now` starts a new or a waiting run, within max_active", "[admission]") {

@@ -207,7 +207,7 @@ TEST_CASE("timeouts and SLAs count elapsed time, and attempts show dates", "[clo
   f.tick();
   CHECK(f.state("a") == task_state::running);
   CHECK_FALSE(f.run("j", "k-1").overdue);
-  CHECK_THAT(f.decide([](book& with) { return outcome_of(with, "j", "k-1"); }),
+  CHECK_THAT(f.decide([](book& with) { return current_outcome(with, "j", "k-1").text; }),
              Catch::Contains(date));
   f.pass(200);
   f.tick();

@@ -308,7 +308,7 @@ TEST_CASE("runs that are over become history, which is kept for some days", "[tr
   const auto day = day_of(f.tree.now().ms);
   const auto kept = f.node_names("/tasks/eu/history/j/" + day);
   CHECK(kept.size() == 5);
-  const auto text = f.node_data("/tasks/eu/history/j/" + day + "/" + *kept.begin());
+  const auto text = f.decide([&](book& with) { return find_outcome(with, "j", *kept.begin()); });
   CHECK(text.find(" SUCCEEDED ") != std::string::npos);
   CHECK(text.find("worker=w") != std::string::npos);
   f.pass(40LL * 24 * 60 * minute);

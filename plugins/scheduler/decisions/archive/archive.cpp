@@ -9,7 +9,9 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/txn.hpp>
 
+#include "decisions/archive/history_record.hpp"
 #include "decisions/archive/key_index.hpp"
+#include "decisions/archive/level8_history.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -18,7 +20,6 @@ namespace {
 
 constexpr std::int32_t max_runs_per_folder = 1'000;
 constexpr std::size_t day_name_length = 8;
-constexpr std::string_view key_until_field = " key_until=";
 
 /// The folders whose names sort after `after`, and not after `last`.
 struct folder_range {
@@ -123,6 +124,18 @@ bool has_unique_keys(book& with, const std::string& job) {
   return with.job(job) != nullptr && newest_definition(with, job).unique_keys;
 }
 
+troupe::blob history_entry_of(book& with, const std::string& job, const std::string& run,
+                              instant key_until) {
+  auto outcome = outcome_to_archive(with, job, run);
+  auto& summary = outcome.summary.value();
+  if (key_until > with.elapsed()) summary.key_until = key_until;
+  const auto start_id = with.run(job, run)->start_id;
+  if (start_id != no_start_id && (summary.key_until != 0 || has_unique_keys(with, job)))
+    summary.start_id = start_id;
+  if (with.tree().has_level(troupe::feature_level::v0_9)) return encode_history_record(outcome);
+  return troupe::blob{level8_history_text(outcome)};
+}
+
 }  // namespace
 
 std::optional<archived_run> read_archived(book& with, const std::string& folder,
@@ -198,11 +211,7 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
   const auto due =
       record.cause == run_cause::request ? std::min(record.due, record.begun) : record.due;
   const auto ended = std::max(elapsed_end(with, job, run) + with.clock_offset(), due);
-  auto text = outcome_of(with, job, run);
-  if (record.start_id != no_start_id && (key_until > with.elapsed() || has_unique_keys(with, job)))
-    text.insert(text.find('\n'), troupe::formatted(" start_id={}", record.start_id));
-  if (key_until > with.elapsed())
-    text.insert(text.find('\n'), std::string{key_until_field} + std::to_string(key_until));
+  const auto data = history_entry_of(with, job, run, key_until);
   for (const auto& child : with.run_parts(job, run))
     remove_finished_task(with, {job, run, child});
   with.order_of(job).remove_run(run);
@@ -217,7 +226,7 @@ void archive_run(book& with, const std::string& job, const std::string& run, ins
   // An earlier run of the key may have ended while the job had another ACL.
   if (with.tree().node(entry))
     must(with.tree().remove(entry, troupe::any_version), "remove", entry);
-  create_node(with.tree(), entry, troupe::blob{text}, with.acl_for_data(job, parent));
+  create_node(with.tree(), entry, data, with.acl_for_data(job, parent));
   for (auto& cursor : with.common().retention->of(job).cursors)
     if (folder <= cursor.folder) cursor.folder.clear();
 }

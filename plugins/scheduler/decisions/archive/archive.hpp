@@ -12,7 +12,7 @@ namespace scheduler {
 struct archived_run {
   std::string run, path;
   troupe::tree_view::node_facts node;
-  run_facts summary = {};  ///< Its state is `active` if the text is corrupt.
+  run_facts summary = {};  ///< Its state is `active` if the data is corrupt.
 };
 
 std::optional<archived_run> read_archived(book& with, const std::string& folder,

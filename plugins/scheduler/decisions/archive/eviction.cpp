@@ -170,7 +170,7 @@ private:
       must(with_.tree().remove(folder, troupe::any_version), "remove", folder);
   }
 
-  /// An entry that has to stay shrinks to its first line. Any other one raises a watermark.
+  /// An entry that has to stay shrinks to its summary. Any other one raises a watermark.
   void evict_entry(const archived_run& entry) {
     const auto text = entry.node.data.view();
     const auto key_record = without_tasks(text);

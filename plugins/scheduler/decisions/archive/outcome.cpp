@@ -7,6 +7,7 @@
 
 #include "core/znodes/explanation_lines.hpp"
 #include "decisions/archive/hang_notes.hpp"
+#include "decisions/archive/history_record.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 
@@ -14,44 +15,13 @@ namespace scheduler {
 namespace {
 
 constexpr std::size_t max_quoted_bytes = 200;
-constexpr std::size_t max_outcome_bytes = 256 * 1024;
-constexpr std::string_view more_tasks_line = "and more tasks\n";
 constexpr std::array<std::string_view, 4> run_state_words{"ACTIVE", "SUCCEEDED", "FAILED",
                                                           "CANCELLED"};
 
 enum class outcome_form : std::uint8_t { shown, stored };
 
-/// Quotes, backslashes and control characters become blanks. The stored form then adds the field
-/// KEY_blanks, with the original byte of every blank in hexadecimal.
-std::string quoted_field(const std::string& key, const std::string& value, outcome_form form) {
-  if (value.empty()) return {};
-  std::string shown = value, blanks;
-  for (auto& c : shown) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte > ' ' && c != '"' && c != '\\' && c != '\x7f') continue;
-    blanks += c;
-    c = ' ';
-  }
-  const bool adds_blanks = form == outcome_form::stored && shown != value;
-  return troupe::formatted(
-      " {}=\"{}\"{}", key, shown,
-      adds_blanks ? troupe::formatted(" {}_blanks={}", key, troupe::to_hex(blanks)) : "");
-}
-
-std::string task_lines(const task_outcome& task, outcome_form form) {
-  auto text = troupe::formatted("task {} {} {} ready={} attempts={}{}", task.name,
-                                to_string(task.state), to_string(task.why), task.first_ready,
-                                task.attempt_count, task.overdue ? " overdue=1\n" : "\n");
-  for (const auto& attempt : task.attempts) {
-    text += troupe::formatted(
-        "attempt {} {} fence={} worker={} assigned={} started={} ended={} {}{}{}{}{}\n", task.name,
-        attempt.number, attempt.fence, attempt.worker, attempt.assigned, attempt.started,
-        attempt.ended, to_string(attempt.why), quoted_field("error", attempt.error, form),
-        quoted_field("log", attempt.log, form), quoted_field("note", attempt.note, form),
-        quoted_field("chosen", attempt.explanation, outcome_form::shown));
-  }
-  return text;
-}
+/// A record never begins so.
+bool is_history_text(std::string_view stored) { return stored.starts_with("run "); }
 
 /// With the offset of the task's last change, so that a later clock step moves no date.
 void convert_to_dates(task_outcome& task, troupe::milliseconds offset) {
@@ -67,16 +37,6 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
   const auto* const record = with.run(job, run);
   if (record == nullptr) return {};
   auto outcome = begin_outcome(summary_of(with, job, run, *record));
-  if (form == outcome_form::stored) {
-    outcome.text.insert(outcome.text.size() - 1,
-                        quoted_field("started_by", record->started_by, form) +
-                            quoted_field("repaired_by", record->repaired_by, form) +
-                            quoted_field("key", record->key, form) +
-                            quoted_field("tenant", record->tenant, form));
-    if (record->priority != no_priority)
-      outcome.text.insert(outcome.text.size() - 1,
-                          troupe::formatted(" priority={}", record->priority));
-  }
   const auto names = tasks_of(with, job, run);
   auto name = names.begin();
   hang_notes hangs{with};
@@ -88,9 +48,12 @@ run_outcome outcome_from_records(book& with, const std::string& job, const std::
     for (auto& attempt : outcome.tasks.back().attempts)
       for (auto* const text : {&attempt.error, &attempt.log, &attempt.explanation})
         text->resize(std::min(text->size(), max_quoted_bytes));
-    outcome.text += task_lines(outcome.tasks.back(), form);
+    // The history needs the text only as the measure of a run with many tasks.
+    if (form == outcome_form::shown || names.size() > 1)
+      outcome.text += task_lines(outcome.tasks.back());
   }
-  if (name != names.end() || names.size() < record->tasks) outcome.text += more_tasks_line;
+  outcome.has_more_tasks = name != names.end() || names.size() < record->tasks;
+  if (outcome.has_more_tasks) outcome.text += more_tasks_line;
   return outcome;
 }
 
@@ -105,7 +68,7 @@ Number stored_number(explanation_line& line, std::string_view key) {
   return field == nullptr ? 0 : stored_number<Number>(field->value);
 }
 
-/// The reverse of `quoted_field`.
+/// Restores the bytes that the field shows as blanks from the field KEY_blanks.
 std::string stored_text(explanation_line& line, const std::string& key) {
   const auto* const field = line.field(key);
   auto text = field == nullptr ? std::string{} : field->value;
@@ -127,6 +90,27 @@ Enum stored_enum(const std::string& word, std::size_t count) {
   return {};
 }
 
+run_outcome parse_history_text(std::string_view stored) {
+  run_outcome outcome{.summary = facts_in(stored),
+                      .has_more_tasks = stored.ends_with(more_tasks_line)};
+  for (auto& line : parse_explanation(stored)) {
+    if (line.word(0) == "task") {
+      outcome.tasks.push_back(
+          {line.word(1), stored_enum<task_state>(line.word(2), task_states),
+           stored_enum<reason>(line.word(3), reasons), stored_number(line, "ready"),
+           stored_number<std::uint32_t>(line, "attempts"), line.field("overdue") != nullptr});
+    } else if (line.word(0) == "attempt" && !outcome.tasks.empty()) {
+      outcome.tasks.back().attempts.push_back(
+          {stored_number<std::uint32_t>(line.word(2)), stored_number<std::uint64_t>(line, "fence"),
+           stored_text(line, "worker"), stored_number(line, "assigned"),
+           stored_number(line, "started"), stored_number(line, "ended"),
+           stored_enum<reason>(line.word(3), reasons), stored_text(line, "error"),
+           stored_text(line, "chosen"), stored_text(line, "log"), stored_text(line, "note")});
+    }
+  }
+  return outcome;
+}
+
 }  // namespace
 
 task_outcome outcome_of_task(book& with, const task_name& name, const task_record& task) {
@@ -134,6 +118,32 @@ task_outcome outcome_of_task(book& with, const task_name& name, const task_recor
                        task.attempt, task.overdue, task.attempts};
   convert_to_dates(outcome, with.tree().clock_offset(with.task_zxids(name).written));
   return outcome;
+}
+
+bool is_shown_as_blank(char byte) {
+  return static_cast<unsigned char>(byte) <= ' ' || byte == '"' || byte == '\\' || byte == '\x7f';
+}
+
+std::string quoted_field(const std::string& key, const std::string& value) {
+  if (value.empty()) return {};
+  auto shown = value;
+  std::ranges::replace_if(shown, is_shown_as_blank, ' ');
+  return troupe::formatted(" {}=\"{}\"", key, shown);
+}
+
+std::string task_lines(const task_outcome& task, decltype(&quoted_field) quote) {
+  auto text = troupe::formatted("task {} {} {} ready={} attempts={}{}", task.name,
+                                to_string(task.state), to_string(task.why), task.first_ready,
+                                task.attempt_count, task.overdue ? " overdue=1\n" : "\n");
+  for (const auto& attempt : task.attempts) {
+    text += troupe::formatted(
+        "attempt {} {} fence={} worker={} assigned={} started={} ended={} {}{}{}{}{}\n", task.name,
+        attempt.number, attempt.fence, attempt.worker, attempt.assigned, attempt.started,
+        attempt.ended, to_string(attempt.why), quote("error", attempt.error),
+        quote("log", attempt.log), quote("note", attempt.note),
+        quoted_field("chosen", attempt.explanation));
+  }
+  return text;
 }
 
 run_outcome begin_outcome(const run_facts& run) {
@@ -145,7 +155,10 @@ run_outcome begin_outcome(const run_facts& run) {
 }
 
 std::optional<run_facts> facts_in(std::string_view outcome) {
-  if (!outcome.starts_with("run ")) return std::nullopt;
+  if (!is_history_text(outcome)) {
+    auto record = decode_history_record(outcome, history_detail::summary);
+    return record ? std::move(record->summary) : std::nullopt;
+  }
   auto line = std::move(parse_explanation(outcome.substr(0, outcome.find('\n'))).front());
   run_facts run{line.word(1)};
   for (std::size_t i = 0; i < run_state_words.size(); ++i)
@@ -167,12 +180,16 @@ std::optional<run_facts> facts_in(std::string_view outcome) {
   return run;
 }
 
-std::string outcome_of(book& with, const std::string& job, const std::string& run) {
-  return outcome_from_records(with, job, run, outcome_form::stored).text;
+run_outcome outcome_to_archive(book& with, const std::string& job, const std::string& run) {
+  return outcome_from_records(with, job, run, outcome_form::stored);
 }
 
 std::string without_tasks(std::string_view stored) {
-  return std::string{stored.substr(0, stored.find('\n') + 1)}.append(more_tasks_line);
+  auto record = is_history_text(stored) ? std::nullopt
+                                        : decode_history_record(stored, history_detail::summary);
+  if (!record) return std::string{stored.substr(0, stored.find('\n') + 1)}.append(more_tasks_line);
+  record->has_more_tasks = true;
+  return std::string{encode_history_record(*record).view()};
 }
 
 run_facts summary_of(book& with, const std::string& job, const std::string& name,
@@ -189,28 +206,14 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
 }
 
 run_outcome decode_history(std::string_view stored) {
-  const auto summary = facts_in(stored);
-  if (!summary) return {.text = std::string{stored}};
-  auto outcome = begin_outcome(*summary);
-  for (auto& line : parse_explanation(stored)) {
-    if (line.word(0) == "task") {
-      outcome.tasks.push_back(
-          {line.word(1), stored_enum<task_state>(line.word(2), task_states),
-           stored_enum<reason>(line.word(3), reasons), stored_number(line, "ready"),
-           stored_number<std::uint32_t>(line, "attempts"), line.field("overdue") != nullptr});
-    } else if (line.word(0) == "attempt" && !outcome.tasks.empty()) {
-      outcome.tasks.back().attempts.push_back(
-          {stored_number<std::uint32_t>(line.word(2)), stored_number<std::uint64_t>(line, "fence"),
-           stored_text(line, "worker"), stored_number(line, "assigned"),
-           stored_number(line, "started"), stored_number(line, "ended"),
-           stored_enum<reason>(line.word(3), reasons), stored_text(line, "error"),
-           stored_text(line, "chosen"), stored_text(line, "log"), stored_text(line, "note")});
-    }
-  }
-  for (const auto& task : outcome.tasks)
-    outcome.text += task_lines(task, outcome_form::shown);
-  if (stored.ends_with(more_tasks_line)) outcome.text += more_tasks_line;
-  return outcome;
+  auto outcome = is_history_text(stored) ? std::optional{parse_history_text(stored)}
+                                         : decode_history_record(stored, history_detail::tasks);
+  if (!outcome) return {.text = std::string{stored}};
+  outcome->text = begin_outcome(outcome->summary.value()).text;
+  for (const auto& task : outcome->tasks)
+    outcome->text += task_lines(task);
+  if (outcome->has_more_tasks) outcome->text += more_tasks_line;
+  return std::move(*outcome);
 }
 
 run_outcome current_outcome(book& with, const std::string& job, const std::string& run) {
