@@ -940,6 +940,7 @@ struct HoldingRecord {
   unrestricted @9 :Bool;        # The session has every grant.
   stalledAt @10 :Int64;         # When it last did not start a task in time; elapsed time.
   workingSlots @11 :UInt32;     # The slots that it was using then.
+  drainedUntil @12 :Int64;      # The end of an operator's drain; elapsed time.
 }
 
 struct HistoryRecord {          # A run in the history. Its times are dates.

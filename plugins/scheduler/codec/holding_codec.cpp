@@ -11,8 +11,10 @@ namespace scheduler {
 
 troupe::blob encode(const holding_record& record) {
   return encoded<capnp::AnyPointer>([&](capnp::AnyPointer::Builder pointer) {
-    auto root = init_record<wire::HoldingRecord>(pointer, record.stalled_at != 0, 3,
-                                                 record.users.empty() ? 3 : 4);
+    const bool is_stalled = record.stalled_at != 0;
+    auto root =
+        init_record<wire::HoldingRecord>(pointer, record.drain.until != 0, is_stalled ? 5 : 3,
+                                         is_stalled || !record.users.empty() ? 4 : 3);
     root.setSession(record.session);
     root.setGone(record.gone);
     root.setTasks(record.tasks);
@@ -24,7 +26,8 @@ troupe::blob encode(const holding_record& record) {
     if (!record.users.empty())
       put_texts(root.initUsers(static_cast<unsigned>(record.users.size())), record.users);
     root.setUnrestricted(record.is_unrestricted);
-    if (record.stalled_at == 0) return;
+    if (record.drain.until != 0) root.setDrainedUntil(record.drain.until);
+    if (!is_stalled) return;
     root.setStalledAt(record.stalled_at);
     root.setWorkingSlots(record.working_slots);
   });
@@ -47,6 +50,7 @@ bool decode(std::string_view bytes, holding_record& to) {
     to.is_unrestricted = root.getUnrestricted();
     to.stalled_at = root.getStalledAt();
     to.working_slots = root.getWorkingSlots();
+    to.drain = {root.getDrainedUntil()};
     return true;
   };
   return decoded<wire::HoldingRecord>(bytes, read).has_value();

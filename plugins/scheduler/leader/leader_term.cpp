@@ -256,6 +256,10 @@ void leader_term::decide_call(const planned_call& planned) {
     }
     awaits_.on_runs_ended(outcome.value->seen.ended_runs, outcome.value->awaits);
     publish(outcome.value->seen);
+    if (planned.plan.ends_drain) {
+      loop_.add({step_kind::assign});
+      advance();
+    }
     if (!outcome.value->waits) {
       term_.actor.answer(number, outcome.value->bytes);
       return end_turn(planned);

@@ -33,6 +33,7 @@ struct call_plan {
   std::size_t listed_runs = 0;
   bool adds_work = false;           ///< A full tree or mount refuses the call.
   bool announces_failures = false;  ///< The actor must first find the trigger component.
+  bool ends_drain = false;          ///< The loop must then run a batch.
   bool defines_job = false;
   bool by_program = false;   ///< The call is a program's `define`.
   bool needs_admin = false;  ///< The call redefines or destroys a job, a backlog or a pool.

@@ -229,6 +229,9 @@ void serve_control(call_context& in, calls::ControlParams::Reader params,
   case Action::CANCEL_TASK:
     return cancel_task(in.with, one_task());
   case Action::SET_PRIORITY:
+    if (params.getTask().size() == 0)
+      return results.setTasks(
+          set_run_priority(in.with, {job_param(params), run_param(params)}, params.getPriority()));
     return set_priority(in.with, one_task(), params.getPriority());
   }
   throw bad_call("this server does not know the action; choose another, or upgrade the server");
@@ -320,6 +323,11 @@ void plan_call(calls::PollParams::Reader params, call_plan& plan) {
     if (plan.known.size() <= 10'000) plan.known.insert(string_of(name));
 }
 
+void plan_call(calls::DrainWorkerParams::Reader params, call_plan& plan) {
+  plan.needs_admin = true;
+  plan.ends_drain = !params.getDraining();
+}
+
 void plan_call(calls::ReportParams::Reader params, call_plan& plan) {
   plan.reports = params.getReports().size();
   if (plan.reports > 256) throw bad_call("a call may have at most 256 reports; split it");
@@ -399,6 +407,7 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::awaitRunsRequest, right::to_look, serve_await_runs),
       typed_method(&calls::Client::rerunFailedRequest, right::to_control, serve_rerun_failed),
       typed_method(&calls::Client::deleteBacklogRequest, right::to_control, serve_delete_backlog),
+      typed_method(&calls::Client::drainWorkerRequest, right::to_control, serve_drain_worker),
       typed_method(&calls::Client::registerRequest, right::to_work, serve_register),
       typed_method(&calls::Client::pollRequest, right::of_own_worker, serve_poll),
       typed_method(&calls::Client::appendLogsRequest, right::of_own_worker, serve_append_logs),

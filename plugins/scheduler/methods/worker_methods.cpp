@@ -13,6 +13,7 @@
 #include "decisions/calls/native.hpp"
 #include "decisions/nodes/restored_workers.hpp"
 #include "decisions/tasks/successors.hpp"
+#include "decisions/workers/draining.hpp"
 #include "decisions/workers/speaking.hpp"
 #include "decisions/workers/watching.hpp"
 #include "methods/assignment_replies.hpp"
@@ -176,6 +177,12 @@ void serve_append_logs(call_context& in, wire::Scheduler::AppendLogsParams::Read
                       string_of(chunk.getData())});
   }
   append_logs(in.with, worker, chunks);
+}
+
+void serve_drain_worker(call_context& in, wire::Scheduler::DrainWorkerParams::Reader params,
+                        wire::Scheduler::DrainWorkerResults::Builder results) {
+  results.setTasks(
+      drain_worker(in.with, checked_name("worker", params.getWorker()), params.getDraining()));
 }
 
 }  // namespace scheduler

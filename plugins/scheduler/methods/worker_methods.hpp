@@ -1,4 +1,4 @@
-/// The handlers of the methods that workers call.
+/// The handlers of the methods that workers call, and of `drain_worker`.
 #pragma once
 
 #include <schemas/scheduler.capnp.h>
@@ -17,5 +17,8 @@ void serve_report(call_context& in, wire::Scheduler::ReportParams::Reader params
                   wire::Scheduler::ReportResults::Builder results);
 void serve_append_logs(call_context& in, wire::Scheduler::AppendLogsParams::Reader params,
                        wire::Scheduler::AppendLogsResults::Builder results);
+
+void serve_drain_worker(call_context& in, wire::Scheduler::DrainWorkerParams::Reader params,
+                        wire::Scheduler::DrainWorkerResults::Builder results);
 
 }  // namespace scheduler

@@ -242,6 +242,8 @@ void for_each_record(F f) {
   holding.stalled_at = 1'766'000'000'000;
   holding.working_slots = 3;
   f("holding-4", holding);
+  holding.drain = {1'766'000'604'800};
+  f("holding-5", holding);
   f("eviction-1", eviction_record{1, 2, 3});
   f("eviction-2", eviction_record{9, 2, 3, 4, 5, 8, {6, 7}});
   f("eviction-3", eviction_record{9, 2, 3, 4, 5, 8, {6, 7}, 1'000, 10});

@@ -14,6 +14,7 @@
 #include "core/runs/job.hpp"
 #include "core/runs/start_id.hpp"
 #include "core/runs/task_state.hpp"
+#include "core/runs/worker_drain.hpp"
 #include "core/znodes/worker_record.hpp"
 
 namespace scheduler {
@@ -368,6 +369,7 @@ struct holding_record {
   bool is_unrestricted = false;         ///< The session has every grant.
   instant stalled_at = 0;  ///< When it last left a task unstarted (stalls.hpp); elapsed time.
   std::uint32_t working_slots = 0;  ///< The slots that it was using at `stalled_at`.
+  worker_drain drain = {};
   bool operator==(const holding_record&) const = default;
 };
 

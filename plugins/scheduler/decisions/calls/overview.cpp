@@ -192,6 +192,7 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
     if (const auto* const holding = with.holding(name)) {
       worker.tasks = holding->tasks;
       worker.is_stalled = holding->stalled_at != 0;
+      worker.is_drained = holding->drain.holds(with.elapsed());
       worker.task_load = holding->load;
       worker.used = holding->used;
       // The scheduler's own resources begin with a tilde.

@@ -56,6 +56,7 @@ struct worker_status {
   std::uint32_t tasks = 0;
   std::vector<std::string> assignments = {};  ///< The first few, if the caller may read the inbox.
   bool is_stalled = false;
+  bool is_drained = false;  ///< By an operator.
   std::int64_t task_load = 0;
   resources used = {};
   std::string error = {};  ///< Why the znode is invalid, so that the worker gets no tasks.

@@ -165,6 +165,7 @@ void forget_attempts(task_record& task) {
 void clear_away(book& with, const std::string& worker) {
   const auto* holding = with.holding(worker);
   if (holding == nullptr || !holding->gone || holding->tasks > 0) return;
+  if (holding->drain.holds(with.elapsed())) return;
   // What somebody else has put there stays, and so does the inbox.
   const auto removed = with.tree().remove(with.paths().inbox(worker), troupe::any_version);
   if (removed == troupe::error_code::ok) with.forget_holding(worker);

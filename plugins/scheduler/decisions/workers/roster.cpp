@@ -33,6 +33,7 @@ std::optional<indexed_worker> available_worker(book& with, const std::string& id
   worker.kind = announced_kind(said->features);
   worker.jobs = filter_of(with, id, facts->stat.ephemeral_owner, *said);
   if (auto* has = with.holding(id)) {
+    if (has->drain.holds(with.elapsed())) return std::nullopt;
     has->gone = false;  // it has come back; what it lost it may still reclaim
     worker.all_slots = usable_slots(*has, said->slots, with.elapsed());
     worker.slots = worker.all_slots - std::min(worker.all_slots, has->tasks);

@@ -179,7 +179,10 @@ sweep_reply sweep(book& with, const std::string& worker, std::size_t most, std::
   auto* holding = with.holding(worker);
   if (holding == nullptr) return reply;
   const auto registered = registration_time(with, worker);
-  if (!registered) holding->gone = true;
+  if (!registered) {
+    holding->gone = true;
+    holding->drain.on_departure(with.elapsed());
+  }
   const auto entries = with.tree().children(with.paths().inbox(worker));
   std::size_t read = 0;
   for (auto entry = std::upper_bound(entries.begin(), entries.end(), after); entry != entries.end();
@@ -243,6 +246,7 @@ std::optional<std::string> greet(book& with, const std::string& worker) {
   auto* present = with.holding(worker);
   auto& holding = present != nullptr ? *present : with.add_holding(worker);
   holding.gone = false;
+  holding.drain.on_arrival(with.elapsed());
   const auto session = facts->stat.ephemeral_owner.value;
   store_login(with, facts->stat.ephemeral_owner, holding);
   // Perhaps another program, which does not say when it begins.

@@ -197,6 +197,7 @@ void put_fields(const worker_status& worker, wire::WorkerFacts::Builder to) {
   to.setHungSlots(from.hung_slots);
   if (!from.hung.empty()) put_texts(to.initHung(list_size(from.hung)), from.hung);
   to.setStalled(worker.is_stalled);
+  to.setDrained(worker.is_drained);
   to.setTaskLoad(worker.task_load);
   put_amounts(worker.used, to.initUsed(list_size(worker.used)));
   to.setError(text_of(worker.error));
