@@ -4,8 +4,8 @@
 #include <catch2/catch.hpp>
 
 #include "model/backlog_history.hpp"
-#include "model/dispatch_scenarios.hpp"
 #include "model/fleet_history.hpp"
+#include "model/parcel_history.hpp"
 #include "world.hpp"
 
 namespace scheduler_model {
@@ -61,10 +61,31 @@ void check_dispatch(dispatch_history& history, const std::function<void()>& scen
   }
 }
 
+void check_parcels(std::uint64_t count) {
+  std::size_t contested = 0;
+  const auto seeds = scheduler_tests::simulated::seeds_wanted(1, count);
+  for (const auto seed : seeds) {
+    CAPTURE(seed);
+    dispatch_history history{level_plan::of_seed(seed, 300)};
+    check_dispatch(history, [&] { parcel_history{history, seed}.run(); });
+    contested += history.model.contested_starts;
+  }
+  if (seeds.size() >= count) CHECK(contested > 10 * count);
+}
+
+TEST_CASE("dispatch agrees with its model in random histories", "[model][dispatch]") {
+  check_parcels(16);
+}
+
+TEST_CASE("dispatch agrees with its model for 2000 seeds", "[model][dispatch][long]") {
+  check_parcels(2'000);
+}
+
 TEST_CASE("a free slot takes the run that the rules of dispatch name", "[model][dispatch]") {
   using namespace scenarios;
-  for (const auto scenario : {urgent_run_behind_two_backlogs, regional_backlogs,
-                              equal_costs_and_a_busy_worker, one_list_for_one_slot}) {
+  for (const auto scenario :
+       {urgent_run_behind_two_backlogs, regional_backlogs, equal_costs_and_a_busy_worker,
+        one_list_for_one_slot, expensive_run_behind_a_cheap_backlog}) {
     for (const auto levels : {level_plan::lowest(), level_plan{}}) {
       dispatch_history history{levels};
       check_dispatch(history, [&] { scenario(history); });

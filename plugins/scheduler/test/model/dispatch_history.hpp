@@ -5,6 +5,7 @@
 
 #include "core/runs/start_id.hpp"
 #include "decisions/calls/native.hpp"
+#include "decisions/workers/draining.hpp"
 #include "dispatch_model.hpp"
 #include "list_attempts.hpp"
 #include "looped_desk.hpp"
@@ -21,6 +22,7 @@ public:
     auto& definition = definitions_[job] = scheduler_tests::job(job, {scheduler_tests::task("t")});
     definition.overlap.most_active = static_cast<std::uint32_t>(limits.max_active);
     definition.overlap.backlog = 1'000;
+    definition.overlap.tenant_limit = static_cast<std::uint32_t>(limits.per_tenant);
     definition.grace = 2'000;
     definition.tasks.front().needs.costs = costs;
     definition.tasks.front().retry.most_losses = 100;
@@ -53,13 +55,52 @@ public:
     settle_loop();
   }
 
+  void drain(const std::string& name, bool draining) {
+    note((draining ? "drain " : "end the drain of ") + name);
+    model.workers.at(name).is_drained = draining;
+    std::uint32_t tasks = 0;
+    server.commit([&](book& with) { tasks = drain_worker(with, name, draining); });
+    for (const auto& run : model.runs) {
+      if (run.worker != name) continue;
+      const auto state = server.stored.at(run.job).at(run.name).parts.at("t").state;
+      MODEL_EXPECT(!draining || state != task_state::assigned,
+                   "a drained worker keeps an unstarted task: " + run.text());
+      --tasks;
+    }
+    MODEL_EXPECT(tasks == 0, "a drain reports a wrong number of tasks");
+    if (!draining) server.request_batch();
+    settle_loop();
+  }
+
+  void set_priority(const dispatched_run& run, std::int32_t priority) {
+    note("priority " + run.text() + " " + std::to_string(priority));
+    model.set_priority(run, priority);
+    commit([&](book& with) { set_run_priority(with, {run.job, run.name}, priority); });
+  }
+
+  void cancel(const dispatched_run& run) {
+    note("cancel " + run.text());
+    model.leave_lane(run);
+    commit([&](book& with) { cancel_all(with, run.job, run.name); });
+  }
+
+  void elect() {
+    note("election");
+    server.elect();
+    settle_loop();
+  }
+
   /// Starts `count` such runs in one call. Their keys count up, so their names are out of order.
   void submit(run_request request, std::size_t count = 1) {
     const auto& needs = definitions_.at(request.job).tasks.front().needs;
     dispatched_run run{request.job, "", request.inputs.tenant, request.inputs.priority};
     run.due = server.now() + request.delay;
     run.has_delay = request.delay > 0;
-    run.costs = needs.costs;
+    const auto& placement = request.inputs.placement;
+    run.labels = placement.labels;
+    run.costs = placement.costs.empty() ? needs.costs : placement.costs;
+    run.patience = placement.patience;
+    run.has_own_costs = !placement.costs.empty();
     note("start " + std::to_string(count) + " of " + run.job + " from k-" +
          std::to_string(next_key_) + " tenant=" + run.tenant +
          " priority=" + std::to_string(run.priority) + " delay=" + std::to_string(request.delay) +

@@ -5,9 +5,9 @@
 #pragma once
 
 #include <algorithm>
+#include <limits>
 #include <map>
 #include <ranges>
-#include <set>
 #include <string>
 #include <tuple>
 #include <vector>
@@ -23,9 +23,10 @@ struct dispatched_run {
   std::vector<std::string> labels = {};
   resources costs = {};
   duration patience = 0;
-  bool has_delay = false;
+  bool has_delay = false, has_own_costs = false;
 
   std::size_t number = 0;     ///< The order of submission.
+  instant lane_since = 0;     ///< Its lane has not waited for longer than since this time.
   bool is_active = false;     ///< The run has left the backlog.
   bool is_waiting = true;     ///< It is in the backlog, or its task is READY.
   bool has_moved = false;     ///< It has changed its priority, or has had a worker.
@@ -51,7 +52,23 @@ class dispatch_model {
 public:
   void add(dispatched_run run) {
     run.number = ++submitted_;
+    run.lane_since = run.due;
+    first_due_ = std::min(first_due_, run.due);
     runs.push_back(std::move(run));
+  }
+
+  /// The run leaves its lane without a start, so the lane keeps the time that it has waited.
+  void leave_lane(const dispatched_run& run) {
+    for (auto& other : runs)
+      if (group_of(other) == group_of(run) && other.tenant == run.tenant)
+        other.lane_since = std::min(other.lane_since, run.lane_since);
+  }
+
+  void set_priority(const dispatched_run& run, std::int32_t priority) {
+    leave_lane(run);
+    auto& changed = *std::ranges::find(runs, run.number, &dispatched_run::number);
+    changed.priority = priority;
+    changed.has_moved = true;
   }
 
   /// Follows one transaction, and checks its starts.
@@ -76,7 +93,7 @@ public:
         starts.push_back({&run, is_new});
     }
     for (const auto* run : created)
-      check_limits(*run);
+      check_creation(*run);
     for (const auto& start : starts)
       check_start(start, starts.size() == 1);
     for (const auto& start : starts)
@@ -121,10 +138,10 @@ private:
 
   /// A job, a priority and a placement. Its tenants take turns.
   using group =
-      std::tuple<std::string, std::int32_t, std::vector<std::string>, resources, duration>;
+      std::tuple<std::string, std::int32_t, std::vector<std::string>, resources, bool, duration>;
 
   static group group_of(const dispatched_run& run) {
-    return {run.job, run.priority, run.labels, run.costs, run.patience};
+    return {run.job, run.priority, run.labels, run.costs, run.has_own_costs, run.patience};
   }
 
   static const stored_run* find_run(const stored_jobs& stored, const dispatched_run& run) {
@@ -168,7 +185,8 @@ private:
       if (other.tenant == run.tenant) ++of_tenant;
     }
     const auto& limits = jobs.at(run.job);
-    return of_job < limits.max_active && (limits.per_tenant == 0 || of_tenant < limits.per_tenant);
+    const bool is_limited = limits.per_tenant > 0 && !run.tenant.empty();
+    return of_job < limits.max_active && (!is_limited || of_tenant < limits.per_tenant);
   }
 
   [[nodiscard]] bool could_start(const dispatched_run& run, const std::string& worker,
@@ -178,7 +196,9 @@ private:
            (run.is_active || has_place(run, instead_of));
   }
 
-  void check_limits(const dispatched_run& run) const {
+  void check_creation(const dispatched_run& run) const {
+    MODEL_EXPECT(!run.worker.empty() || (run.due == now_ && !run.has_delay),
+                 "a run leaves the backlog without a slot: " + run.text());
     MODEL_EXPECT(run.due <= now_, "a run starts early: " + run.text());
     MODEL_EXPECT(has_place(run, &run), "a run exceeds max_active or tenant_limit: " + run.text());
   }
@@ -192,9 +212,11 @@ private:
     MODEL_EXPECT(fits(run, run.worker, now_), prefix + " despite its labels or its patience");
     for (const auto& [name, other] : workers) {
       if (!has_free_slot(name) || !fits(run, name, now_ - notice_time)) continue;
-      MODEL_EXPECT(std::pair(cost(run, name), load_of(name) + 1) >=
-                       std::pair(cost(run, run.worker), load_of(run.worker)),
-                   prefix + ", although " + name + " is cheaper, or as cheap and less loaded");
+      const auto saving = cost(run, run.worker) - cost(run, name);
+      MODEL_EXPECT(saving <= 0, prefix + ", although " + name + " is cheaper");
+      // The other starts of a batch may have needed this worker too.
+      MODEL_EXPECT(saving < 0 || !is_alone || load_of(name) + 1 >= load_of(run.worker),
+                   prefix + ", although " + name + " has a lower load");
     }
     bool is_contested = false;
     for (const auto& other : runs) {
@@ -211,10 +233,15 @@ private:
                                        bool is_alone) const {
     const auto& run = *start.run;
     if (other.priority != run.priority) {
-      const bool is_more_urgent = (other.priority - run.priority) * period > now_ - run.due;
+      // The oldest run of a priority raises that whole priority.
+      auto oldest = run.due;
+      for (const auto& equal : runs)
+        if (equal.priority == run.priority) oldest = std::min(oldest, equal.due);
+      const bool is_more_urgent = (other.priority - run.priority) * period > now_ - oldest;
       return is_more_urgent ? "is more urgent" : nullptr;
     }
-    if (group_of(other) == group_of(run) && !other.has_moved && !run.has_moved) {
+    if (!other.has_moved && !run.has_moved && other.job == run.job &&
+        group_of(other) == group_of(run)) {
       if (other.tenant == run.tenant)
         return std::pair(other.due, other.number) < std::pair(run.due, run.number)
                    ? "is ahead of it in its tenant's order"
@@ -222,8 +249,6 @@ private:
       if (is_alone && start.is_new && !other.is_active && is_second_turn(run, other))
         return "has waited through two turns of that tenant";
     }
-    // The rules do not say what a run without costs costs.
-    if (other.costs.empty() != run.costs.empty()) return nullptr;
     const auto saving = cost(run, run.worker) - cost(other, run.worker);
     if (saving > 0 && max_wait(start) < period) return "is cheaper there";
     if (!is_alone || other.job == run.job) return nullptr;
@@ -241,9 +266,10 @@ private:
   /// A lane of the backlog has waited only since its last start.
   [[nodiscard]] duration max_wait(const observed_start& start) const {
     const auto& run = *start.run;
+    if (run.has_moved) return now_ - first_due_;  // It may have joined any lane.
     const auto last = lane_starts_.find({group_of(run), run.tenant});
-    if (!start.is_new || run.has_moved || last == lane_starts_.end()) return now_ - run.due;
-    return now_ - std::max(run.due, last->second);
+    if (!start.is_new || last == lane_starts_.end()) return now_ - run.lane_since;
+    return now_ - std::max(run.lane_since, last->second);
   }
 
   /// The run's job has waited at least since any of its runs has got a place or a worker.
@@ -267,7 +293,7 @@ private:
     if (is_cheapest(run, run.worker)) ++cheapest_starts;
   }
 
-  instant now_ = 0;
+  instant now_ = 0, first_due_ = std::numeric_limits<instant>::max();
   std::size_t submitted_ = 0;
   std::map<std::string, instant> job_starts_;
   std::map<std::pair<group, std::string>, instant> lane_starts_;  ///< By group and tenant.

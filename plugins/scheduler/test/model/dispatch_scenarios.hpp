@@ -61,4 +61,13 @@ inline void one_list_for_one_slot(dispatch_history& history) {
   history.finish();
 }
 
+inline void expensive_run_behind_a_cheap_backlog(dispatch_history& history) {
+  history.define("cheap", costs_near("north"));
+  history.define("expensive", costs_near("south"));
+  history.submit(ordinary("cheap"), 66);
+  history.submit(ordinary("expensive"), 2);
+  history.add_worker("w", {.labels = {"north"}});
+  history.finish();
+}
+
 }  // namespace scheduler_model::scenarios

@@ -80,7 +80,7 @@ inline void read_changes(troupe::testing::memory_tree& tree, const settings& com
       continue;
     }
     static_cast<run_record&>(run) = *record;
-    run.created_at = with->run_zxids(job, name).created;
+    run.created_at = with->run_zxids(job, name).created.value;
     // A change of a run's only task may be a change of the run's znode.
     if (run.tasks > 1) continue;
     if (run.parts.size() == 1) {
