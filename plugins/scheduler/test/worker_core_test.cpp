@@ -10,8 +10,8 @@ namespace {
 using ids = std::vector<attempt_id>;
 using report_state = report_text::what;
 
-assignment_text assignment_for(const std::string& task, std::uint32_t attempt = 1) {
-  assignment_text text;
+received_task assignment_for(const std::string& task, std::uint32_t attempt = 1) {
+  received_task text;
   text.task = {"job", "k-1", task};
   text.attempt = attempt;
   text.fence = attempt;
@@ -19,15 +19,15 @@ assignment_text assignment_for(const std::string& task, std::uint32_t attempt = 
 }
 
 /// Prepares every attempt, answers every report that is due, and returns what the table does next.
-attempt_table::actions answer_all(attempt_table& table, instant now,
-                                  report_response response = report_response::accepted) {
+attempt_actions answer_all(attempt_table& table, instant now,
+                           report_response response = report_response::accepted) {
   const auto first = table.step(now);
   REQUIRE(first.start.empty());
   task_inputs inputs;
   inputs.grace = 5000;
   for (const auto id : first.prepare)
     table.prepared(id, inputs);
-  for (const auto& sent : table.take_reports(now))
+  for (const auto& sent : table.due_reports(now))
     table.responded(sent, response, now);
   return table.step(now);
 }
@@ -46,7 +46,7 @@ TEST_CASE("worker: a command starts only when its start is accepted", "[worker]"
   attempt_table table{2};
   table.assigned({assignment_for("a")});
   CHECK(answer_all(table, 0, report_response::not_understood).start.empty());
-  CHECK(table.take_reports(0).empty());
+  CHECK(table.due_reports(0).empty());
   CHECK(table.next_deadline(0) == 1000);
   CHECK(answer_all(table, 1000, report_response::stale).start.empty());
   table.assigned({assignment_for("a", 2)});
@@ -83,15 +83,15 @@ TEST_CASE("worker: changes of the progress share a heartbeat, and the last one i
   REQUIRE(answer_all(table, 0).start == ids{1});
   table.progressed(1, "1 of 3", 0);
   table.progressed(1, "2 of 3", 500);
-  CHECK(table.take_reports(999).empty());
-  const auto sent = table.take_reports(1000).at(0);
+  CHECK(table.due_reports(999).empty());
+  const auto sent = table.due_reports(1000).at(0);
   CHECK(sent.report.body == "2 of 3");
   table.progressed(1, "3 of 3", 1000);
   table.responded(sent, report_response::accepted, 1000);
-  CHECK(table.take_reports(2000).at(0).report.body == "3 of 3");
+  CHECK(table.due_reports(2000).at(0).report.body == "3 of 3");
   table.ended(1, success());
   table.progressed(1, "late", 2000);
-  CHECK(table.take_reports(2000).at(0).report.body.empty());
+  CHECK(table.due_reports(2000).at(0).report.body.empty());
 }
 
 TEST_CASE("worker: an outdated inbox does not run a finished task again", "[worker]") {
@@ -112,7 +112,7 @@ TEST_CASE("worker: a returned task starts once, and only a later poll withdraws 
   table.assigned({first});
   answer_all(table, 0);
   table.ended(1, success());
-  const auto sent = table.take_reports(0);
+  const auto sent = table.due_reports(0);
   const bool poll_comes_first = GENERATE(false, true);
   if (poll_comes_first) table.assigned({next});
   table.responded(sent.at(0), report_response::accepted, 0);
@@ -131,13 +131,13 @@ TEST_CASE("worker: an attempt that has disappeared is reported when it has stopp
   table.assigned({assignment_for("running"), assignment_for("waiting")});
   answer_all(table, 0);
   table.assigned({});
-  REQUIRE(table.take_reports(0).size() == 1);
-  CHECK(table.take_reports(0).at(0).name == "job.k-1.waiting");
+  REQUIRE(table.due_reports(0).size() == 1);
+  CHECK(table.due_reports(0).at(0).name == "job.k-1.waiting");
   answer_all(table, 0, report_response::stale);
   CHECK(table.begin_poll().empty());
   table.ended(1, success());
   table.assigned({});
-  CHECK(table.take_reports(0).at(0).report.state == report_state::cancelled);
+  CHECK(table.due_reports(0).at(0).report.state == report_state::cancelled);
   answer_all(table, 0, report_response::stale);
   CHECK(table.unreported() == 0);
 }
@@ -164,7 +164,7 @@ TEST_CASE("worker: a stopped command's exit code 0 is no success", "[worker]") {
   table.assigned({task});
   CHECK(table.step(500).stop == ids{1});
   table.ended(1, success());
-  const auto reports = table.take_reports(500);
+  const auto reports = table.due_reports(500);
   REQUIRE(reports.size() == 1);
   CHECK(reports[0].report.state ==
         (task.cancelled ? report_state::cancelled : report_state::failed));
@@ -176,8 +176,8 @@ TEST_CASE("worker: heartbeats are due three times per limit", "[worker]") {
   attempt_table table{1};
   table.assigned({task});
   answer_all(table, 100);
-  CHECK(table.take_reports(399).empty());
-  CHECK(table.take_reports(400).size() == 1);
+  CHECK(table.due_reports(399).empty());
+  CHECK(table.due_reports(400).size() == 1);
   CHECK(answer_all(table, 400, report_response::cancel).stop == ids{1});
 }
 
@@ -193,16 +193,16 @@ TEST_CASE("worker: without a session a command runs for the grace period", "[wor
     CHECK(table.step(6000).stop == ids{1});
     table.ended(1, success());
     table.registered();
-    CHECK(table.take_reports(7000).empty());
+    CHECK(table.due_reports(7000).empty());
   }
   SECTION("a stopped command that still runs does not reclaim its task") {
     CHECK(table.step(6000).stop == ids{1});
     table.registered();
-    CHECK(table.take_reports(7000).empty());
+    CHECK(table.due_reports(7000).empty());
   }
   SECTION("a new registration reclaims it") {
     table.registered();
-    CHECK(table.take_reports(6000).size() == 1);
+    CHECK(table.due_reports(6000).size() == 1);
     CHECK(table.step(6000).stop.empty());
   }
 }
@@ -222,7 +222,7 @@ TEST_CASE("worker: a handler that cannot notice the end of the grace period keep
     CHECK(record_of(table).slots == 0);
     table.registered();
     CHECK(record_of(table).slots == 0);
-    CHECK(table.take_reports(900'000).at(0).report.state == report_state::succeeded);
+    CHECK(table.due_reports(900'000).at(0).report.state == report_state::succeeded);
     answer_all(table, 900'000, GENERATE(report_response::accepted, report_response::stale));
     CHECK(record_of(table).slots == 1);
   }
@@ -231,7 +231,7 @@ TEST_CASE("worker: a handler that cannot notice the end of the grace period keep
     CHECK(table.step(7000).stop == ids{1});
     table.ended(1, success());
     table.registered();
-    CHECK(table.take_reports(8000).empty());
+    CHECK(table.due_reports(8000).empty());
   }
   SECTION("the scheduler has reassigned the task, and the retry waits for the late report") {
     table.registered();
@@ -239,7 +239,7 @@ TEST_CASE("worker: a handler that cannot notice the end of the grace period keep
     CHECK(table.step(7000).stop.empty());
     table.ended(1, success());
     CHECK(table.step(8000).prepare.empty());
-    const auto late = table.take_reports(8000).at(0);
+    const auto late = table.due_reports(8000).at(0);
     CHECK(late.report.state == report_state::succeeded);
     table.responded(late, report_response::stale, 8000);
     CHECK(table.step(8000).prepare == ids{2});
@@ -250,7 +250,7 @@ TEST_CASE("worker: a handler that cannot notice the end of the grace period keep
     table.interruptible(1);
     CHECK(table.step(7000).stop == ids{1});
     table.ended(1, success());
-    CHECK(table.take_reports(7000).at(0).report.state == report_state::cancelled);
+    CHECK(table.due_reports(7000).at(0).report.state == report_state::cancelled);
   }
   SECTION("the worker returns first, and the next outage needs a new probe") {
     table.registered();
@@ -279,7 +279,7 @@ TEST_CASE("worker: a hung command takes its slot from the offer", "[worker]") {
   CHECK(table.update_record(record));
   CHECK((record.slots == 1 && record.hung_slots == 1));
   CHECK(record.hung == std::vector<std::string>{"job.k-1.a"});
-  const auto reports = table.take_reports(30'001);
+  const auto reports = table.due_reports(30'001);
   REQUIRE(reports.size() == 1);
   CHECK(reports[0].name == "job.k-1.c");
   CHECK(reports[0].report.state == report_state::cancelled);
@@ -315,7 +315,7 @@ TEST_CASE("worker: a retry waits for a hung attempt until that has survived its 
   table.assigned({assignment_for("a", 2)});
   REQUIRE(table.step(0).stop == ids{1});
   REQUIRE(table.step(3000).hung == ids{1});
-  const bool is_returned = !table.take_reports(3000).empty();
+  const bool is_returned = !table.due_reports(3000).empty();
   CHECK(is_returned == (slots == 1));
   if (is_returned) return;
   const instant end = kill_after == 10'000 ? 30'000 : 603'000;
@@ -327,7 +327,7 @@ TEST_CASE("worker: a retry waits for a hung attempt until that has survived its 
 
 TEST_CASE("worker: the record names the oldest hung tasks", "[worker]") {
   attempt_table table{10};
-  std::vector<assignment_text> inbox;
+  std::vector<received_task> inbox;
   for (attempt_id id = 1; id <= 10; ++id) {
     inbox.push_back(assignment_for("t" + std::to_string(id)));
     table.assigned(inbox);
@@ -347,10 +347,10 @@ TEST_CASE("worker: an attempt that another process started does not run again", 
   REQUIRE(table.step(0).prepare == ids{1});
   task_inputs inputs;
   inputs.was_started = true;
-  inputs.state = GENERATE(task_state::lost, task_state::running);
+  inputs.is_lost = GENERATE(true, false);
   table.prepared(1, inputs);
-  const auto reports = table.take_reports(0);
-  REQUIRE(reports.size() == (inputs.state == task_state::lost ? 0 : 1));
+  const auto reports = table.due_reports(0);
+  REQUIRE(reports.size() == (inputs.is_lost ? 0 : 1));
   CHECK((reports.empty() || reports[0].report.state == report_state::failed));
   CHECK(answer_all(table, 0).start.empty());
 }
@@ -361,7 +361,7 @@ TEST_CASE("worker: draining returns the tasks that have not started", "[worker]"
   REQUIRE(answer_all(table, 0).start == ids{1});
   table.drain();
   CHECK(table.step(0).stop.empty());
-  const auto reports = table.take_reports(0);
+  const auto reports = table.due_reports(0);
   REQUIRE(reports.size() == 1);
   CHECK(reports[0].name == "job.k-1.b");
   CHECK(reports[0].report.state == report_state::cancelled);
@@ -382,7 +382,7 @@ TEST_CASE("worker: a drain without a session waits only to report an outcome", "
   if (GENERATE(false, true))
     table.abort();
   else
-    table.responded(table.take_reports(0).at(0), report_response::accepted, 0);
+    table.responded(table.due_reports(0).at(0), report_response::accepted, 0);
   CHECK(table.is_drained(true));
   CHECK_FALSE(table.is_drained(false));  // The scheduler has not taken back the second task.
 }

@@ -111,6 +111,12 @@ troupe::testing::sim_ensemble ensemble_with_scheduler(std::uint64_t seed) {
        .plugins = "{ path: " SCHEDULER_PLUGIN " }"}};
 }
 
+bool has_chain_succeeded(troupe::testing::sim_ensemble& ensemble) {
+  run_record run;
+  REQUIRE(decode(ensemble.client(1).get("/tasks/runs/chain/k-1").value_or(""), run));
+  return run.state == run_state::succeeded;
+}
+
 /// Returns how often the worker registered.
 int run_chain_under_faults(std::uint64_t seed) {
   auto ensemble = ensemble_with_scheduler(seed);
@@ -196,12 +202,11 @@ TEST_CASE("worker: a long task runs once across an outage that outlasts the sess
   ensemble.run_for(ends_in_outage ? 120s : 12s);
   REQUIRE(ensemble.heal());
 
-  task_record task;
-  for (int i = 0; i < 60 && task.state != task_state::succeeded; ++i) {
+  for (int i = 0; i < 60; ++i) {
     ensemble.run_for(1s);
-    REQUIRE(decode(ensemble.client(1).get("/tasks/runs/chain/k-1/a").value_or(""), task));
+    if (has_chain_succeeded(ensemble)) break;
   }
-  CHECK(task.state == task_state::succeeded);
+  CHECK(has_chain_succeeded(ensemble));
   CHECK(machine.registrations >= 2);
   CHECK(machine.starts == 1);
 }
@@ -223,11 +228,6 @@ TEST_CASE("worker: a command that cannot be killed traps no other task", "[simul
   const auto offer = [&] {
     return *read_worker(ensemble.client(1).get("/tasks/workers/w1").value_or(""));
   };
-  const auto task = [&] {
-    task_record record;
-    REQUIRE(decode(ensemble.client(1).get("/tasks/runs/chain/k-1/a").value_or(""), record));
-    return record;
-  };
 
   simulated_machine machine{world.kj_timer()};
   machine.task_time = 120 * kj::SECONDS;
@@ -238,13 +238,14 @@ TEST_CASE("worker: a command that cannot be killed traps no other task", "[simul
   ensemble.run_for(30s);
   CHECK(offer().slots == 0);
   CHECK(offer().hung == std::vector<std::string>{"chain.k-1.a"});
-  CHECK(task().state == task_state::ready);
+  CHECK(ensemble.client(1).children("/tasks/inbox/w1").empty());
+  CHECK_FALSE(ensemble.client(1).children("/tasks/ready").empty());
 
   machine.task_time = 100 * kj::MILLISECONDS;
   ensemble.run_for(100s);
   CHECK(offer().slots == 1);
   CHECK(offer().hung.empty());
-  CHECK(task().state == task_state::succeeded);
+  CHECK(has_chain_succeeded(ensemble));
   CHECK(machine.starts == 2);
 }
 

@@ -4,8 +4,9 @@ if(TARGET Troupe::server)
   add_library(
     troupe_task_pool SHARED
     task_pool.cpp conversions.cpp ../../core/znodes/text.cpp ../../core/znodes/text_fields.cpp
-    ../worker/core/attempt_table.cpp ../worker/core/command_output.cpp
-    ../worker/core/log_outbox.cpp ../worker/core/secret_masker.cpp ../worker/secret_files.cpp)
+    ../worker/core/attempt.cpp ../worker/core/attempt_table.cpp ../worker/core/command_output.cpp
+    ../worker/core/log_outbox.cpp ../worker/core/secret_masker.cpp
+    ../worker/core/worker_session.cpp ../worker/secret_files.cpp)
   target_link_libraries(troupe_task_pool PUBLIC Troupe::server plugin_scheduler_structs)
   target_include_directories(
     troupe_task_pool PUBLIC "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>"

@@ -29,6 +29,47 @@ std::string shortened(std::string_view text) {
   return all;
 }
 
+report_info to_info(const attempts::outgoing_report& outgoing) {
+  const auto& text = outgoing.report;
+  report_info request{.name = outgoing.name,
+                      .state = static_cast<report_state>(text.state),
+                      .attempt = text.attempt,
+                      .fence = text.fence,
+                      .output = text.body,
+                      .error_class = text.error_class,
+                      .retry = text.retry,
+                      .items = text.items};
+  request.note = text.note;
+  if (text.retry_after >= 0) request.retry_after = milliseconds{text.retry_after};
+  return request;
+}
+
+assignment_text to_entry(const assignment& received) {
+  ::scheduler::variables env;
+  for (const auto& entry : received.env)
+    env[entry.name] = entry.value;
+  return {.task = {received.job, received.run, received.task},
+          .attempt = received.attempt,
+          .fence = received.fence,
+          .cancelled = received.cancelled,
+          .limits = {.start_to_close = received.timeout.count(),
+                     .heartbeat = received.heartbeat_timeout.count()},
+          .payload = received.payload,
+          .item = received.item,
+          .env = std::move(env),
+          .secrets = received.secrets,
+          .fire_time = received.fire_time,
+          .date = received.date,
+          .is_brief = received.brief};
+}
+
+attempts::received_task to_task(const assignment& received,
+                                const std::optional<task_details>& details, bool is_started) {
+  attempts::received_task task{to_entry(received), std::nullopt, is_started};
+  if (details) task.details = inputs_of(*details);
+  return task;
+}
+
 }  // namespace
 
 result<work_result> without_secrets(const result<work_result>& answer,
@@ -78,18 +119,23 @@ report_text report_of(const result<work_result>& answer) {
   return report;
 }
 
-// Uses the text record, because only that has the hung tasks.
-register_ registration_of(const pool_options& options, ::scheduler::worker_record record,
-                          const std::string& takeover_key) {
+::scheduler::worker_record record_of(const pool_options& options) {
+  ::scheduler::worker_record record;
+  record.slots = static_cast<std::uint32_t>(options.size);
   record.load = options.load;
   record.labels = options.labels;
   record.jobs = options.jobs;
   record.features = attempts::worker_features(options.secrets_dir);
   record.features.emplace_back(::scheduler::handler_feature);
-  record.features.emplace_back(::scheduler::next_task_feature);
-  record.features.emplace_back(::scheduler::brief_polls_feature);
   for (const auto& [name, quantity] : options.resources)
     record.capacity[name] = quantity;
+  return record;
+}
+
+// Uses the text record, because only that has the hung tasks.
+register_ to_request(const pool_options& options, const attempts::register_call& call,
+                     const std::string& takeover_key) {
+  const auto& record = call.record;
   auto text = ::scheduler::write_worker(record);
   if (const auto parsed = ::scheduler::read_worker(text); parsed && *parsed == record) {
     register_ request{.worker = options.worker, .record = std::move(text), .mount = options.mount};
@@ -99,7 +145,7 @@ register_ registration_of(const pool_options& options, ::scheduler::worker_recor
   // The text would hide an invalid name, such as "a,b". In this form, the server reports it.
   register_ settings{.worker = options.worker,
                      .slots = record.slots,
-                     .load = options.load,
+                     .load = record.load,
                      .labels = options.labels,
                      .resources = options.resources,
                      .draining = record.draining,
@@ -110,38 +156,42 @@ register_ registration_of(const pool_options& options, ::scheduler::worker_recor
   return settings;
 }
 
-report_info to_request(const attempts::outgoing_report& outgoing) {
-  const auto& text = outgoing.report;
-  report_info request{.name = outgoing.name,
-                      .state = static_cast<report_state>(text.state),
-                      .attempt = text.attempt,
-                      .fence = text.fence,
-                      .output = text.body,
-                      .error_class = text.error_class,
-                      .retry = text.retry,
-                      .items = text.items};
-  request.note = text.note;
-  if (text.retry_after >= 0) request.retry_after = milliseconds{text.retry_after};
+tasks::report to_request(const pool_options& options, const attempts::report_call& call) {
+  tasks::report request{.worker = options.worker, .mount = options.mount};
+  request.start_next = call.start_next;
+  for (const auto& outgoing : call.reports)
+    request.reports.push_back(to_info(outgoing));
   return request;
 }
 
-assignment_text to_entry(const assignment& received) {
-  ::scheduler::variables env;
-  for (const auto& entry : received.env)
-    env[entry.name] = entry.value;
-  return {.task = {received.job, received.run, received.task},
-          .attempt = received.attempt,
-          .fence = received.fence,
-          .cancelled = received.cancelled,
-          .limits = {.start_to_close = received.timeout.count(),
-                     .heartbeat = received.heartbeat_timeout.count()},
-          .payload = received.payload,
-          .item = received.item,
-          .env = std::move(env),
-          .secrets = received.secrets,
-          .fire_time = received.fire_time,
-          .date = received.date,
-          .is_brief = received.brief};
+append_logs to_request(const pool_options& options, const attempts::logs_call& call) {
+  append_logs request{.worker = options.worker, .mount = options.mount};
+  for (const auto& [id, chunk] : call.chunks)
+    request.chunks.push_back({.name = ::scheduler::entry_of(chunk.task),
+                              .attempt = chunk.attempt,
+                              .fence = chunk.fence,
+                              .offset = chunk.offset,
+                              .data = chunk.data});
+  return request;
+}
+
+std::vector<attempts::received_task> inbox_of(const poll_result& polled) {
+  std::vector<attempts::received_task> inbox;
+  inbox.reserve(polled.assignments.size());
+  for (const auto& received : polled.assignments)
+    inbox.push_back(to_task(received, received.details, false));
+  return inbox;
+}
+
+attempts::report_reply reply_of(const report_result& answer, std::size_t reports) {
+  attempts::report_reply reply;
+  for (const auto each : answer.replies)
+    reply.responses.push_back(
+        static_cast<attempts::report_response>(std::min(each, hearing::invalid)));
+  reply.responses.resize(reports, attempts::report_response::not_understood);
+  for (const auto& next : answer.next)
+    reply.next.push_back(to_task(next.assignment.value(), next.details, next.started));
+  return reply;
 }
 
 }  // namespace troupe::tasks::detail

@@ -3,10 +3,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <stop_token>
 #include <tuple>
 #include <utility>
+#include <variant>
 
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
@@ -20,24 +22,20 @@
 #include "client/pool/hung_log.hpp"
 #include "client/pool/load_reader.hpp"
 #include "client/pool/shared_outbox.hpp"
-#include "client/worker/core/attempt_table.hpp"
 #include "client/worker/core/command_output.hpp"
 #include "client/worker/core/secret_masker.hpp"
+#include "client/worker/core/worker_session.hpp"
 #include "client/worker/secret_files.hpp"
 #include "client/worker/takeover_key.hpp"
-#include "core/znodes/layout.hpp"
 
 namespace troupe::tasks {
 namespace {
 
 using namespace detail;
 
-/// The leader ends only one poll early for a cancellation, and that reply can be lost.
-constexpr milliseconds busy_poll{1'000};
-constexpr milliseconds idle_poll{30'000};
 constexpr milliseconds load_interval{1'000};
 
-/// Drives the same `attempt_table` as `troupe worker`, with actors in the place of commands.
+/// Drives the same `worker_session` as `troupe worker`, with actors in the place of commands.
 class task_pool final : public embed::worker_pool {
 public:
   task_pool(caf::actor_config& config, endpoint servers, pool_options options,
@@ -47,7 +45,7 @@ public:
                      options.stop_timeout, /*reconnects_while_stopping=*/true},
                     std::move(spawn_worker)),
         pool_(std::move(options)),
-        table_(pool_.size, {.kill_after = pool_.stop_timeout.count(), .needs_probe = true}) {
+        core_(record_of(pool_), {.kill_after = pool_.stop_timeout.count(), .needs_probe = true}) {
     keep_whole_errors();
   }
 
@@ -66,16 +64,11 @@ private:
     return std::chrono::duration_cast<milliseconds>(elapsed).count();
   }
 
-  [[nodiscard]] register_ registration() const {
-    return registration_of(pool_, offer_, takeover_key_);
-  }
-
   /// After a restart, the registration fails until the previous session of this name has expired.
   void on_session() override {
     if (pool_.load_function && !load_reader_) return start_reading_load();
-    table_.update_record(offer_);
-    sent_load_ = pool_.load;
-    send_registration();
+    core_.open();
+    advance();
   }
 
   /// Waits briefly for the first value, so that a busy pool does not register as idle.
@@ -96,41 +89,16 @@ private:
   void read_load() {
     this->request(load_reader_, caf::infinite, pool_.load).then([this](std::int64_t load) {
       pool_.load = load;
+      core_.set_load(load);
       stop_awaiting_load();
-      is_load_due_ = sent_load_ != load;
-      send_next(now_ms());
+      advance();
       after(load_interval, [this] { read_load(); });
     });
   }
 
-  /// A refused update holds up no report, and is repeated after the next reading.
-  void send_load() {
-    is_sending_ = true;
-    sent_load_ = pool_.load;
-    call(registration(), [this](const call_result<register_result>& registered) {
-      if (!registered) {
-        warn(registered.error());
-        sent_load_.reset();
-      }
-      is_sending_ = is_load_due_ = false;
-      advance();
-    });
-  }
-
-  void send_registration() {
-    call(registration(), [this](const call_result<register_result>& registered) {
-      if (!registered) return retry(registered.error(), [this] { on_session(); });
-      is_registered_ = true;
-      table_.registered();
-      table_.begin_poll();  // Without names, the first poll returns any assignment at once.
-      poll_inbox({});
-      advance();
-    });
-  }
-
   void on_session_end() override {
-    is_registered_ = is_sending_ = awaits_load_ = false;
-    table_.session_lost(now_ms());
+    awaits_load_ = false;
+    core_.session_lost(now_ms());
     advance();
   }
 
@@ -139,31 +107,13 @@ private:
     advance();
   }
 
-  void poll_inbox(std::vector<std::string> known) {
-    const bool is_idle = known.empty() && table_.running() + table_.unreported() == 0;
-    call(tasks::poll{pool_.worker, std::move(known), is_idle ? idle_poll : busy_poll, pool_.mount},
-         [this](const call_result<poll_result>& polled) {
-           // The registration may be the cause, for example if its znode was deleted.
-           if (!polled) return retry(polled.error(), [this] { on_session(); });
-           std::vector<assignment_text> inbox;
-           for (const auto& received : polled->assignments)
-             inbox.push_back(to_entry(received));
-           table_.assigned(inbox);
-           for (const auto& received : polled->assignments)
-             keep_details(received, received.details);
-           advance();
-           poll_inbox(table_.begin_poll());
-         });
-  }
-
   void advance() {
     const auto now = now_ms();
     for (auto& [id, text] : logs_->take_progress())
       table_.progressed(id, std::move(text), now);
     const auto next = table_.step(now);
     for (const auto id : next.prepare)
-      prepare(id);
-    given_details_.clear();
+      prepare(id, table_.at(id).assignment.task);
     for (const auto id : next.start)
       start_attempt(id);
     for (const auto id : next.stop) {
@@ -173,13 +123,15 @@ private:
     for (const auto id : next.probe)
       probe(id);
     for (const auto id : next.hung)
-      log_hung(pool_.worker, table_.assignment(id));
+      log_hung(pool_.worker, table_.at(id).assignment);
     for (const auto id : next.overlapping)
-      log_overlap(pool_.worker, table_.assignment(id));
-    send_next(now);
+      log_overlap(pool_.worker, table_.at(id).assignment);
+    const auto calls = logs_->locked([&](auto& outbox) { return core_.take_calls(outbox, now); });
+    for (const auto& due : calls)
+      std::visit([this, id = due.id](const auto& each) { this->send_call(id, each); }, due.request);
     set_alarm(now);
     const bool can_never_report = table_.running() == 0 && has_deployment_ended();
-    if (is_stopping() && (table_.is_drained(!is_registered_) || can_never_report)) finish();
+    if (is_stopping() && (core_.has_ended() || can_never_report)) finish();
   }
 
   void probe(attempts::attempt_id id) {
@@ -189,50 +141,33 @@ private:
     });
   }
 
-  /// Timers cannot be cancelled, so a new one is set only for an earlier deadline.
+  /// Timers cannot be cancelled, so a new one is set only for an earlier deadline. Writing a log
+  /// does not wake the pool, but a busy poll ends before the round is due.
   void set_alarm(::scheduler::instant now) {
-    auto deadline = table_.next_deadline(now);
-    // Writing a log does not wake the pool, but a busy poll ends before the round is due.
-    const auto round = logs_->locked([](auto& outbox) { return outbox.next_round(); });
-    if (round && *round > now) deadline = std::min(*round, deadline.value_or(*round));
-    if (!deadline || (alarm_ && *alarm_ <= *deadline)) return;
-    alarm_ = deadline;
-    after(milliseconds{*deadline - now}, [this, deadline] {
-      if (alarm_ == deadline) alarm_.reset();
+    const auto deadline =
+        logs_->locked([&](auto& outbox) { return core_.next_deadline(outbox, now); });
+    if (!deadline || (!alarms_.empty() && *alarms_.begin() <= *deadline)) return;
+    alarms_.insert(*deadline);
+    after(milliseconds{*deadline - now}, [this, due = *deadline] {
+      alarms_.erase(due);
       advance();
     });
   }
 
-  /// Makes a call for the inputs of an attempt, which fails if they are gone or forbidden.
-  template <class Request>
-  void read_input(attempts::attempt_id id, const Request& message,
-                  const std::function<void(const result_for<Request>&)>& on_success) {
-    call(message, [=, this](const call_result<result_for<Request>>& answer) {
-      if (answer) {
-        on_success(*answer);
-      } else if (answer.error().is(client::fault::no_auth) ||
-                 answer.error().is(client::fault::no_node)) {
-        table_.unreadable(id, answer.error().message);
-      } else {
-        return retry(answer.error(), [=, this] { read_input(id, message, on_success); });
-      }
-      advance();
-    });
-  }
-
-  void keep_details(const assignment& received, const std::optional<task_details>& details) {
-    if (details) given_details_[{received.name, received.fence}] = *details;
-  }
-
-  void prepare(attempts::attempt_id id) {
-    const auto name = table_.assignment(id).task;
-    const auto given =
-        given_details_.find({::scheduler::entry_of(name), table_.assignment(id).fence});
-    if (given != given_details_.end()) return table_.prepared(id, inputs_of(given->second));
-    read_input(id, describe_task{name.job, name.run, name.task, pool_.mount},
-               [=, this](const describe_task_result& details) {
-                 table_.prepared(id, inputs_of(details));
-               });
+  /// The attempt fails if its inputs are gone or forbidden.
+  void prepare(attempts::attempt_id id, const ::scheduler::task_name& task) {
+    call(describe_task{task.job, task.run, task.task, pool_.mount},
+         [this, id, task](const call_result<describe_task_result>& answer) {
+           if (answer) {
+             table_.prepared(id, inputs_of(*answer));
+           } else if (answer.error().is(client::fault::no_auth) ||
+                      answer.error().is(client::fault::no_node)) {
+             table_.unreadable(id, answer.error().message);
+           } else {
+             return retry(answer.error(), [this, id, task] { prepare(id, task); });
+           }
+           advance();
+         });
   }
 
   /// Returns the report for an actor's answer, and a remark for the attempt's log.
@@ -242,7 +177,7 @@ private:
     auto outcome = report_of(without_secrets(answer, values));
     std::string remark;
     if (answer)
-      remark = attempts::account_for_masking(outcome, table_.inputs(id).result,
+      remark = attempts::account_for_masking(outcome, table_.at(id).inputs->result,
                                              attempts::masked(answer->output, values).is_masked,
                                              outcome.items != answer->items);
     return {std::move(outcome), std::move(remark)};
@@ -257,8 +192,9 @@ private:
   }
 
   void start_attempt(attempts::attempt_id id) {
-    const auto& entry = table_.assignment(id);
-    if (!table_.inputs(id).command.empty()) return fail_unstarted(id, attempts::no_shell_report());
+    const auto& entry = table_.at(id).assignment;
+    if (!table_.at(id).inputs->command.empty())
+      return fail_unstarted(id, attempts::no_shell_report());
     const auto secrets = attempts::read_secrets(pool_.secrets_dir, entry.secrets);
     if (!secrets)
       return fail_unstarted(id,
@@ -278,24 +214,23 @@ private:
       std::string remark;
       std::tie(outcome, remark) = outcome_of(id, answer, values);
       if (answer && answer->error_class.empty() && outcome.error_class == "result-too-large" &&
-          table_.inputs(id).result == attempts::result_use::discarded) {
+          table_.at(id).inputs->result == attempts::result_use::discarded) {
         const work_result only_items{.items = answer->items};
         outcome = outcome_of(id, only_items, values).first;
       }
+      if (table_.at(id).is_hung) log_return(pool_.worker, table_.at(id).assignment);
       logs_->locked([&](auto& outbox) {
         if (const auto rest = masker->finish() + remark; !rest.empty())
           outbox.printed(id, rest, now_ms());
-        outbox.ended(id);
+        core_.ended(id, std::move(outcome), outbox);
       });
-      if (table_.is_hung(id)) log_return(pool_.worker, table_.assignment(id));
-      table_.ended(id, std::move(outcome));
       advance();
     };
     // The handler has done its work, and another attempt would only repeat it.
     const auto on_wrong_type = [ended](std::string reason) {
       ended(work_result{.output = std::move(reason), .error_class = "actor", .retry = false});
     };
-    const auto& inputs = table_.inputs(id);
+    const auto& inputs = table_.at(id).inputs.value();
     const task_context context{::scheduler::entry_of(entry.task), stops_[id].get_token()};
     start_job<work_result>(id,
                            work{entry.task.job, entry.task.run, entry.task.task, entry.attempt,
@@ -305,99 +240,59 @@ private:
                            ended, on_wrong_type);
   }
 
-  /// Returns true if it has sent the registration, which must precede further reports.
-  bool send_offer() {
-    if (table_.update_record(offer_)) is_offer_due_ = true;
-    // A drained pool only closes its session, which does not wait for a quorum.
-    if (!is_offer_due_ || table_.is_drained(false)) return false;
-    send_in_turn(registration(), [this](const register_result&) { is_offer_due_ = false; });
-    return true;
-  }
-
-  void send_next(::scheduler::instant now) {
-    if (!is_registered_ || is_sending_ || send_offer()) return;
-    if (is_load_due_ && !table_.is_draining()) return send_load();
-    auto output = logs_->locked([&](auto& outbox) { return outbox.take(now); });
-    if (output.empty()) return send_reports(now);
-    send_output(std::move(output));
-  }
-
-  /// Refused output is dropped, because logging must not fail a task. Reports get the next turn, so
-  /// that a flood of output cannot hold back heartbeats.
-  void send_output(std::vector<attempts::outgoing_log> batch) {
-    append_logs request{.worker = pool_.worker, .mount = pool_.mount};
-    for (const auto& [id, chunk] : batch)
-      request.chunks.push_back({.name = ::scheduler::entry_of(chunk.task),
-                                .attempt = chunk.attempt,
-                                .fence = chunk.fence,
-                                .offset = chunk.offset,
-                                .data = chunk.data});
-    is_sending_ = true;
-    call(std::move(request),
-         [this, batch = std::move(batch)](const call_result<append_logs_result>& appended) {
-           if (!appended) warn(appended.error());
-           logs_->locked([&](auto& outbox) { outbox.sent(batch); });
-           is_sending_ = false;
-           if (!send_offer()) send_reports(now_ms());
+  template <class Request, class Handler>
+  void send_request(attempts::call_id id, Request message, Handler on_success) {
+    call(std::move(message),
+         [this, id, on_success](const call_result<result_for<Request>>& answer) {
+           if (answer)
+             on_success(*answer);
+           else
+             on_failure(id, answer.error());
            advance();
          });
   }
 
-  void send_reports(::scheduler::instant now) {
-    auto batch = table_.take_reports(now);
-    // A reader takes the log of an ended attempt for complete.
-    logs_->locked([&](auto& outbox) {
-      std::erase_if(batch, [&](const auto& outgoing) { return outbox.delays_report(outgoing.id); });
-    });
-    if (batch.empty()) return;
-    tasks::report reports{.worker = pool_.worker, .mount = pool_.mount};
-    for (const auto& outgoing : batch)
-      reports.reports.push_back(to_request(outgoing));
-    send_in_turn(std::move(reports), [this, batch](const report_result& answer) {
-      for (std::size_t i = 0; i < batch.size(); ++i) {
-        const auto reply = std::min(answer.replies.at(i), hearing::invalid);
-        table_.responded(batch[i], static_cast<attempts::report_response>(reply), now_ms());
-      }
-      std::vector<assignment_text> next;
-      for (const auto& returned : answer.next) {
-        next.push_back(to_entry(returned.assignment.value()));
-        keep_details(returned.assignment.value(), returned.details);
-      }
-      table_.continued(batch, next);
-    });
+  void on_failure(attempts::call_id id, const call_error& error) {
+    if (core_.failed(id, error.is(client::fault::limit_exceeded)))
+      retry(error, [this] { on_session(); });
+    else
+      warn(error);
   }
 
-  /// The table allows one batch of reports in flight, and returns a failed batch again.
-  template <class Request, class Handler>
-  void send_in_turn(Request message, Handler on_success) {
-    is_sending_ = true;
-    call(std::move(message), [this, on_success](const call_result<result_for<Request>>& answer) {
-      const auto end_turn = [this] {
-        is_sending_ = false;
-        advance();
-      };
-      if (!answer) return retry(answer.error(), end_turn);
-      on_success(*answer);
-      end_turn();
+  void send_call(attempts::call_id id, const attempts::register_call& due) {
+    send_request(id, to_request(pool_, due, takeover_key_),
+                 [this, id](const register_result&) { core_.registered(id); });
+  }
+
+  void send_call(attempts::call_id id, const attempts::poll_call& due) {
+    send_request(id, tasks::poll{pool_.worker, due.known, milliseconds{due.timeout}, pool_.mount},
+                 [this, id](const poll_result& polled) { core_.polled(id, inbox_of(polled)); });
+  }
+
+  void send_call(attempts::call_id id, const attempts::report_call& due) {
+    send_request(id, to_request(pool_, due),
+                 [this, id, count = due.reports.size()](const report_result& answer) {
+                   core_.reported(id, reply_of(answer, count), now_ms());
+                 });
+  }
+
+  void send_call(attempts::call_id id, const attempts::logs_call& due) {
+    call(to_request(pool_, due), [this, id](const call_result<append_logs_result>& appended) {
+      if (!appended) warn(appended.error());
+      logs_->locked([&](auto& outbox) { core_.logs_sent(id, outbox); });
+      advance();
     });
   }
 
   pool_options pool_;  ///< `load` is the last one that was read.
   caf::actor load_reader_;
-  std::optional<std::int64_t> sent_load_;  ///< Empty after a failed update.
-  bool is_load_due_ = false;
   bool awaits_load_ = false;  ///< The first session has not registered yet.
   const std::string takeover_key_ = attempts::random_takeover_key();
-  attempts::attempt_table table_;
+  attempts::worker_session core_;
+  attempts::attempt_table& table_ = core_.attempts();
   std::map<attempts::attempt_id, std::stop_source> stops_;  ///< Of the running attempts.
-  /// By name and fence. A task's state can change, so these serve only the next `advance`.
-  std::map<std::pair<std::string, std::uint64_t>, task_details> given_details_;
   const std::shared_ptr<shared_outbox> logs_ = std::make_shared<shared_outbox>();
-  std::optional<::scheduler::instant> alarm_;  ///< The deadline of the earliest pending timer.
-  bool is_registered_ = false;                 ///< In the current session.
-  bool is_sending_ = false;  ///< A call other than a poll or a read, or its retry, is pending.
-  ::scheduler::worker_record offer_;  ///< The table's part of the newest registration.
-  bool is_offer_due_ = false;         ///< The scheduler has not acknowledged `offer_`.
+  std::set<::scheduler::instant> alarms_;  ///< The deadlines of the pending timers.
 };
 
 }  // namespace

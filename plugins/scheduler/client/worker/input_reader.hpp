@@ -1,22 +1,19 @@
-/// Reads a task's inputs from the scheduler's znodes.
+/// Reads the inputs of a task that did not come with its assignment.
 #pragma once
 
 #include <memory>
 #include <optional>
-#include <string>
 
 #include <kj/async.h>
+#include <kj/timer.h>
 
-#include <troupe/client/session.hpp>
-
-#include "client/worker/core/task_inputs.hpp"
-#include "core/znodes/layout.hpp"
+#include "client/worker/codec/worker_calls.hpp"
 
 namespace scheduler::worker {
 
-/// Reads only the upstream results if the task is `described`.
-/// The promise fails with an exception that names the znode that could not be read.
-kj::Promise<task_inputs> read_inputs(std::shared_ptr<troupe::client::session> session, layout paths,
-                                     task_name task, std::optional<described_task> described);
+/// Reads the task's `details` if they are absent, and then the upstream results.
+/// The promise fails with an exception that names the task that could not be read.
+kj::Promise<task_inputs> read_inputs(std::shared_ptr<worker_calls> calls, kj::Timer& timer,
+                                     task_name task, std::optional<task_inputs> details);
 
 }  // namespace scheduler::worker

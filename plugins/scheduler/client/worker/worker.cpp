@@ -3,22 +3,19 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <variant>
 
 #include <troupe/base/text.hpp>
 #include <troupe/client/recipe.hpp>
 
 #include "client/worker/input_reader.hpp"
 #include "core/assignment/job_filter.hpp"
-#include "core/znodes/layout.hpp"
 
 namespace scheduler::worker {
 namespace {
 
 namespace client = troupe::client;
 
-/// The leader ends only one poll early for a cancellation, and that reply can be lost.
-constexpr duration busy_poll_ms = 1'000;
-constexpr duration idle_poll_ms = 30'000;
 constexpr auto close_timeout = 2 * kj::SECONDS;
 
 bool is_permanent(client::fault what) {
@@ -49,10 +46,7 @@ std::string withdrawal_reason(bool is_offline, bool is_draining) {
 worker::worker(worker_settings settings, client::environment around, launcher& commands,
                worker_log& log)
     : settings_(std::move(settings)), around_(around), commands_(commands), log_(log),
-      table_(settings_.record.slots, {.kill_after = settings_.kill_after}) {
-  settings_.record.features.emplace_back(next_task_feature);
-  settings_.record.features.emplace_back(brief_polls_feature);
-}
+      core_(settings_.record, {.kill_after = settings_.kill_after}) {}
 
 kj::Promise<std::size_t> worker::run() {
   auto drained = new_signal(drained_);
@@ -91,31 +85,26 @@ kj::Promise<void> worker::stay_registered() {
   if (session_ && session_->is_rejected()) {
     // No outcome can be reported any more, and the scheduler gives the tasks to other workers.
     rejection_ = session_->last_failure();
-    note_lost_session();
+    core_.session_lost(now());
     abort();
     return kj::NEVER_DONE;
   }
   if (!session_ || session_->state() == client::session_state::lost) {
     if (session_) {
-      note_lost_session();
+      core_.session_lost(now());
+      advance();
       report(outage_.session_failed("the session is lost: " + session_->last_failure(),
                                     monotonic_now()));
     }
     calls_.reset();
     ++around_.seed;
     session_ = std::make_shared<client::session>(around_, settings_.connection);
-    calls_.emplace(*session_, settings_.mount, settings_.name);
+    calls_ = std::make_shared<worker_calls>(*session_, settings_.mount, settings_.name);
   }
-  table_.update_record(settings_.record);
   return connect()
-      .then([this] { return register_worker(); })
       .then([this] { return serve(); })
       .catch_([this](kj::Exception&& error) { return recover(kj::mv(error)); })
       .then([this] { return stay_registered(); });
-}
-
-kj::Promise<void> worker::register_worker() {
-  return calls_->register_worker(settings_.record, settings_.takeover_key);
 }
 
 kj::Promise<void> worker::connect() {
@@ -140,19 +129,11 @@ void worker::report(const std::string& message) {
   if (!message.empty()) log_.connection_changed(message);
 }
 
-/// Ends only by an exception.
 kj::Promise<void> worker::serve() {
-  is_offline_ = false;
-  table_.registered();
-  log_.registered();
-  was_registered_ = true;
-  table_.begin_poll();  // Without names, the first poll returns any assignment at once.
-  return poll({}).exclusiveJoin(send());
-}
-
-void worker::note_lost_session() {
-  is_offline_ = true;
-  table_.session_lost(now());
+  auto failure = new_signal(serving_);
+  core_.open();
+  advance();
+  return failure;
 }
 
 kj::Promise<void> worker::recover(kj::Exception&& error) {
@@ -160,7 +141,7 @@ kj::Promise<void> worker::recover(kj::Exception&& error) {
   if (!was_registered_ && is_permanent(problem.what)) return kj::mv(error);
   if (session_->is_rejected()) return kj::READY_NOW;
   if (session_->state() == client::session_state::lost)
-    note_lost_session();
+    core_.session_lost(now());
   else if (was_registered_ && problem.what == client::fault::node_exists)
     report(outage_.call_failed(
         troupe::formatted("the name {} is still registered by another session; the worker "
@@ -172,81 +153,61 @@ kj::Promise<void> worker::recover(kj::Exception&& error) {
   return around_.timer.afterDelay(outage_.next_pause(jitter_()).count() * kj::NANOSECONDS);
 }
 
-kj::Promise<void> worker::poll(const std::vector<std::string>& known) {
-  const bool is_idle = known.empty() && table_.running() + table_.unreported() == 0;
-  return calls_->poll(known, is_idle ? idle_poll_ms : busy_poll_ms)
-      .then([this](const received_tasks& inbox) {
-        outage_.call_succeeded();
-        table_.assigned(inbox.assignments);
-        advance(inbox);
-        return poll(table_.begin_poll());
-      });
+// ------------------------------------------------------------------------------------ the calls
+
+kj::Promise<void> worker::send(call_id id, const register_call& call) {
+  return calls_->register_worker(call, settings_.takeover_key).then([this, id] {
+    if (!core_.registered(id)) return;
+    log_.registered();
+    was_registered_ = true;
+  });
 }
 
-kj::Promise<void> worker::send() {
-  const auto again = [this] { return send(); };
-  if (table_.update_record(settings_.record)) return register_worker().then(kj::cp(again));
-  // Output and reports take turns, so that a flood of output cannot hold back heartbeats.
-  auto output = outbox_.take(now());
-  if (!output.empty())
-    return send_output(std::move(output))
-        .then([this]() -> kj::Promise<void> {
-          if (table_.update_record(settings_.record)) return register_worker();
-          return send_reports(table_.take_reports(now()));
-        })
-        .then(kj::cp(again));
-  if (auto reports = table_.take_reports(now()); !reports.empty())
-    return send_reports(std::move(reports)).then(kj::cp(again));
-  auto woken = new_signal(wake_sender_);
-  if (const auto round = outbox_.next_round())
-    woken = woken.exclusiveJoin(
-        around_.timer.afterDelay(std::max<duration>(*round - now(), 0) * kj::MILLISECONDS));
-  return woken.then(kj::cp(again));
+kj::Promise<void> worker::send(call_id id, const poll_call& call) {
+  return calls_->poll(call).then([this, id](std::vector<received_task>&& inbox) {
+    outage_.call_succeeded();
+    for (auto& task : inbox)
+      if (!takes_job(task.task)) task.details.reset();  // So it comes to `prepare`.
+    core_.polled(id, std::move(inbox));
+  });
 }
 
-/// Refused output is dropped, because logging must not fail a task.
-kj::Promise<void> worker::send_output(std::vector<outgoing_log> batch) {
-  auto call = calls_->append_logs(batch);
+kj::Promise<void> worker::send(call_id id, const report_call& call) {
+  return calls_->report(call).then(
+      [this, id](report_reply&& reply) { core_.reported(id, std::move(reply), now()); });
+}
+
+kj::Promise<void> worker::send(call_id id, const logs_call& call) {
   const auto refused = [this](kj::Exception&& error) {
     if (session_->state() == client::session_state::lost) kj::throwFatalException(kj::mv(error));
     const auto reason = client::problem_of(error).text;
     if (std::exchange(last_output_failure_, reason) != reason) log_.output_dropped(reason);
   };
-  return call.then([this] { last_output_failure_.clear(); }, kj::cp(refused))
-      .then([this, batch = std::move(batch)] { outbox_.sent(batch); });
+  return calls_->append_logs(call)
+      .then([this] { last_output_failure_.clear(); }, kj::cp(refused))
+      .then([this, id] { core_.logs_sent(id, outbox_); });
 }
 
-kj::Promise<void> worker::send_reports(std::vector<outgoing_report> reports) {
-  // A reader takes the log of an ended attempt for complete.
-  std::erase_if(reports, [this](const auto& report) { return outbox_.delays_report(report.id); });
-  if (reports.empty()) return kj::READY_NOW;
-  auto responses = calls_->report(reports);
-  const auto batch = std::make_shared<const std::vector<outgoing_report>>(std::move(reports));
-  return responses.then(
-      [this, batch](const report_reply& received) -> kj::Promise<void> {
-        for (std::size_t i = 0; i < batch->size(); ++i)
-          table_.responded((*batch)[i], received.responses[i], now());
-        table_.continued(*batch, received.next.assignments);
-        advance(received.next);
-        return kj::READY_NOW;
-      },
-      [this, batch](kj::Exception&& error) -> kj::Promise<void> {
-        // The ends of runs with many followers can exceed one transaction.
-        if (batch->size() == 1 || client::problem_of(error).what != client::fault::limit_exceeded)
-          return kj::mv(error);
-        const auto half = batch->begin() + std::ssize(*batch) / 2;
-        return send_reports({batch->begin(), half}).then([this, batch, half] {
-          return send_reports({half, batch->end()});
-        });
-      });
+void worker::send_calls(instant time) {
+  for (const auto& call : core_.take_calls(outbox_, time)) {
+    const auto failed = [this, id = call.id](kj::Exception&& error) {
+      const bool exceeds_limit = client::problem_of(error).what == client::fault::limit_exceeded;
+      if (core_.failed(id, exceeds_limit)) serving_->reject(kj::mv(error));
+    };
+    auto sent = kj::evalNow([&] {
+      return std::visit([&](const auto& request) { return send(call.id, request); }, call.request);
+    });
+    tasks_.add(sent.catch_(kj::cp(failed)).then([this] { advance(); }));
+  }
 }
 
 // --------------------------------------------------------------------------------- the commands
 
-void worker::advance(const received_tasks& received) {
-  const auto next = table_.step(now());
+void worker::advance() {
+  const auto time = now();
+  const auto next = table_.step(time);
   for (const auto id : next.prepare)
-    prepare(id, received);
+    prepare(id);
   for (const auto id : next.start)
     start(id);
   for (const auto id : next.stop)
@@ -259,41 +220,44 @@ void worker::advance(const received_tasks& received) {
   for (const auto id : next.overlapping)
     report(troupe::formatted("warning: task {} starts beside its earlier attempt, which is hung",
                              describe(id)));
-  if (wake_sender_.get() != nullptr) wake_sender_->fulfill();
+  send_calls(time);
+  set_alarm(time);
+  if (core_.has_ended()) drained_->fulfill();
+}
 
+/// A timer that rings too early costs only a step, so it is replaced only by an earlier one.
+void worker::set_alarm(instant time) {
+  const auto deadline = core_.next_deadline(outbox_, time);
+  if (!deadline) return;
+  const auto delay =
+      std::min<duration>(*deadline - time, client::suspend_meter::check_interval.count());
+  if (alarm_at_ && *alarm_at_ <= time + delay) return;
   alarm_.cancel("replaced");
-  if (const auto deadline = table_.next_deadline(now())) {
-    const auto delay =
-        std::min<duration>(*deadline - now(), client::suspend_meter::check_interval.count());
-    tasks_.add(alarm_.wrap(around_.timer.afterDelay(delay * kj::MILLISECONDS))
-                   .then([this] { advance(); }, [](kj::Exception&&) { /* replaced */ }));
-  }
-  if (table_.is_drained(is_offline_)) drained_->fulfill();
-}
-
-/// The details save the read of the job's definition, which has the payloads of all its tasks.
-kj::Promise<task_inputs> worker::inputs_of(const assignment_text& assignment,
-                                           const received_tasks& received) {
-  auto read = [session = session_, paths = layout{settings_.mount},
-               task = assignment.task](std::optional<described_task> described) {
-    return read_inputs(session, paths, task, std::move(described));
+  alarm_at_ = time + delay;
+  const auto ring = [this] {
+    alarm_at_.reset();
+    advance();
   };
-  const auto given = received.details.find({entry_of(assignment.task), assignment.fence});
-  if (given != received.details.end()) return read(given->second);
-  return calls_->describe(assignment.task).then(kj::mv(read));
+  tasks_.add(alarm_.wrap(around_.timer.afterDelay(delay * kj::MILLISECONDS))
+                 .then(kj::cp(ring), [](kj::Exception&&) { /* replaced */ }));
 }
 
-void worker::prepare(attempt_id id, const received_tasks& received) {
-  const auto failed = [this, id, session = session_](kj::Exception&& error) {
-    if (session->state() != client::session_state::lost)
+/// The inbox can hold the task of an earlier worker with this name.
+bool worker::takes_job(const task_name& task) const {
+  return settings_.record.jobs.empty() || matches_any(settings_.record.jobs, task.job);
+}
+
+void worker::prepare(attempt_id id) {
+  const auto failed = [this, id, calls = calls_](kj::Exception&& error) {
+    if (calls != calls_) return;
+    if (session_->state() == client::session_state::lost)
+      serving_->reject(kj::mv(error));
+    else
       table_.unreadable(id, error.getDescription().cStr());
-    else if (session == session_)
-      note_lost_session();
   };
-  const auto& task = table_.assignment(id).task;
-  // The inbox can hold the task of an earlier worker with this name.
-  auto read = job_filter{settings_.record.jobs}.admits(task.job)
-                  ? inputs_of(table_.assignment(id), received)
+  const auto& one = table_.at(id);
+  auto read = takes_job(one.assignment.task)
+                  ? read_inputs(calls_, around_.timer, one.assignment.task, one.inputs)
                   : kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
                                   kj::str("the worker's --job excludes this job; give workers with "
                                           "different jobs different names")};
@@ -303,28 +267,28 @@ void worker::prepare(attempt_id id, const received_tasks& received) {
 }
 
 void worker::start(attempt_id id) {
-  const auto key = table_.inputs(id).key;
-  log_.started(table_.assignment(id), key);
-  outbox_.started(id, table_.assignment(id));
+  const auto& one = table_.at(id);
+  const auto key = one.inputs.value().key;
+  log_.started(one.assignment, key);
+  outbox_.started(id, one.assignment);
   tasks_.add(commands_
-                 .run(table_.assignment(id), table_.inputs(id), new_signal(stops_[id]),
+                 .run(one.assignment, *one.inputs, new_signal(stops_[id]),
                       [this, id](std::string_view bytes) { add_output(id, bytes); })
                  .then([this, id, key](report_text&& outcome) {
-                   log_.ended(table_.assignment(id), key,
-                              table_.was_stopped(id) ? nullptr : &outcome);
-                   if (table_.is_hung(id))
+                   const auto& ended = table_.at(id);
+                   log_.ended(ended.assignment, key, ended.stop_sent ? nullptr : &outcome);
+                   if (ended.is_hung)
                      report(troupe::formatted(
                          "task {} is no longer hung, so its slot is free again", describe(id)));
                    stops_.erase(id);
-                   outbox_.ended(id);
-                   table_.ended(id, std::move(outcome));
+                   core_.ended(id, std::move(outcome), outbox_);
                    advance();
                  }));
 }
 
 void worker::stop(attempt_id id) {
-  const auto& task = table_.assignment(id);
-  auto reason = withdrawal_reason(is_offline_, table_.is_draining());
+  const auto& task = table_.at(id).assignment;
+  auto reason = withdrawal_reason(core_.is_offline(), table_.is_draining());
   if (table_.is_overdue(id, now()))
     reason = troupe::formatted(
         "it has exceeded the task's timeout of {} ms; make the task faster, or raise its `timeout`",
@@ -338,14 +302,14 @@ void worker::stop(attempt_id id) {
 }
 
 std::string worker::describe(attempt_id id) const {
-  const auto& task = table_.assignment(id);
+  const auto& task = table_.at(id).assignment;
   return troupe::formatted("{} attempt {}", entry_of(task.task), task.attempt);
 }
 
 void worker::add_output(attempt_id id, std::string_view bytes) {
-  const bool had_round = outbox_.next_round().has_value();
-  outbox_.printed(id, bytes, now());
-  if (!had_round && wake_sender_.get() != nullptr) wake_sender_->fulfill();
+  const auto time = now();
+  outbox_.printed(id, bytes, time);
+  set_alarm(time);
 }
 
 }  // namespace scheduler::worker

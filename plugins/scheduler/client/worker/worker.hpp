@@ -1,4 +1,4 @@
-/// The driver of `attempt_table`: keeps a session with the scheduler and runs commands.
+/// The driver of `worker_session`: keeps a session with the scheduler and runs commands.
 #pragma once
 
 #include <map>
@@ -16,8 +16,7 @@
 #include <troupe/client/suspend_meter.hpp>
 
 #include "client/worker/codec/worker_calls.hpp"
-#include "client/worker/core/attempt_table.hpp"
-#include "client/worker/core/log_outbox.hpp"
+#include "client/worker/core/worker_session.hpp"
 #include "client/worker/launcher.hpp"
 
 namespace scheduler::worker {
@@ -72,25 +71,25 @@ public:
 private:
   /// Registers and serves, again after every failure.
   kj::Promise<void> stay_registered();
-  kj::Promise<void> register_worker();
+  /// Ends only by the failure of a call.
   kj::Promise<void> serve();
   /// Waits for the session. If the outage's deadline comes first, it aborts and never resolves.
   kj::Promise<void> connect();
-  void note_lost_session();
   void report(const std::string& message);
   kj::Promise<void> recover(kj::Exception&& error);
-  kj::Promise<void> poll(const std::vector<std::string>& known);
-  /// Sends output, reports, and the record when it changes, one call at a time.
-  kj::Promise<void> send();
-  kj::Promise<void> send_output(std::vector<outgoing_log> batch);
-  kj::Promise<void> send_reports(std::vector<outgoing_report> reports);
 
-  /// Carries out what the table wants after an event.
-  /// @param received the tasks that the event has brought
-  void advance(const received_tasks& received = {});
-  void prepare(attempt_id id, const received_tasks& received);
-  kj::Promise<task_inputs> inputs_of(const assignment_text& assignment,
-                                     const received_tasks& received);
+  /// Each makes the call, and passes its reply to the core.
+  kj::Promise<void> send(call_id id, const register_call& call);
+  kj::Promise<void> send(call_id id, const poll_call& call);
+  kj::Promise<void> send(call_id id, const report_call& call);
+  kj::Promise<void> send(call_id id, const logs_call& call);
+  void send_calls(instant time);
+
+  /// Carries out what the core wants after an event.
+  void advance();
+  void set_alarm(instant time);
+  [[nodiscard]] bool takes_job(const task_name& task) const;
+  void prepare(attempt_id id);
   void start(attempt_id id);
   void stop(attempt_id id);
   /// Names an attempt in a message.
@@ -105,23 +104,24 @@ private:
   troupe::client::environment around_;
   launcher& commands_;
   worker_log& log_;
-  attempt_table table_;
+  worker_session core_;
+  attempt_table& table_ = core_.attempts();
   log_outbox outbox_;
   std::string last_output_failure_;  ///< Empty after the scheduler has accepted output.
 
   std::shared_ptr<troupe::client::session> session_;
-  std::optional<worker_calls> calls_;
-  bool was_registered_ = false;  ///< At least one registration has succeeded.
-  bool is_offline_ = true;       ///< The worker has no registration in a live session.
+  std::shared_ptr<worker_calls> calls_;  ///< Of `session_`.
+  bool was_registered_ = false;          ///< At least one registration has succeeded.
   std::optional<std::string> rejection_, expiry_;
   troupe::client::outage_tracker outage_{settings_.max_outage};
   std::mt19937_64 jitter_{around_.seed};
 
   /// One entry for each started attempt. It is fulfilled when the command must stop.
   std::map<attempt_id, kj::Own<kj::PromiseFulfiller<void>>> stops_;
-  kj::Own<kj::PromiseFulfiller<void>> wake_sender_, drained_;
+  kj::Own<kj::PromiseFulfiller<void>> serving_, drained_;
   troupe::client::suspend_meter suspended_;
-  kj::Canceler alarm_;  ///< Wraps the timer for the table's next deadline.
+  kj::Canceler alarm_;               ///< Wraps the only timer.
+  std::optional<instant> alarm_at_;  ///< Empty while that is not set.
   kj::TaskSet tasks_{*this};
 };
 

@@ -44,29 +44,27 @@ assignment_text parse_assignment(wire::Assignment::Reader received) {
           .is_brief = received.getBrief()};
 }
 
-std::optional<described_task> parse_details(wire::TaskDetails::Reader details) {
+task_inputs parse_details(wire::TaskDetails::Reader details) {
   const auto use = string_of(details.getResultUse());
-  if (use.empty()) return std::nullopt;  // The reply has no details.
   const auto kept_result = use == "cut" ? result_use::may_be_cut : result_use::whole;
-  return described_task{
-      {.command = string_of(details.getCommand()),
-       .parameters = string_of(details.getParameters()),
-       .upstream = {},
-       .grace = details.getWorkerGraceMs(),
-       .state = details.getState() == "lost" ? task_state::lost : task_state::assigned,
-       .was_started = details.getStarted(),
-       .result = use == "none" ? result_use::discarded : kept_result,
-       .cron_environment = details.getCronEnvironment(),
-       .key = string_of(details.getKey()),
-       .tenant = string_of(details.getTenant())},
-      strings_in(details.getDependsOn())};
+  return {.command = string_of(details.getCommand()),
+          .parameters = string_of(details.getParameters()),
+          .upstream = {},
+          .grace = details.getWorkerGraceMs(),
+          .is_lost = details.getState() == "lost",
+          .was_started = details.getStarted(),
+          .result = use == "none" ? result_use::discarded : kept_result,
+          .cron_environment = details.getCronEnvironment(),
+          .key = string_of(details.getKey()),
+          .tenant = string_of(details.getTenant()),
+          .unread_upstream = strings_in(details.getDependsOn())};
 }
 
-void add_received(wire::Assignment::Reader assignment, wire::TaskDetails::Reader details,
-                  received_tasks& to) {
-  const auto& added = to.assignments.emplace_back(parse_assignment(assignment));
-  if (auto described = parse_details(details))
-    to.details[{entry_of(added.task), added.fence}] = std::move(*described);
+received_task parse_received(wire::Assignment::Reader assignment, wire::TaskDetails::Reader details,
+                             bool is_started) {
+  received_task task{parse_assignment(assignment), std::nullopt, is_started};
+  if (details.hasState()) task.details = parse_details(details);
+  return task;
 }
 
 }  // namespace
@@ -76,44 +74,52 @@ worker_calls::worker_calls(troupe::client::session& session, std::string mount, 
                                                      capnp::Schema::from<wire::Scheduler>())),
       worker_(std::move(worker)) {}
 
-kj::Promise<void> worker_calls::register_worker(const worker_record& record,
+kj::Promise<void> worker_calls::register_worker(const register_call& call,
                                                 const std::string& takeover_key) {
   auto request = scheduler_.castAs<wire::Scheduler>().registerRequest();
   request.setWorker(text_of(worker_));
-  request.setRecord(text_of(write_worker(record)));
+  request.setRecord(text_of(write_worker(call.record)));
   request.setTakeoverKey(text_of(takeover_key));
   return request.send().ignoreResult();
 }
 
-kj::Promise<received_tasks> worker_calls::poll(const std::vector<std::string>& known,
-                                               duration timeout) {
+kj::Promise<std::vector<received_task>> worker_calls::poll(const poll_call& call) {
   auto request = scheduler_.castAs<wire::Scheduler>().pollRequest();
-  request.initCall().setTimeoutMs(timeout);
+  request.initCall().setTimeoutMs(call.timeout);
   request.setWorker(text_of(worker_));
-  auto names = request.initKnown(static_cast<unsigned>(known.size()));
+  auto names = request.initKnown(static_cast<unsigned>(call.known.size()));
   for (unsigned i = 0; i < names.size(); ++i)
-    names.set(i, text_of(known[i]));
+    names.set(i, text_of(call.known[i]));
   return request.send().then([](auto&& response) {
-    received_tasks inbox;
+    std::vector<received_task> inbox;
     for (const auto each : response.getAssignments())
-      add_received(each, each.getDetails(), inbox);
+      inbox.push_back(parse_received(each, each.getDetails(), false));
     return inbox;
   });
 }
 
-kj::Promise<std::optional<described_task>> worker_calls::describe(const task_name& task) {
+kj::Promise<described_task> worker_calls::describe(const task_name& task) {
   auto request = scheduler_.castAs<wire::Scheduler>().describeTaskRequest();
   request.setJob(text_of(task.job));
   request.setRun(text_of(task.run));
   request.setTask(text_of(task.task));
-  // If the cause of a failure lasts, the reads of the znodes report it.
-  return request.send().then([](auto&& response) { return parse_details(response.getDetails()); },
-                             [](kj::Exception&&) { return std::optional<described_task>{}; });
+  return request.send().then([](auto&& response) {
+    const auto details = response.getDetails();
+    described_task described{.inputs = parse_details(details),
+                             .is_masked = details.getResultMasked()};
+    if (details.getFannedOut())
+      described.items = details.getItems();
+    else if (details.getState() == "succeeded")
+      described.result = string_of(details.getResult());
+    return described;
+  });
 }
 
-kj::Promise<report_reply> worker_calls::report(const std::vector<outgoing_report>& reports) {
+kj::Promise<report_reply> worker_calls::report(const report_call& call) {
+  const auto& reports = call.reports;
   auto request = scheduler_.castAs<wire::Scheduler>().reportRequest();
   request.setWorker(text_of(worker_));
+  request.setStartNext(call.start_next);
   auto list = request.initReports(static_cast<unsigned>(reports.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setName(text_of(reports[i].name));
@@ -127,12 +133,14 @@ kj::Promise<report_reply> worker_calls::report(const std::vector<outgoing_report
     responses.resize(count, report_response::not_understood);
     report_reply reply{std::move(responses), {}};
     for (const auto each : response.getNext())
-      add_received(each.getAssignment(), each.getDetails(), reply.next);
+      reply.next.push_back(
+          parse_received(each.getAssignment(), each.getDetails(), each.getStarted()));
     return reply;
   });
 }
 
-kj::Promise<void> worker_calls::append_logs(const std::vector<outgoing_log>& batch) {
+kj::Promise<void> worker_calls::append_logs(const logs_call& call) {
+  const auto& batch = call.chunks;
   auto request = scheduler_.castAs<wire::Scheduler>().appendLogsRequest();
   request.setWorker(text_of(worker_));
   auto list = request.initChunks(static_cast<unsigned>(batch.size()));

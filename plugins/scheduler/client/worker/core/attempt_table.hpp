@@ -1,177 +1,178 @@
-/// The state of a worker: which attempts it has, and what it must do next for each of them.
+/// The attempts of a worker, and what it must do next for each of them.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
-#include "client/worker/core/task_inputs.hpp"
-#include "core/znodes/text.hpp"
+#include "client/worker/core/attempt.hpp"
 
 namespace scheduler::worker {
-
-/// Identifies one execution within this worker. Never reused.
-using attempt_id = std::uint64_t;
-
-/// The scheduler's response to a report, in the order of `Hearing` in the schema.
-enum class report_response : std::uint8_t { accepted, cancel, stale, known, not_understood };
 
 struct outgoing_report {
   attempt_id id = 0;
   std::string name;  ///< The assignment's name: job.run.task.
   report_text report;
+
+  /// The size of the report's data.
+  [[nodiscard]] std::size_t bytes() const;
 };
 
-/// How a driver stops its commands.
-struct stop_rules {
-  duration kill_after = 0;  ///< The time from a stop to the kill.
-  /// A command notices a stop only at certain moments. Unless it is cancelled or has timed out, it
-  /// is stopped only at such a moment, so that an outcome which comes first is still reported.
-  bool needs_probe = false;
-};
-
-/// A pure state machine. Its driver passes in events and the time (monotonic milliseconds), and
-/// then calls `step` and `take_reports`.
+/// A pure state machine. It gets events and the time (monotonic milliseconds), and then calls of
+/// `step` and `due_reports`. An event without a time happens at the last one that it has seen.
+///
+/// An event touches only its own attempts: counters and ordered sets say which others have work.
+/// Only a poll, a change of the session and `abort` visit all attempts.
 ///
 /// A command is *hung* if it has ignored its stop for three seconds, and its assignment has
 /// disappeared. It takes a slot that the scheduler no longer counts, so the record offers one less.
 ///
-/// Invariants: a command starts only in a free slot, and after the scheduler has accepted the
-/// report that it is running; a retry runs beside its earlier attempt only if that is hung and has
-/// survived its kill; an attempt that has started once, in this process or another, never starts
-/// again; an attempt gets its final report after its command has ended, even if its assignment has
-/// disappeared.
+/// Invariants: a command starts only in a free slot, and after the scheduler has recorded that it
+/// is running; a promised slot stays free until the reply; a retry runs beside its earlier attempt
+/// only if that is hung and has survived its kill; an attempt that has started once, in this
+/// process or another, never starts again; an attempt gets its final report after its command has
+/// ended, even if its assignment has disappeared.
 class attempt_table {
 public:
-  struct actions {
-    /// The driver reads the inputs, and answers with `prepared`, `unreadable` or `session_lost`.
-    std::vector<attempt_id> prepare;
-    /// The driver runs the command, and answers with `ended`.
-    std::vector<attempt_id> start;
-    std::vector<attempt_id> stop;
-    /// The driver answers with `interruptible` when the command could notice a stop.
-    std::vector<attempt_id> probe;
-    /// For the log: commands that have become hung, and retries that no longer wait for those.
-    std::vector<attempt_id> hung, overlapping;
-  };
+  /// The limits of one batch of reports. A larger report travels alone.
+  static constexpr std::size_t max_batch_reports = 64, max_batch_bytes = 256 << 10;
 
   explicit attempt_table(std::size_t slots, stop_rules rules = {}) : slots_(slots), rules_(rules) {}
 
-  /// The worker has registered, for the first time or again.
+  /// The worker has registered, for the first time or after a failure.
   void registered();
-  /// The session is lost. Commands keep running for their job's grace period.
+  /// The session is lost, with its calls. Commands keep running for their job's grace period.
   void session_lost(instant now);
-  /// The driver sends a poll. Returns the names of the assignments that the worker knows.
+
+  /// A poll leaves. Returns the names of the assignments that the worker knows.
   std::vector<std::string> begin_poll();
   /// `inbox` is that poll's result: everything that the scheduler has assigned to this worker.
   /// A new attempt that is brief stays unknown, so a later poll delivers it.
-  void assigned(const std::vector<assignment_text>& inbox);
+  void assigned(std::vector<received_task> inbox);
+
+  /// Returns up to `limit` reports, those first that have been due longest.
+  [[nodiscard]] std::vector<outgoing_report>
+  due_reports(instant now, std::size_t limit = max_batch_reports) const;
+  /// A call carries `batch`, so its attempts have no further report until `responded` or
+  /// `report_failed`. Returns the call's `start_next`, and reserves so many slots.
+  std::size_t begin_report(const std::vector<outgoing_report>& batch);
+  void responded(const outgoing_report& sent, report_response response, instant now);
   /// The reply to the reports `sent` has returned the tasks `next`. This follows `responded`.
-  void continued(const std::vector<outgoing_report>& sent,
-                 const std::vector<assignment_text>& next);
+  void continued(const std::vector<outgoing_report>& sent, std::vector<received_task> next);
+  void report_failed(const std::vector<outgoing_report>& sent);
+  /// The call whose `begin_report` has returned `slots` has ended.
+  void release_promise(std::size_t slots);
+  /// Holds back an ended attempt's report, or lets it go.
+  void set_awaits_output(attempt_id id, bool awaits);
+
   void prepared(attempt_id id, task_inputs inputs);
   void unreadable(attempt_id id, std::string reason);
   /// The next heartbeat carries `text`, and is due within a second. The attempt may have ended.
   void progressed(attempt_id id, std::string text, instant now);
-  /// Answers `actions::probe`. The attempt may have ended meanwhile.
+  /// Answers `attempt_actions::probe`. The attempt may have ended meanwhile.
   void interruptible(attempt_id id);
   /// The command and all its descendants have ended.
   void ended(attempt_id id, report_text outcome);
-  void responded(const outgoing_report& sent, report_response response, instant now);
 
-  /// Lets running commands finish, and returns all other tasks to the scheduler.
-  void drain() { draining_ = true; }
-  /// Like `drain`, but also stops the running commands.
+  /// Lets running and promised commands finish, and returns all other tasks to the scheduler.
+  void drain();
+  /// Returns all tasks, and stops the running commands.
   void abort();
 
-  [[nodiscard]] actions step(instant now);
+  [[nodiscard]] attempt_actions step(instant now);
   /// Sets the slots, the hung tasks and `draining` in `record`, and returns whether that changes
-  /// it. The driver registers a change before it sends further reports, because the scheduler would
+  /// it. The worker registers a change before it sends further reports, because the scheduler would
   /// otherwise assign a returned task here again.
   bool update_record(worker_record& record) const;
-  /// Returns the next batch of reports. Each is repeated until `responded` is called for it, so
-  /// the driver must have only one batch in flight.
-  [[nodiscard]] std::vector<outgoing_report> take_reports(instant now) const;
-  /// Returns the earliest time after `now` at which `step` or `take_reports` has work.
+  /// Returns the earliest time after `now` at which `step` or `due_reports` has work.
   [[nodiscard]] std::optional<instant> next_deadline(instant now) const;
 
-  [[nodiscard]] const assignment_text& assignment(attempt_id id) const;
-  [[nodiscard]] const task_inputs& inputs(attempt_id id) const { return attempts_.at(id).inputs; }
-  /// Whether `step` has asked to stop this command.
-  [[nodiscard]] bool was_stopped(attempt_id id) const { return attempts_.at(id).stop_sent; }
-  [[nodiscard]] bool is_hung(attempt_id id) const { return attempts_.at(id).is_hung; }
+  [[nodiscard]] const attempt& at(attempt_id id) const { return attempts_.at(id); }
   /// Whether the scheduler, which counts from before the command's start, may have timed it out.
   [[nodiscard]] bool is_overdue(attempt_id id, instant now) const;
   [[nodiscard]] bool is_draining() const { return draining_; }
-  [[nodiscard]] std::size_t running() const;
+  [[nodiscard]] bool awaits_delivery() const { return awaits_delivery_; }
+  /// Whether the worker has a task for every slot.
+  [[nodiscard]] bool is_full() const { return running() + unreported() >= slots_; }
+  [[nodiscard]] std::size_t running() const { return counts_.running; }
   /// The number of attempts that do not run and still owe the scheduler a report.
-  [[nodiscard]] std::size_t unreported() const;
+  [[nodiscard]] std::size_t unreported() const { return counts_.unreported; }
   /// Whether the worker may end. Without a connection, it waits only to report a command's outcome,
   /// because the command would otherwise run again, and after `abort` not even for that.
   [[nodiscard]] bool is_drained(bool is_offline) const;
 
 private:
-  enum class phase : std::uint8_t {
-    waiting,     ///< Waits for a slot, or for an earlier attempt of the task to end.
-    preparing,   ///< Has a slot; the driver reads the inputs.
-    announcing,  ///< The scheduler has not yet accepted the start.
-    accepted,    ///< The next `step` starts the command.
-    running,
-    reporting,  ///< The final report is unacknowledged.
-    done,       ///< Kept until the assignment disappears, so that it does not run twice.
-  };
-  enum class stop_reason : std::uint8_t { none, cancelled, timed_out, withdrawn, grace_over };
-  enum class listing : std::uint8_t {
-    listed,  ///< If the outstanding poll omits the assignment, it is gone.
-    recent,  ///< A report has returned it, possibly after that poll has read the inbox.
-    gone,
-  };
-  enum class probe_state : std::uint8_t { none, sent, answered };
+  using phase = attempt::phase;
+  using listing = attempt::listing;
+  using promise_state = attempt::promise_state;
+  using schedule = std::set<std::pair<instant, attempt_id>>;
+  /// Orders the waiting attempts: the promised ones first, and then the oldest.
+  using turn = std::pair<bool, attempt_id>;
 
-  struct attempt {
-    assignment_text assignment;
-    phase state = phase::waiting;
-    stop_reason stop = stop_reason::none;
-    std::optional<instant> stopped_at = {};  ///< When `step` first saw its `stop`.
-    bool stop_sent = false;                  ///< `step` has returned it in `actions::stop`.
-    /// When the next report is due: a heartbeat while running, otherwise a repetition.
-    std::optional<instant> report_at = {};
-    std::optional<instant> timeout_at = {};
-    task_inputs inputs = {};
-    report_text outcome = {};
-    listing in_inbox = listing::listed;
-    instant prepared_at = 0;
-    probe_state probe = probe_state::none;
-    bool is_hung = false;  ///< Only while running.
-    bool is_late = false;  ///< Its outcome has waited through an outage, and has no response yet.
-    /// When a waiting retry stops waiting for a hung attempt of its task.
-    std::optional<instant> overlap_at = {};
+  struct counts {
+    std::size_t active = 0, running = 0, unreported = 0, outcomes = 0, late = 0;
+    /// Replaces one attempt's share.
+    void replace(const counts& before, const counts& after);
   };
+  /// What an attempt has put into the counters and the sets.
+  struct index_entry {
+    counts share = {};
+    std::optional<instant> report_at = {}, deadline = {};
+    std::optional<turn> waiting = {};
+    bool is_hung = false;
+  };
+  struct entry : attempt {
+    index_entry indexed = {};
+    bool needs_review = false;  ///< It is in `unreviewed_`.
+  };
+  enum class obstacle : std::uint8_t { none, hung_attempt, earlier_attempt };
 
-  static void finish(attempt& one, report_text outcome);
-  static void cancel(attempt& one);
-  static void withdraw(attempt& one);
-  [[nodiscard]] static bool is_active(const attempt& one);
-  /// Whether the scheduler lacks an outcome without which the task would run again.
-  [[nodiscard]] static bool holds_outcome(const attempt& one);
-  [[nodiscard]] std::size_t free_slots() const;
-  [[nodiscard]] std::size_t hung() const;
-  void start_if_possible(attempt_id id, instant now, actions& next);
-  /// Returns true if the command could notice a stop now, and otherwise asks for a probe.
-  bool await_interruption(attempt_id id, actions& next);
-  void supervise(attempt_id id, instant now, actions& next);
+  entry* find(attempt_id id);
+  entry* find(const assignment_text& assignment);
+  void add(received_task task, listing in_inbox);
+  [[nodiscard]] promise_state promise_of(const received_task& task) const;
+  /// Follows every event of an attempt, and may erase it.
+  void changed(entry& one);
+  void change_all(auto change);
+  void erase(entry& one);
+  void reindex(entry& one);
+  void replace_index(entry& one, const index_entry& fresh);
+  void request_review(entry& one);
+
+  void review(entry& one, attempt_actions& next);
+  /// Looks at the other attempts of a waiting attempt's task.
+  obstacle obstacle_of(entry& one);
+  void fill_slots(attempt_actions& next);
   void return_surplus();
+  [[nodiscard]] std::size_t free_slots() const { return slots_ - counts_.active; }
 
   const std::size_t slots_;
   const stop_rules rules_;
-  std::map<attempt_id, attempt> attempts_;
+  std::map<attempt_id, entry> attempts_;
+  std::unordered_multimap<std::string, attempt_id> by_name_;
+  counts counts_;
+  schedule reports_;    ///< Without the attempts whose report is in flight or held back.
+  schedule deadlines_;  ///< One for each attempt at most.
+  std::set<turn> waiting_;
+  std::set<turn> startable_;  ///< Those of `waiting_` that lacked only a slot at their last review.
+  std::set<attempt_id> hung_;
+  std::vector<attempt_id> unreviewed_;  ///< They have had an event since the last step.
+
   attempt_id next_id_ = 1;
+  instant now_ = 0;
   std::optional<instant> lost_at_;  ///< Set from the loss of a session to the next registration.
+  /// The names and fences in this session's first poll. An earlier process may have started those
+  /// attempts, but only this session can have started any other.
+  std::optional<std::set<std::pair<std::string, std::uint64_t>>> inherited_;
+  std::size_t promised_slots_ = 0;
+  bool has_promised_ = false;  ///< In this session.
   bool draining_ = false, aborted_ = false;
-  bool awaits_delivery_ = false;  ///< The last poll has named an attempt without delivering it.
+  bool awaits_delivery_ = false;  ///< The inbox may have an attempt that no reply has delivered.
 };
 
 }  // namespace scheduler::worker

@@ -5,7 +5,7 @@
 
 #include <troupe/base/text.hpp>
 
-#include "core/runs/masked_result.hpp"
+#include "core/runs/cut_result.hpp"
 
 namespace scheduler::worker {
 namespace {

@@ -4,10 +4,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
-#include "client/worker/core/attempt_table.hpp"
+#include "client/worker/core/attempt.hpp"
 #include "core/znodes/task_log.hpp"
 
 namespace scheduler::worker {
@@ -27,6 +28,7 @@ public:
   void started(attempt_id id, const assignment_text& task);
   /// Ignores output of an attempt that has ended.
   void printed(attempt_id id, std::string_view bytes, instant now);
+  /// Ignores an attempt that has not started.
   void ended(attempt_id id);
 
   /// Returns the chunks for one call. Their bytes are returned again until `sent` is called.
@@ -35,19 +37,16 @@ public:
   void sent(const std::vector<outgoing_log>& batch);
 
   /// Whether the attempt has ended, and its last output is unsent.
-  [[nodiscard]] bool delays_report(attempt_id id) const;
+  [[nodiscard]] bool delays_report(attempt_id id) const { return ended_.contains(id); }
   /// Returns the start of the next round, if there is output for it.
   [[nodiscard]] std::optional<instant> next_round() const { return next_round_; }
 
 private:
-  struct pending_output {
-    log_chunk chunk;
-    bool is_due = false;  ///< The current round has not sent `chunk` yet.
-    bool has_ended = false;
-  };
-
-  /// Invariant: an ended attempt stays only while its chunk has data.
-  std::map<attempt_id, pending_output> outputs_;
+  std::map<attempt_id, log_chunk> outputs_;
+  /// The attempts whose chunks have data. An ended attempt stays only while that holds.
+  std::set<attempt_id> unsent_;
+  /// Disjoint parts of `unsent_`: the rest of the current round, and the ended attempts.
+  std::set<attempt_id> due_, ended_;
   std::optional<instant> next_round_;
 };
 

@@ -3,11 +3,11 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "core/cron/schedule.hpp"
-#include "core/runs/task_state.hpp"
+#include "core/znodes/text.hpp"
 
 namespace scheduler::worker {
 
@@ -25,20 +25,21 @@ struct task_inputs {
   std::map<std::string, std::string> upstream;
   /// How long the scheduler keeps the task for a worker that has lost its session.
   duration grace = 0;
-  /// The task's state, and whether the scheduler has recorded a start of its current attempt.
-  task_state state = task_state::assigned;
-  bool was_started = false;
+  bool is_lost = false;      ///< The task is LOST.
+  bool was_started = false;  ///< The scheduler has recorded a start of the current attempt.
   result_use result = result_use::whole;
   bool cron_environment = false;
   std::string key = {}, tenant = {};  ///< Of the run.
-  /// If not empty, says which result in `upstream` is cut or masked.
+  /// If not empty, says which upstream result is cut or masked.
   std::string incomplete_upstream = {};
+  /// The upstream tasks whose results the driver has yet to read.
+  std::vector<std::string> unread_upstream = {};
 };
 
-/// What the scheduler returns as a task's details: all inputs but the upstream results.
-struct described_task {
-  task_inputs inputs;
-  std::vector<std::string> depends_on;
+/// An assignment in the reply to a poll or a report.
+struct received_task : assignment_text {
+  std::optional<task_inputs> details = {};
+  bool is_started = false;  ///< The report's `start_next` has made the task RUNNING.
 };
 
 }  // namespace scheduler::worker
