@@ -138,8 +138,11 @@ public:
   }
 
   /// The run keeps its age.
-  void set_priority(const std::string& name, std::int32_t priority) {
-    std::ranges::find(runs, name, &waiting_run::name)->priority = priority;
+  const waiting_run& set_priority(const std::string& name, std::int32_t priority) {
+    auto& run = *std::ranges::find(runs, name, &waiting_run::name);
+    run.priority = priority;
+    run.has_own_priority = true;
+    return run;
   }
 
   /// Returns the first run of the same lane that is postponed, or else in line, as `run` is.

@@ -102,9 +102,7 @@ public:
   }
 
   void set_waiting_priority(const std::string& name, std::int32_t priority) {
-    backlog.set_priority(name, priority);
-    submitted_.at(name).priority = priority;
-    submitted_.at(name).has_own_priority = true;
+    submitted_.at(name) = backlog.set_priority(name, priority);
   }
 
   void pass_start_times() { backlog.pass_start_times(clock, lost_until); }
@@ -118,7 +116,6 @@ public:
 
   /// In a job with a `backlog`, a run also waits for a free slot.
   [[nodiscard]] bool is_backlog_due() const { return rules_.backlog == 0 && may_leave_backlog(); }
-
   /// There, `rerun --failed` shares the backlog's places.
   [[nodiscard]] bool may_repair_in_turn() const {
     return rules_.backlog > 0 && !is_paused && has_place() && !has_prior_request();
@@ -393,7 +390,6 @@ private:
   }
 
   void start(const std::string& name) { activate(name, false); }
-
   [[nodiscard]] admitted_run new_run(const std::string& name, origin from) const {
     admitted_run run{run_model{*graph_}, from};
     run.in_backlog = from == origin::manual ? submitted_.at(name) : waiting_run{name, ""};
