@@ -1,4 +1,5 @@
-/// The edges of an operator's drain and of a run's new priority. The model of dispatch has the rest.
+/// The edges of an operator's drain and of a run's new priority. The model of dispatch has the
+/// rest.
 
 #include <catch2/catch.hpp>
 

@@ -1,7 +1,8 @@
 /// Compares a job's backlog with its model.
 ///
-/// A run leaves when a worker has a slot for it, which the model of a job does not know. It therefore
-/// takes from the scheduler which runs have left, and checks that each had a place and led its lane.
+/// A run leaves when a worker has a slot for it, which the model of a job does not know. It
+/// therefore takes from the scheduler which runs have left, and checks that each had a place and
+/// led its lane.
 #pragma once
 
 #include "comparison.hpp"
@@ -90,7 +91,8 @@ inline std::vector<std::string> follow_backlog(book& with, const std::string& jo
     MODEL_EXPECT(backlog.is_postponed(found->name) ? found->since <= model.clock
                                                    : found->state == backlog_model::in_line,
                  "a run starts early: " + observed);
-    MODEL_EXPECT(model.may_leave_backlog(), "a run leaves the backlog without a place: " + observed);
+    MODEL_EXPECT(model.may_leave_backlog(),
+                 "a run leaves the backlog without a place: " + observed);
     const auto& head = backlog.head_of_lane(*found);
     MODEL_EXPECT(&head == found, observed + " leaves the backlog before " + head.name);
     const auto known = model.runs.size();

@@ -1,5 +1,6 @@
-/// The reference model of a job's backlog: which runs wait, and the order within each lane. It keeps
-/// one list, and searches all of it for each answer. `dispatch_model` has the choice among lanes.
+/// The reference model of a job's backlog: which runs wait, and the order within each lane. It
+/// keeps one list, and searches all of it for each answer. `dispatch_model` has the choice among
+/// lanes.
 #pragma once
 
 #include <algorithm>
