@@ -29,9 +29,9 @@ class TypedJobs(CommandCase):
         path = client.create("/troupe/tasks/workers/typed", b"jobs: *", ephemeral=True)
         for record, slots, draining, problem in (
                 (b"Slots: 4\ndraining: True\nJobs: *", "4", "yes", "^$"),
-                (b"slot: 4\njobs: *", "1", "", "ignored keys: slot"),
+                (b"slot: 4\njobs: *", "1", "no", "ignored keys: slot"),
                 (b"draining: soon", "0", "no", 'gets no tasks: the field draining is "soon"'),
-                (b"slots: 4\nslots: 8", "0", "", "slots has two values"),
+                (b"slots: 4\nslots: 8", "0", "no", "slots has two values"),
                 (b'{"slots": 4}', "0", "no", "key: value"),
                 ("slots: 4".encode("utf-16"), "0", "no", "UTF-8")):
             client.set(path, record)

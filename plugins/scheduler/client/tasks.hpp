@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -17,7 +18,10 @@ namespace troupe::cli {
 
 /// The scheduler refused a call; the text says why.
 class call_refused : public std::runtime_error {
-  using std::runtime_error::runtime_error;
+public:
+  explicit call_refused(const std::string& message, client::fault cause = client::fault::refused)
+      : std::runtime_error(message), kind(cause) {}
+  client::fault kind;
 };
 
 /// What a call is about; what it does not need is empty.
@@ -45,13 +49,38 @@ public:
         request.mount);
   }
 
-  // These two take a definition that is encoded already, as `read_job_file` makes it.
+  /// Passes each page of a list to `take`.
+  template <recipe_request Request>
+  void for_each_page(Request request, const auto& take) {
+    do {
+      const auto page = call(request);
+      take(page);
+      request.after = page.next;
+    } while (!request.after.empty());
+  }
 
+  /// `send_all` has so many calls in flight.
+  static constexpr std::size_t max_in_flight = 50;
+  /// Returns the outcome of each call. The calls may take effect in any order.
+  std::vector<call_result<blob>> send_all(std::span<const encoded_call> calls);
+  [[noreturn]] static void throw_error(const call_error& error, const std::string& mount);
+
+  // The definitions of these functions are encoded, as `read_job_file` makes them.
+
+  static encoded_call define_call(const std::string& mount, const std::string& definition);
+  /// The call fails if `define` would, after the jobs in `pending` are defined.
+  static encoded_call check_call(const std::string& mount, const std::string& definition,
+                                 const std::vector<std::string>& pending);
   /// Returns the revision that counts now.
   std::uint32_t define(const std::string& mount, const std::string& definition);
-  /// Throws if `define` would, after the jobs in `pending` are defined.
   void check(const std::string& mount, const std::string& definition,
              const std::vector<std::string>& pending);
+  /// Returns each job's current definition, or no bytes if it is missing or closed to the caller.
+  std::vector<std::string> definitions(const std::string& mount,
+                                       const std::vector<std::string>& jobs);
+  std::string definition(const std::string& mount, const std::string& job) {
+    return definitions(mount, {job}).front();
+  }
 
 private:
   call_result<blob> send_encoded(const encoded_call& encoded);
@@ -61,7 +90,6 @@ private:
     if (!result) throw_error(result.error(), mount);
     return *std::move(result);
   }
-  [[noreturn]] static void throw_error(const call_error& error, const std::string& mount);
 
   const client::blocking_session& by_;
 };

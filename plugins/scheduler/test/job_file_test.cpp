@@ -1,10 +1,8 @@
 /// Definitions of jobs in files, there and back.
 #include <catch2/catch.hpp>
 
-#include "client/codec/task_records.hpp"
 #include "client/commands/codec/job_file.hpp"
 
-using troupe::cli::job_state_in;
 using troupe::cli::read_job_file;
 using troupe::cli::show_job;
 using troupe::cli::yaml_of;
@@ -90,7 +88,6 @@ TEST_CASE("job file: nodes that hold something else are not read", "[cli]") {
   REQUIRE(show_job("").is_null());
   REQUIRE(show_job("text").is_null());
   REQUIRE(show_job(std::string(64, '\xff')).is_null());
-  REQUIRE_FALSE(job_state_in("12345678").has_value());
   auto cut = read_job_file("job", everything).jobs.at(0).job;
   cut.resize(cut.size() / 16 * 8);
   REQUIRE(show_job(cut).is_null());

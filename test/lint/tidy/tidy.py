@@ -15,6 +15,7 @@ from locales import check_locale
 from private_names import check_private_names
 from recipe_names import check_recipe_names
 from runtime_layers import check_runtime_layers
+from scheduler_client import check_scheduler_client
 from source_tree import read_tree
 from text_helpers import check_text_helpers
 
@@ -120,6 +121,7 @@ FILE_RULES = {
     "layering": check_layering,
     "runtime-layers": check_runtime_layers,
     "decision-layers": check_decision_layers,
+    "scheduler-client": check_scheduler_client,
     "private-names": check_private_names,
     "inline-objects": check_inline_objects,
     "caf-adapter": check_caf_internals,

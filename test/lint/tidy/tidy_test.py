@@ -14,6 +14,11 @@ INTERNAL = '#include "runtime/base/internal/overloaded.hpp"\n'
 # (rule, path, content): exactly this one rule must object, once.
 VIOLATIONS = [
     ("decision-layers", "plugins/scheduler/decisions/runs/a.cpp", '#include "decisions/a.hpp"\n'),
+    *(("scheduler-client", f"plugins/scheduler/{path}", text) for path, text in (
+        ("client/commands/a.cpp", '#include "core/znodes/layout.hpp"\n'),
+        ("client/worker/a.cpp", 'auto path = mount + "/runs/" + job;\n'),
+        ("core/znodes/text.hpp", '#pragma once\n#include "core/znodes/records.hpp"\n'),
+        ("codec/a.cpp", '#include "decisions/nodes/book.hpp"\n'))),
     ("layering", "runtime/base/a.cpp", "#include <troupe/sdk/log.hpp>\n"),
     ("layering", "runtime/include/troupe/base/a.hpp", ONCE + "#include <caf/actor.hpp>\n"),
     ("layering", "runtime/base/a.cpp", '#include "runtime/base/config/located.hpp"\n'),

@@ -9,6 +9,7 @@
 
 #include <troupe/base/text.hpp>
 
+#include "client/commands/apply_execution.hpp"
 #include "client/commands/apply_plan.hpp"
 #include "client/commands/apply_warnings.hpp"
 #include "client/commands/codec/job_file.hpp"
@@ -19,7 +20,6 @@
 #include "client/commands/missing_workers.hpp"
 #include "client/commands/task_verbs.hpp"
 #include "codec/job_codec.hpp"
-#include "codec/record_codec.hpp"
 #include "core/cron/cron_field.hpp"
 
 namespace troupe::cli {
@@ -127,15 +127,11 @@ private:
   const task_wish& wish_;
 };
 
-std::string job_bytes(const scheduler::job_definition& job) {
-  return std::string{scheduler::encode(job).view()};
-}
-
 /// Reads the server's jobs that have a file or belong to one of the sets. Reads all jobs if
 /// one is to be pruned, because any of them may refer to it.
 std::map<std::string, scheduler::job_definition>
 affected_jobs(const job_collector& files, const std::vector<tasks::job_facts>& rows,
-              const task_wish& wish, workplace& at) {
+              const task_wish& wish, task_door& door) {
   std::set<std::string> names;
   for (const auto& source : files.loaded.jobs)
     names.insert(source.job.name);
@@ -145,50 +141,56 @@ affected_jobs(const job_collector& files, const std::vector<tasks::job_facts>& r
   };
   const bool needs_all =
       (wish.prune || !files.replaced_set.empty()) && std::ranges::any_of(rows, is_orphan);
+  std::vector<std::string> affected;
+  for (const auto& row : rows)
+    if (!row.quarantined && (needs_all || names.contains(row.job) || is_orphan(row)))
+      affected.push_back(row.job);
+  const auto definitions = door.definitions(wish.mount, affected);
   std::map<std::string, scheduler::job_definition> stored;
-  for (const auto& row : rows) {
-    if (!needs_all && !names.contains(row.job) && !is_orphan(row)) continue;
-    if (auto job = scheduler::decode_job(stored_definition(wish.mount, row.job, at)))
-      stored.emplace(row.job, std::move(*job));
-  }
+  for (std::size_t i = 0; i < affected.size(); ++i)
+    if (auto job = scheduler::decode_job(definitions[i]))
+      stored.emplace(affected[i], std::move(*job));
   return stored;
 }
 
 /// Returns a line for each definition that the server would refuse.
 std::string server_refusals(const apply_plan& plan, const task_wish& wish, task_door& door) {
-  std::string errors;
+  std::vector<const sourced_job*> sources;
+  std::vector<encoded_call> checks;
   std::set<std::string> defined;
   for (const auto& change : plan.changes) {
     if (change.source == nullptr) continue;
     auto pending = referenced_jobs(change.source->job);
     std::erase_if(pending, [&](const std::string& name) { return !defined.contains(name); });
-    try {
-      door.check(wish.mount, job_bytes(change.source->job), pending);
-    } catch (const call_refused& refusal) {
-      errors += change.source->error(refusal.what());
-    }
+    sources.push_back(change.source);
+    checks.push_back(task_door::check_call(wish.mount, job_bytes(change.source->job), pending));
     defined.insert(change.job);
+  }
+  const auto outcomes = door.send_all(checks);
+  std::string errors;
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    try {
+      if (!outcomes[i]) task_door::throw_error(outcomes[i].error(), wish.mount);
+    } catch (const call_refused& refusal) {
+      errors += sources[i]->error(refusal.what());
+    }
   }
   return errors;
 }
 
-/// Returns a line for each follower of a pruned job that the plan could not take into account,
+/// Returns a line for each pruned job with a follower that the plan could not take into account,
 /// because the caller may not read it.
 std::string hidden_follower_errors(const apply_plan& plan,
-                                   const std::map<std::string, scheduler::job_definition>& stored,
-                                   const task_wish& wish, workplace& at) {
+                                   const std::vector<tasks::job_facts>& listed) {
   std::string errors;
-  for (const auto& change : plan.changes) {
-    if (change.action != job_change::kind::remove) continue;
-    const auto node = at.with.read(get_data_op{wish.mount + "/jobs/" + change.job});
-    scheduler::job_record record;
-    if (node.error != error_code::ok || !scheduler::decode(node.data.view(), record)) continue;
-    for (const auto& follower : record.followers)
-      if (!stored.contains(follower))
-        errors += formatted(
-            "troupe: --prune would delete the job {}, but the job {}, which you cannot read, "
-            "follows it; restore its file, or have that job's `follows` changed first\n",
-            change.job, harmless(follower));
+  for (const auto& job : listed) {
+    if (job.hidden_followers == 0) continue;
+    const auto change = std::ranges::find(plan.changes, job.job, &job_change::job);
+    if (change != plan.changes.end() && change->action == job_change::kind::remove)
+      errors += formatted(
+          "troupe: --prune would delete the job {}, but another job, which you cannot read, "
+          "follows it; restore its file, or have that job's `follows` changed first\n",
+          job.job);
   }
   return errors;
 }
@@ -284,51 +286,6 @@ void spare_running_commands(apply_plan& plan, const std::string& crontab_set,
       change.action = job_change::kind::unschedule;
 }
 
-/// The job has no schedule until it is paused, so that it cannot fire in between.
-void create_paused_job(scheduler::job_definition job, const std::string& mount, task_door& door) {
-  const auto complete = job_bytes(job);
-  remove_schedule(job);
-  door.define(mount, job_bytes(job));
-  door.call(tasks::control{.action = tasks::action::pause_job, .job = job.name, .mount = mount});
-  door.define(mount, complete);
-}
-
-void execute_plan(const apply_plan& plan,
-                  const std::map<std::string, scheduler::job_definition>& stored,
-                  const task_wish& wish, task_door& door, workplace& at) {
-  for (std::size_t done = 0; done < plan.changes.size(); ++done) {
-    const auto& change = plan.changes[done];
-    try {
-      if (!change.paused_like.empty())
-        create_paused_job(change.source->job, wish.mount, door);
-      else if (change.source != nullptr)
-        door.define(wish.mount, job_bytes(change.source->job));
-      else if (change.action == job_change::kind::unschedule)
-        unschedule_job(stored.at(change.job), wish.mount, door);
-      else
-        door.call(tasks::control{
-            .action = tasks::action::delete_job, .job = change.job, .mount = wish.mount});
-    } catch (const std::runtime_error&) {
-      at.err << "troupe: stopped at the job " << change.job << ", after " << done << " of "
-             << plan.changes.size() << " changes; run the command again to make the rest\n";
-      throw;
-    }
-  }
-  // A definition renews the login with which `on_failure` acts, and makes no new revision.
-  for (const auto* const source : plan.unchanged) {
-    if (source->job.on_failure == scheduler::failure_action{}) continue;
-    try {
-      door.define(wish.mount, job_bytes(stored.at(source->job.name)));
-      tell_terminal(at,
-                    formatted("the `on_failure` of {} now acts with your login", source->job.name));
-    } catch (const call_refused& refusal) {
-      at.err << harmless(formatted("{}: warning: `on_failure` keeps its earlier login: {}",
-                                   source->place(), refusal.what()))
-             << '\n';
-    }
-  }
-}
-
 int refuse_apply(const std::string& errors, int code, workplace& at) {
   at.err << errors << "troupe: no job was changed\n";
   return code;
@@ -360,7 +317,8 @@ std::string check_copies(const job_collector& files, const apply_plan& plan,
   return {};
 }
 
-void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& at) {
+void warn_of_plan(const apply_plan& plan, const std::string& mount, task_door& door,
+                  workplace& at) {
   std::vector<scheduler::job_definition> changed;
   for (const auto& change : plan.changes) {
     if (change.source == nullptr) continue;
@@ -369,7 +327,7 @@ void warn_of_plan(const apply_plan& plan, const std::string& mount, workplace& a
       at.err << harmless(formatted("{}: warning: {}", change.source->place(warning), warning))
              << '\n';
   }
-  warn_of_missing_workers(changed, mount, at);
+  warn_of_missing_workers(changed, mount, door, at);
   for (const auto& name : plan.orphans)
     at.err << "troupe: the job " << name << " is no longer in the files; --prune deletes it\n";
 }
@@ -402,9 +360,9 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
     return refuse_apply(errors, exit_usage, at);
 
   const auto listed = all_jobs(wish.mount, door);
-  const auto stored = affected_jobs(files, listed, wish, at);
+  const auto stored = affected_jobs(files, listed, wish, door);
   auto plan = plan_apply(jobs, stored, files.sets, wish.prune, files.replaced_set);
-  plan.errors += hidden_follower_errors(plan, stored, wish, at);
+  plan.errors += hidden_follower_errors(plan, listed);
   if (!lines.empty()) plan.errors += leftover_line_errors(plan, files.sets.back(), stored);
   if (plan.errors.empty()) plan.errors = check_copies(files, plan, listed, wish, at);
   if (!plan.errors.empty()) return refuse_apply(plan.errors, exit_usage, at);
@@ -416,7 +374,7 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
         return std::filesystem::is_directory(path, missing);
       }))
     plan.orphans.clear();
-  warn_of_plan(plan, wish.mount, at);
+  warn_of_plan(plan, wish.mount, door, at);
   carry_over_pauses(plan, listed);
   for (const auto& job : listed)
     if (job.by_program && std::ranges::count(plan.changes, job.job, &job_change::job) > 0)

@@ -4,19 +4,16 @@
 #include <chrono>
 #include <map>
 #include <ostream>
-#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include <troupe/base/text.hpp>
-#include <troupe/base/znode_path.hpp>
 #include <troupe/commands/reconnector.hpp>
 
 #include "client/commands/json_output.hpp"
+#include "client/commands/run_description.hpp"
 #include "client/commands/task_names.hpp"
-#include "codec/record_codec.hpp"
-#include "core/znodes/layout.hpp"
 #include "core/znodes/task_log.hpp"
 
 namespace troupe::cli {
@@ -69,12 +66,19 @@ void explain_empty_log(const task_target& task, const scheduler::log_page& page,
 /// Without this message, the end of an attempt's log would look like the end of the task.
 void report_retry(const task_wish& options, const scheduler::log_page& page, workplace& at) {
   const auto& task = options.on;
-  const auto path = scheduler::layout{options.mount}.task({task.job, task.run, task.task});
-  scheduler::task_record record;
-  if (!decode(at.with.read(get_data_op{path}).data.view(), record) || record.attempts.empty())
+  tasks::describe_task request{task.job, task.run, task.task, options.mount};
+  request.without_result = true;
+  tasks::describe_task_result details;
+  try {
+    details = task_door{at.with.native()}.call(request);
+  } catch (const call_refused&) {
+    return;  // A run in the history has no further attempt.
+  }
+  const auto state = task_state_named(details.state);
+  const bool is_newest = details.attempt == page.attempt;
+  if (details.attempt == 0 ||
+      (is_newest && (scheduler::is_over(state) || scheduler::is_held(state))))
     return;
-  const bool is_newest = record.attempts.back().number == page.attempt;
-  if (is_newest && (scheduler::is_over(record.state) || scheduler::is_held(record.state))) return;
   at.err << "troupe: attempt " << page.attempt << " is not the task's last; `troupe tasks explain "
          << task.job << ' ' << task.run << "` shows why, and --attempt chooses another\n";
 }
@@ -139,37 +143,13 @@ struct run_attempts {
   bool is_complete = true;
 };
 
-/// The description of a large run ends early. Until the run moves to the history, znodes have the
-/// rest.
-void add_undescribed_attempts(const task_wish& options, const tasks::describe_run_result& run,
-                              run_attempts& into, workplace& at) {
-  const auto path = scheduler::layout{options.mount}.run(options.on.job, options.on.run);
-  const auto children = at.with.read(get_children_op{path});
-  into.is_complete = children.error == error_code::ok;
-  const auto all = children.names.to_vector();
-  std::set<std::string> names{all.begin(), all.end()};
-  for (const auto& task : run.tasks)
-    names.erase(task.task);
-  for (const auto& name : names) {
-    scheduler::task_record task;
-    if (name.starts_with('~') ||
-        !decode(at.with.read(get_data_op{child_path(path, name)}).data.view(), task) ||
-        task.attempts.empty())
-      continue;
-    into.attempts.push_back({name, task.attempts.back().number,
-                             task.state == scheduler::task_state::dead ||
-                                 task.state == scheduler::task_state::retry_wait,
-                             std::string{to_string(task.attempts.back().why)},
-                             task.attempts.back().error});
-  }
-}
-
 run_attempts read_run_attempts(const task_wish& options, workplace& at) {
-  auto run = task_door{at.with.native()}.call(
-      tasks::describe_run{options.on.job, options.on.run, options.mount});
+  task_door door{at.with.native()};
+  const tasks::describe_run request{options.on.job, options.on.run, options.mount};
+  auto run = door.call(request);
   if (!run.text.starts_with("run ") || !run.summary)
     throw call_refused(harmless(run.text.substr(0, run.text.find('\n'))));
-  run_attempts found{{}, run.summary->state};
+  run_attempts found{{}, run.summary->state, add_undescribed_tasks(run, request, door)};
   std::ranges::stable_sort(run.tasks, {},
                            [](const tasks::task_facts& task) { return epoch_ms(task.ready); });
   for (const auto& task : run.tasks)
@@ -177,7 +157,6 @@ run_attempts read_run_attempts(const task_wish& options, workplace& at) {
       found.attempts.push_back({task.task, task.attempts.back().attempt,
                                 task.state == "dead" || task.state == "retry_wait",
                                 task.attempts.back().reason, task.attempts.back().error});
-  if (run.tasks.size() < run.summary->tasks) add_undescribed_attempts(options, run, found, at);
   return found;
 }
 

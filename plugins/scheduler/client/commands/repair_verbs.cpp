@@ -12,17 +12,15 @@
 #include "client/commands/json_output.hpp"
 #include "client/commands/task_verbs.hpp"
 #include "codec/job_codec.hpp"
-#include "codec/record_codec.hpp"
-#include "core/znodes/layout.hpp"
 #include "zones/zone_files.hpp"
 
 namespace troupe::cli {
 namespace {
 
 /// Only dates need the zone, so a range of times needs no permission to read the job.
-scheduler::time_zone zone_of_range(const task_wish& wish, workplace& at) {
+scheduler::time_zone zone_of_range(const task_wish& wish, task_door& door) {
   if (!is_date_word(wish.from) && !is_date_word(wish.until)) return {};
-  const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
+  const auto job = scheduler::decode_job(door.definition(wish.mount, wish.on.job));
   if (!job)
     throw call_refused(formatted(
         "there is no readable job {}; `troupe tasks jobs` lists the jobs that you may read",
@@ -43,19 +41,11 @@ void report_left_out(const tasks::check_backfill_result& reply, workplace& at) {
             "includes that period\n";
 }
 
-/// Returns an empty record if the caller cannot read it.
-scheduler::trigger_record stored_trigger(const std::string& mount, const std::string& job,
-                                         workplace& at) {
-  scheduler::trigger_record trigger;
-  const auto node = at.with.read(get_data_op{mount + "/triggers/" + job});
-  return scheduler::decode(node.data.view(), trigger) ? trigger : scheduler::trigger_record{};
-}
-
 /// The scheduler creates a backfill's runs after the call, so no reply can say that they wait.
-bool backfill_has_to_wait(const task_wish& wish, workplace& at) {
-  const auto job = scheduler::decode_job(stored_definition(wish.mount, wish.on.job, at));
-  if (wish.now || !job || job->overlap.policy == scheduler::overlap_policy::allow) return false;
-  return stored_trigger(wish.mount, wish.on.job, at).active_count() > 0;
+bool backfill_has_to_wait(const task_wish& wish, const tasks::job_facts& summary, task_door& door) {
+  if (wish.now || summary.active_runs == 0) return false;
+  const auto job = scheduler::decode_job(door.definition(wish.mount, wish.on.job));
+  return job && job->overlap.policy != scheduler::overlap_policy::allow;
 }
 
 /// `reply` is the result of `rerun` or `control`.
@@ -139,8 +129,7 @@ std::uint32_t dismiss_in_job(const task_wish& wish, const std::string& job, bool
 /// Runs that had started, were in line or are booked for later may not have run, so they stay held.
 void dismiss_missed_times(const task_wish& wish, const tasks::job_facts& job, task_door& door,
                           workplace& at) {
-  auto dismissed = stored_trigger(wish.mount, job.job, at).held.size();
-  dismissed += dismiss_in_job(wish, job.job, false, door, at);
+  const auto dismissed = job.held_without_run + dismiss_in_job(wish, job.job, false, door, at);
   // The job's count includes its held runs.
   if (job.held_fire_times <= dismissed) return;
   at.err << "troupe: the job " << job.job << " keeps "
@@ -166,14 +155,15 @@ void report_repairable_runs(const tasks::job_facts& job, workplace& at) {
 }
 
 int backfill_runs(const task_wish& wish, task_door& door, workplace& at) {
-  const auto zone = zone_of_range(wish, at);
+  const auto zone = zone_of_range(wish, door);
   const auto from = *range_start(wish.from, zone), until = *range_end(wish.until, zone);
   const auto reply =
       door.call(tasks::check_backfill{wish.on.job, time_at(from), time_at(until), wish.mount});
   const bool needs_force = epoch_ms(reply.left_out_until) != 0;
   if (needs_force && !wish.force) report_left_out(reply, at);
-  const bool waits = backfill_has_to_wait(wish, at);
-  const auto held = stored_trigger(wish.mount, wish.on.job, at).backlog.held;
+  const auto summary = summary_if_readable(wish, door);
+  const bool waits = backfill_has_to_wait(wish, summary, door);
+  const auto held = summary.backlog ? summary.backlog->held : 0U;
   door.call(tasks::backfill{.job = wish.on.job,
                             .from = time_at(from),
                             .until = time_at(until),
@@ -216,8 +206,7 @@ int release_restored_runs(const task_wish& wish, task_door& door, workplace& at)
   if (wish.all) {
     for (const auto& job : all_jobs(wish.mount, door)) {
       // The job's count includes its held runs.
-      if (job.held_fire_times > stored_trigger(wish.mount, job.job, at).held.size())
-        runs += release_in_job(wish, job.job, door);
+      if (job.held_fire_times > job.held_without_run) runs += release_in_job(wish, job.job, door);
     }
   }
   at.show.number("runs", runs);

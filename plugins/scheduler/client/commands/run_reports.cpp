@@ -11,7 +11,7 @@
 #include <troupe/commands/recipe_commands.hpp>
 #include <troupe/commands/times.hpp>
 
-#include "core/znodes/layout.hpp"
+#include "core/runs/names.hpp"
 
 namespace troupe::cli {
 namespace {

@@ -14,7 +14,7 @@
 #include "client/commands/date_range.hpp"
 #include "client/commands/task_verbs.hpp"
 #include "codec/job_codec.hpp"
-#include "core/znodes/layout.hpp"
+#include "core/runs/names.hpp"
 #include "zones/zone_files.hpp"
 
 namespace troupe::cli {
@@ -31,13 +31,13 @@ bool run_exists(const std::string& run, const std::string& job, const std::strin
   }
 }
 
+/// A run that the scheduler refuses to describe, such as a quarantined one, may exist.
 bool has_keyed_run(const std::string& key, const std::string& job, const std::string& mount,
-                   task_door& door, workplace& at) {
-  const auto run = scheduler::run_of_key(key);
-  // The znode also reveals a keyed run that the scheduler cannot explain.
-  const auto path = scheduler::layout{mount}.run(job, run);
-  return at.with.read(get_data_op{path}).error != error_code::no_node ||
-         run_exists(run, job, mount, door);
+                   task_door& door) try {
+  return door.call(tasks::describe_run{job, scheduler::run_of_key(key), mount})
+      .text.starts_with("run ");
+} catch (const call_refused& refusal) {
+  return refusal.kind != client::fault::no_node;
 }
 
 /// Ignores `skip_dates`, so that `explain` can name them as the reason for a missing run.
@@ -80,10 +80,10 @@ std::optional<std::string> newest_started_run(const std::string& job, const std:
   return std::nullopt;
 }
 
-/// Adds the newest runs and the first ones of the backlog, under their keys if those are plain.
-void add_listed_runs(session& with, const std::string& job, const std::string& mount,
-                     std::set<std::string>& names) try {
-  task_door door{with.native()};
+/// Returns the newest runs and the first ones of the backlog, under their keys if those are plain.
+std::set<std::string> run_name_candidates(const std::string& job, const std::string& mount,
+                                          task_door& door) {
+  std::set<std::string> names;
   for (const bool in_backlog : {false, true}) {
     const auto page = door.call(tasks::list_runs{.job = job,
                                                  .limit = 1000,
@@ -91,25 +91,26 @@ void add_listed_runs(session& with, const std::string& job, const std::string& m
                                                  .skip_history = true,
                                                  .newest_first = !in_backlog,
                                                  .backlog = in_backlog});
-    for (const auto& run : page.runs) {
-      names.erase(run.run);
+    for (const auto& run : page.runs)
       names.insert(!run.key.empty() && typed_word(run.key) == run.key ? "k-" + run.key : run.run);
-    }
   }
-} catch (const std::runtime_error&) {
-  return;  // A completion has no place for an error.
+  return names;
 }
 
-std::vector<std::string> complete_run_names(session& with, const std::string& job,
-                                            const std::string& mount) {
-  constexpr std::int32_t max_names_read = 8'000;
-  const auto parent = scheduler::layout{mount}.runs(job);
+/// `given` has no name, a job, or a job and a run.
+std::set<std::string> name_candidates(const std::vector<std::string>& given,
+                                      const std::string& mount, task_door& door) {
+  if (given.size() == 1) return run_name_candidates(given[0], mount, door);
   std::set<std::string> names;
-  if (with.read(get_data_op{parent}).stat.num_children <= max_names_read)
-    for (auto& name : with.read(get_children_op{parent}).names.to_vector())
-      names.insert(std::move(name));
-  add_listed_runs(with, job, mount, names);
-  return {names.begin(), names.end()};
+  if (given.empty()) {
+    for (const auto& job : all_jobs(mount, door))
+      names.insert(job.job);
+    return names;
+  }
+  const auto run = is_spelled_like_run(given[1]) ? given[1] : scheduler::run_of_key(given[1]);
+  for (const auto& task : door.call(tasks::describe_run{given[0], run, mount}).tasks)
+    names.insert(task.task);
+  return names;
 }
 
 }  // namespace
@@ -135,7 +136,7 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 }
 
 std::string run_named(const std::string& word, const std::string& job_name,
-                      const std::string& mount, task_door& door, workplace& at) {
+                      const std::string& mount, task_door& door) {
   const auto time = read_utc(word);
   auto name = time ? scheduler::run_of(*time) : scheduler::resolve_run(word);
   auto of_key = scheduler::run_of_key(word);
@@ -148,8 +149,8 @@ std::string run_named(const std::string& word, const std::string& job_name,
                   scheduler::is_key(word) ? harmless(typed_word("k-" + word)) : "k-KEY"));
   }
   if (is_date_word(word)) {
-    const auto definition = scheduler::decode_job(stored_definition(mount, job_name, at));
-    if (!definition || has_keyed_run(word, job_name, mount, door, at)) return of_key;
+    const auto definition = scheduler::decode_job(door.definition(mount, job_name));
+    if (!definition || has_keyed_run(word, job_name, mount, door)) return of_key;
     return run_of_date(word, *definition);
   }
   if (!is_spelled_like_run(name)) return of_key;
@@ -158,9 +159,8 @@ std::string run_named(const std::string& word, const std::string& job_name,
              : name;
 }
 
-bool means_newest_run(const task_target& target, const std::string& mount, task_door& door,
-                      workplace& at) {
-  return target.run == "latest" && !has_keyed_run(target.run, target.job, mount, door, at);
+bool means_newest_run(const task_target& target, const std::string& mount, task_door& door) {
+  return target.run == "latest" && !has_keyed_run(target.run, target.job, mount, door);
 }
 
 std::string newest_run_of(const std::string& job, const std::string& mount, task_door& door,
@@ -185,19 +185,15 @@ std::string newest_run_of(const std::string& job, const std::string& mount, task
   return newest_started_run(job, mount, door).value_or(runs.front().run);
 }
 
-std::vector<std::string> complete_task_names(session& with, const std::vector<std::string>& given) {
+std::vector<std::string> complete_task_names(session& with,
+                                             const std::vector<std::string>& given) try {
   const auto mount = client::find_mount(with.mounts(), default_scheduler(), {});
   if (!mount || given.size() > 2) return {};
-  const scheduler::layout paths{*mount};
-  if (given.size() == 1) return complete_run_names(with, given[0], *mount);
-  auto parent = paths.folder("jobs");
-  if (given.size() == 2)
-    parent = paths.run(given[0], is_spelled_like_run(given[1]) ? scheduler::resolve_run(given[1])
-                                                               : scheduler::run_of_key(given[1]));
-  auto names = with.read(get_children_op{parent}).names.to_vector();
-  std::erase(names, "~params");
-  std::sort(names.begin(), names.end());
-  return names;
+  task_door door{with.native()};
+  const auto names = name_candidates(given, *mount, door);
+  return {names.begin(), names.end()};
+} catch (const std::runtime_error&) {
+  return {};  // A completion has no place for an error.
 }
 
 }  // namespace troupe::cli

@@ -24,11 +24,10 @@ std::string scheduler_mount(const std::string& chosen, const std::vector<client:
 /// the key that started the run, with or without `k-`. A name wins over a key that is spelled the
 /// same. A date that is no run's key stands for the job's only fire time on that date.
 std::string run_named(const std::string& word, const std::string& job_name,
-                      const std::string& mount, task_door& door, workplace& at);
+                      const std::string& mount, task_door& door);
 
 /// Whether the target's run is the word `latest`, and no run has that key.
-bool means_newest_run(const task_target& target, const std::string& mount, task_door& door,
-                      workplace& at);
+bool means_newest_run(const task_target& target, const std::string& mount, task_door& door);
 
 enum class run_preference : std::uint8_t { none, not_waiting };
 

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <limits>
 #include <memory>
 #include <ostream>
 #include <vector>
@@ -20,8 +21,7 @@
 #include "client/commands/missing_workers.hpp"
 #include "client/commands/task_names.hpp"
 #include "codec/job_codec.hpp"
-#include "core/znodes/layout.hpp"
-#include "core/znodes/records.hpp"
+#include "core/runs/names.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -45,10 +45,14 @@ scheduler::job_definition define_encoded_job(const job_file::entry& entry, const
   const auto bytes = job == written ? entry.job : std::string{scheduler::encode(job).view()};
   if (const auto error = scheduler::definition_size_error(job))
     throw call_refused(harmless(*error));
-  const bool was_programs = is_defined_by_program(wish.mount, job.name, at);
+  const auto is_programs = [&] {
+    auto named = wish;
+    named.on.job = job.name;
+    return summary_if_readable(named, door).by_program;
+  };
+  const bool was_programs = is_programs();
   const auto revision = door.define(wish.mount, bytes);
-  if (was_programs && !is_defined_by_program(wish.mount, job.name, at))
-    at.err << takeover_warning(job.name);
+  if (was_programs && !is_programs()) at.err << takeover_warning(job.name);
   show_revision(job.name, revision, at);
   at.err << describe_schedule(bytes);
   return job;
@@ -78,7 +82,7 @@ int define(const task_wish& wish, task_door& door, workplace& at) {
   defined.reserve(file.jobs.size());
   for (const auto& entry : file.jobs)
     defined.push_back(define_encoded_job(entry, wish, door, at));
-  warn_of_missing_workers(defined, wish.mount, at);
+  warn_of_missing_workers(defined, wish.mount, door, at);
   return file.jobs.empty() ? exit_usage : exit_ok;
 }
 
@@ -150,10 +154,10 @@ int with_door(task_job how, task_wish wish, workplace& at) {
   const auto typed_run = wish.on.run;
   try {
     wish.mount = scheduler_mount(wish.mount, at.with.mounts());
-    if (accepts_latest(how) && means_newest_run(wish.on, wish.mount, door, at))
+    if (accepts_latest(how) && means_newest_run(wish.on, wish.mount, door))
       wish.on.run = newest_run_of(wish.on.job, wish.mount, door);
     else if (!wish.on.run.empty())
-      wish.on.run = run_named(wish.on.run, wish.on.job, wish.mount, door, at);
+      wish.on.run = run_named(wish.on.run, wish.on.job, wish.mount, door);
     return how(wish, door, at);
   } catch (const usage_error& error) {
     return wrong(at, error.what());
@@ -436,7 +440,7 @@ void add_controls(declarer& to) {
       to.add("pool", "Limit the concurrent tasks of a pool", configure_pool, "db --limit 4");
   pool.add_option("POOL", to.wish().pool, "The pool (default: all tasks)")->check(not_empty_word);
   pool.add_option("--limit", to.wish().pool_limit, "The maximum number of assigned tasks")
-      ->between(0, scheduler::no_limit);
+      ->between(0, std::numeric_limits<std::uint32_t>::max());
   auto* const pause_flag =
       pool.add_flag("--pause", to.wish().paused, "Stop assigning the pool's tasks");
   pool.add_flag("--resume", to.wish().resumed, "End the pool's pause")->excludes(pause_flag);

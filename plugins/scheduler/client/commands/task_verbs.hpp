@@ -12,8 +12,8 @@
 #include <troupe/commands/workplace.hpp>
 #include <troupe/commands/values.hpp>
 
+#include "client/commands/json_output.hpp"
 #include "client/tasks.hpp"
-#include "core/znodes/records.hpp"
 
 namespace troupe::cli {
 
@@ -62,7 +62,7 @@ void show_revision(const std::string& job, std::int64_t revision, workplace& at)
 inline std::string count_of(std::size_t count, const std::string& noun) {
   return formatted("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
-/// Returns an empty summary for a job that is missing, corrupt, or closed to the caller.
+/// Omits the runs. Returns an empty summary if the job is missing, corrupt or closed to the caller.
 tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door);
 /// Returns the line that refuses to delete a job with runs in its backlog, or an empty text.
 std::string backlog_loss_error(const tasks::job_facts& job);
@@ -72,15 +72,11 @@ void report_repairable_runs(const tasks::job_facts& job, workplace& at);
 bool starts_now(const task_wish& wish);
 /// Says on stderr why a run waits, unless `reason` is empty.
 void report_waiting(const std::string& run, const std::string& reason, workplace& at);
-/// Returns the bytes of a job's current definition, or none if the caller cannot read them.
-std::string stored_definition(const std::string& mount, const std::string& name, workplace& at);
-/// Returns false also if the caller cannot read the job.
-bool is_defined_by_program(const std::string& mount, const std::string& name, workplace& at);
+using table_line = std::vector<std::string>;
+/// Returns a JSON object for each line, with the columns as its keys.
+json_value objects_of_table(const table_line& columns, const std::vector<table_line>& lines);
 /// Returns the jobs that the caller may read.
 std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door);
-/// Returns the workers that take tasks, or nothing if the caller may not read all workers.
-std::optional<std::vector<scheduler::worker_record>> active_workers(const std::string& mount,
-                                                                    workplace& at);
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int start_job_run(const task_wish& wish, task_door& door, workplace& at);
