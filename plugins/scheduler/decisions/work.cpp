@@ -89,9 +89,7 @@ bool has_done_enough(const book& with) {
 
 std::optional<batch_reply> assign_in_call(book& with, const work& what) {
   if (has_done_enough(with)) return std::nullopt;
-  auto reply = assign_batch(with, what.limits, what.batch);
-  commit_decision(with);
-  return reply;
+  return assign_batch(with, what.limits, what.batch);
 }
 
 bool is_final_batch(book& with, const work& what, const batch_reply& batch) {

@@ -63,8 +63,8 @@ struct work_done {
 };
 
 work_done do_work(book& with, const work& what, const troupe::sdk::outages& outages = {});
-/// Runs only the batch of `what`, after a call's own changes, and commits it. Returns nothing if
-/// those changes are enough for one decision.
+/// Runs only the batch of `what`, after a call's own changes. Returns nothing if those changes are
+/// enough for one decision. It does not commit, so that the call writes each task once.
 std::optional<batch_reply> assign_in_call(book& with, const work& what);
 /// Whether that batch has left nothing to do, and the cache knows all that the call has changed
 /// since. The loop then needs no batch for this transaction. Ask at the end of the decision.

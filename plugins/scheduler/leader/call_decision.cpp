@@ -12,11 +12,11 @@ namespace scheduler {
 namespace {
 
 /// A limit refuses a start after its decision, and that would undo the batch. So a start assigns
-/// only if there is room to spare.
+/// only if there is room to spare. The tree does not count the new run's records yet.
 bool should_assign_after_start(book& with, const std::string& job) {
   constexpr std::size_t spare_bytes = 64 << 10;
   return with.budget.spent(work_kind::run_task) > 0 &&
-         with.tree().has_room(with.paths().job(job), spare_bytes);
+         with.tree().has_room(with.paths().job(job), spare_bytes + with.budget.bytes());
 }
 
 right right_of(const served_call& served, const call_plan& plan) {
@@ -76,10 +76,12 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common,
     } catch (const troupe::sdk::bad_call& wrong) {
       refuse(troupe::error_code::bad_arguments, wrong.what());
     }
+    if (offer != nullptr && plan.starts_run) {
+      handle_all_events(with);
+      if (should_assign_after_start(with, plan.object.name)) in.assign();
+    }
     commit_decision(with);
-    const bool assigns =
-        offer != nullptr && plan.starts_run && should_assign_after_start(with, plan.object.name);
-    if (!assigns) with.ready_lists.flush();
+    with.ready_lists.flush();  // The call may have run no batch.
     if (plan.adds_work && plan.object.folder == "jobs") {
       enforce_budget(with, plan.object.name);  // The tree now counts what the call adds.
       with.commit();
@@ -91,8 +93,6 @@ call_reply run_call(troupe::decision_tree& tree, const settings& common,
     // A delayed `register` would undo the worker's next one.
     if (served.keeps_results || served.needs == right::to_work || (served.writes && has_key))
       record.remember(reply.bytes, {}, {&grant, 1});
-    if (assigns) in.assign();
-    with.ready_lists.flush();  // The step may have run no batch.
     if (in.assigned) {
       reply.assigned = in.assigned->given_out;
       reply.polls = answer_polls(with, *in.assigned, offer->polls);

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "codec/capnp_bytes.hpp"
-#include "core/znodes/text.hpp"
 #include "decisions/nodes/rights.hpp"
+#include "decisions/tasks/life.hpp"
 
 namespace scheduler {
 namespace {
@@ -90,18 +90,24 @@ reply_features reply_features_of(book& with, const std::string& worker) {
           .has_brief_polls = std::ranges::count(record->features, brief_polls_feature) > 0};
 }
 
-void assignment_writer::put_whole(const std::string& name, std::string_view stored,
-                                  wire::Assignment::Builder to) const {
-  to.setName(text_of(name));
+void assignment_writer::put_new(const assignment_text& assignment,
+                                wire::Assignment::Builder to) const {
+  to.setName(text_of(entry_of(assignment.task)));
+  put_fields(assignment, to);
+  if (!is_limited_) to.setText(data_of(write_assignment(assignment)));
+}
+
+void assignment_writer::put_stored(const inbox_entry& entry, wire::Assignment::Builder to) const {
+  const auto stored = entry.text.view();
+  to.setName(text_of(entry.name));
   const auto assignment = read_assignment(stored);
   if (assignment) put_fields(*assignment, to);
   // The text repeats the payload.
   if (!assignment || !is_limited_) to.setText(kj::arrayPtr(stored.data(), stored.size()).asBytes());
 }
 
-void assignment_writer::put_next_task(const task_name& name, std::string_view stored,
-                                      wire::NextTask::Builder to) {
-  put_whole(entry_of(name), stored, to.initAssignment());
+void assignment_writer::put_next_task(const task_name& name, wire::NextTask::Builder to) {
+  put_new(details_.new_assignment(name).value(), to.initAssignment());
   details_.add(name, caller_, to);
   bytes_ += to.totalSize().wordCount * sizeof(capnp::word);
 }
@@ -117,11 +123,21 @@ void assignment_writer::put_inbox(const std::vector<inbox_entry>& inbox,
     const auto& entry = inbox[i];
     const bool delivers = is_new(entry.name) && has_room();
     if (is_limited_ && !delivers && put_brief(entry, list[i])) continue;
-    put_whole(entry.name, entry.text.view(), list[i]);
+    const auto task = delivers ? task_of(entry.name) : std::nullopt;
+    if (const auto assignment = task ? details_.new_assignment(*task) : std::nullopt)
+      put_new(*assignment, list[i]);
+    else
+      put_stored(entry, list[i]);
     if (!delivers) continue;
-    if (const auto task = task_of(entry.name)) details_.add(*task, caller_, list[i]);
+    if (task) details_.add(*task, caller_, list[i]);
     bytes_ += list[i].totalSize().wordCount * sizeof(capnp::word);
   }
+}
+
+std::optional<assignment_text> details_writer::new_assignment(const task_name& name) {
+  const auto* const task = source_ == source::book ? with_.task(name) : nullptr;
+  if (task == nullptr) return std::nullopt;
+  return assignment_of(with_, name, *task);
 }
 
 std::optional<task_details> details_writer::read(const task_name& name,

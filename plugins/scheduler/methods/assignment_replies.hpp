@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/znodes/text.hpp"
 #include "decisions/calls/native.hpp"
 #include "decisions/workers/assigning.hpp"
 #include "methods/codec/result_fields.hpp"
@@ -35,7 +36,7 @@ public:
     book,  ///< The decision has assigned the tasks, and so has read their records.
   };
 
-  /// `with` must have committed its records.
+  /// For `source::tree`, `with` must have committed its records.
   details_writer(book& with, source records) : with_(with), source_(records) {}
 
   /// Adds nothing if `describe_task` would refuse the caller. `to` has a field `details`.
@@ -46,6 +47,8 @@ public:
     bytes_ += to.getDetails().totalSize().wordCount * sizeof(capnp::word);
   }
   [[nodiscard]] bool is_full() const noexcept { return tasks_ >= max_tasks || bytes_ >= max_bytes; }
+  /// Returns the assignment of a task that the decision has assigned, and else nothing.
+  std::optional<assignment_text> new_assignment(const task_name& name);
 
 private:
   static constexpr std::size_t max_tasks = 128, max_bytes = 64 << 10;
@@ -69,7 +72,8 @@ public:
   [[nodiscard]] bool has_room() const noexcept {
     return !is_limited_ || (bytes_ < max_bytes && !details_.is_full());
   }
-  void put_next_task(const task_name& name, std::string_view stored, wire::NextTask::Builder to);
+  /// The decision has just assigned the task.
+  void put_next_task(const task_name& name, wire::NextTask::Builder to);
   /// Lists the whole inbox, and delivers the oldest of the entries whose names are new.
   void put_inbox(const std::vector<inbox_entry>& inbox,
                  const std::function<bool(const std::string&)>& is_new,
@@ -78,8 +82,8 @@ public:
 private:
   static constexpr std::size_t max_bytes = 48 << 10;
 
-  void put_whole(const std::string& name, std::string_view stored,
-                 wire::Assignment::Builder to) const;
+  void put_new(const assignment_text& assignment, wire::Assignment::Builder to) const;
+  void put_stored(const inbox_entry& entry, wire::Assignment::Builder to) const;
 
   details_writer& details_;
   const troupe::identities& caller_;

@@ -58,9 +58,8 @@ void put_next_tasks(call_context& in, const std::string& worker, reply_features 
   assignment_writer writer{details, in.call.who, features};
   unsigned i = 0;
   for (; i < next.size() && writer.has_room(); ++i) {
-    const auto stored = in.with.tree().node(in.with.paths().assignment(worker, names[i])).value();
     in.inbox.next.push_back(entry_of(names[i]));
-    writer.put_next_task(names[i], stored.data.view(), next[i]);
+    writer.put_next_task(names[i], next[i]);
     if (const auto* task = starts > 0 ? in.with.task(names[i]) : nullptr;
         task != nullptr && task->attempt == 1) {
       --starts;

@@ -48,6 +48,10 @@ struct reporting_worker : world {
     REQUIRE(decode(ensemble.client(1).get("/tasks/runs/j/k-1/" + task).value(), record));
     return record;
   }
+  /// Counts the writes after the znode's creation.
+  std::int64_t version_of(const std::string& path) {
+    return ensemble.client(1).read(troupe::get_data_op{"/tasks/runs/" + path}).value().stat.version;
+  }
 
   troupe::session_id session;
   std::map<std::string, std::string> assignments;
@@ -60,6 +64,15 @@ TEST_CASE("a report starts as many next tasks as its worker asks for", "[start_n
   CHECK(w.calls.next_tasks(call) == started_tasks{{"j.k-1.b", count > 0}, {"j.k-1.c", count > 1}});
   CHECK(w.stored("b").state == (count > 0 ? task_state::running : task_state::assigned));
   CHECK(w.stored("c").state == (count > 1 ? task_state::running : task_state::assigned));
+}
+
+TEST_CASE("a start and a report write the task that they assign once", "[start_next]") {
+  reporting_worker w;
+  CHECK(w.version_of("j/k-1/a") == 0);
+  const auto before = w.version_of("j/k-1/b");
+  w.report("a", report_text::what::succeeded, 1);
+  REQUIRE(w.stored("b").state == task_state::running);
+  CHECK(w.version_of("j/k-1/b") == before + 1);
 }
 
 TEST_CASE("a repeated report neither loses nor doubles a task that it has started",

@@ -1,6 +1,7 @@
 #include "decisions/calls/task_details.hpp"
 
 #include <troupe/base/text.hpp>
+#include <troupe/base/znode_path.hpp>
 
 #include "core/runs/job_inputs.hpp"
 #include "core/runs/masked_result.hpp"
@@ -39,8 +40,12 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
                              "`troupe tasks explain`",
                              name.task, name.run, name.job));
   const auto parameters_path = with.parameters_znode(name.job, name.run);
+  // A record that this decision has added has no znode yet, and inherits its ACL.
+  auto task_path = with.task_znode(name);
+  while (!with.tree().node(task_path))
+    task_path.resize(troupe::parent_path(task_path).size());
   for (const auto& path :
-       {with.task_znode(name), parameters_path, with.paths().definition(name.job, run->revision)})
+       {task_path, parameters_path, with.paths().definition(name.job, run->revision)})
     if (with.tree().node(path))
       with.tree().require(with.paths().job(name.job), path, troupe::permission_read, caller);
   const auto& known = with.definition(name.job, run->revision);

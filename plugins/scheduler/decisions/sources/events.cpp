@@ -38,11 +38,15 @@ void handle_events(book& with) {
   }
 }
 
-void commit_decision(book& with) {
+void handle_all_events(book& with) {
   do {  // A repair can end its run at once, and a postponed run can continue.
     handle_events(with);
     advance_backlogs(with);
   } while (!with.events.ended_runs.empty() || !with.events.deferring_runs.empty());
+}
+
+void commit_decision(book& with) {
+  handle_all_events(with);
   for (auto& entry : with.seen.notices)
     add_run_key(with, entry);
   with.commit();

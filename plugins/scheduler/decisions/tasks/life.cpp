@@ -21,25 +21,8 @@ namespace scheduler {
 
 namespace {
 
-std::string assignment_of(book& with, const task_name& name, const task_record& task) {
-  const auto& definition = with.definition(name, task);
-  const auto& run = *with.run(name.job, name.run);
-  const auto& job = with.definition(name.job, run.revision).job;
-  assignment_text text;
-  text.task = name;
-  text.attempt = task.attempt;
-  text.fence = task.fence;
-  text.cancelled = task.state == task_state::cancelling;
-  text.limits = definition.limits;
-  text.payload = definition.payload;
-  text.item = task.item;
-  text.env = env_of(job, definition);
-  text.secrets = secrets_of(job, definition);
-  // If the zone is not installed on the leader, the task gets no date rather than a wrong one.
-  if (const auto* zone = with.common().zones(job.zone)) {
-    text.fire_time = local_time_text(*zone, run.due);
-    text.date = text.fire_time.substr(0, text.fire_time.find('T'));
-  }
+std::string stored_assignment(book& with, const task_name& name, const task_record& task) {
+  const auto text = assignment_of(with, name, task);
   for (const auto& [variable, value] : text.env)
     with.budget.add_bytes(variable.size() + value.size());
   for (const auto& secret : text.secrets)
@@ -224,9 +207,31 @@ void move(book& with, const task_name& name, task_record& task, task_state to, r
   if (to != task_state::failed) rearm(with, name, task);
 }
 
+assignment_text assignment_of(book& with, const task_name& name, const task_record& task) {
+  const auto& definition = with.definition(name, task);
+  const auto& run = *with.run(name.job, name.run);
+  const auto& job = with.definition(name.job, run.revision).job;
+  assignment_text text;
+  text.task = name;
+  text.attempt = task.attempt;
+  text.fence = task.fence;
+  text.cancelled = task.state == task_state::cancelling;
+  text.limits = definition.limits;
+  text.payload = definition.payload;
+  text.item = task.item;
+  text.env = env_of(job, definition);
+  text.secrets = secrets_of(job, definition);
+  // If the zone is not installed on the leader, the task gets no date rather than a wrong one.
+  if (const auto* zone = with.common().zones(job.zone)) {
+    text.fire_time = local_time_text(*zone, run.due);
+    text.date = text.fire_time.substr(0, text.fire_time.find('T'));
+  }
+  return text;
+}
+
 void tell_worker(book& with, const task_name& name, const task_record& task) {
   const auto path = with.paths().assignment(task.attempts.back().worker, name);
-  const auto text = assignment_of(with, name, task);
+  const auto text = stored_assignment(with, name, task);
   must(with.tree().set_data(path, troupe::blob{text}, troupe::any_version), "write", path);
 }
 
@@ -256,7 +261,7 @@ void hand_out(book& with, const task_name& name, task_record& task, const std::s
     if ((entry.permissions & troupe::permission_read) != 0)
       entry.permissions |= troupe::grant_write;
   create_node(with.tree(), with.paths().assignment(worker, name),
-              troupe::blob{assignment_of(with, name, task)}, std::move(list));
+              troupe::blob{stored_assignment(with, name, task)}, std::move(list));
 }
 
 void requeue_unstarted(book& with, const task_name& name, task_record& task) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/runs/attempt.hpp"
+#include "core/znodes/text.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -50,6 +51,9 @@ void defer_task(book& with, const task_name& name, task_record& task, duration w
 
 /// Removes the inbox of a worker that is gone and has nothing any more.
 void clear_away(book& with, const std::string& worker);
+
+/// Returns what the worker of a held task has to know.
+assignment_text assignment_of(book& with, const task_name& name, const task_record& task);
 
 /// Writes the assignment in the worker's inbox anew; for a task that is held.
 void tell_worker(book& with, const task_name& name, const task_record& task);

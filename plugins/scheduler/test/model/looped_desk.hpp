@@ -67,7 +67,7 @@ public:
 
   /// The same for a start. Returns the number of assigned tasks.
   std::size_t assign_after_start(book& with) {
-    commit_decision(with);
+    handle_all_events(with);
     const auto request = loop_->assignment_for_start(0);
     return request ? take_step(with, *request).value().given_out : 0;
   }
@@ -98,6 +98,7 @@ public:
 private:
   std::optional<batch_reply> take_step(book& with, const work& request) {
     auto batch = assign_in_call(with, request);
+    commit_decision(with);
     if (batch && is_final_batch(with, request, *batch)) final_batch_ = batch;
     return batch;
   }
