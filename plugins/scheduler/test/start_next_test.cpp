@@ -25,6 +25,7 @@ struct reporting_worker : world {
     job.name = "j";
     job.tasks = {sim_task("a"), sim_task("b", {"a"}), sim_task("c", {"a"})};
     define(job);
+    ensemble.run_for(200ms);  // The loop is idle, so the start assigns `a`.
     start("j", "1");
     assignments = poll();
     REQUIRE(assignments.size() == 1);
