@@ -202,7 +202,7 @@ class ClosedJob(RecipeAccessCase):
 
         for key in "12":
             ann.call("tasks", "start_run", job="pay", key=key, parameters="SECRET input").ok()
-        expect_closed("/runs/pay/k-1/~params")
+        expect_closed("/runs/pay/k-1")
         ann.call("triggers", "define", name="feed", path="/SECRET", job="pay").ok()
         control(ann, "pause_job", job="pay").ok()
         owner.create("/SECRET")
@@ -210,12 +210,14 @@ class ClosedJob(RecipeAccessCase):
         control(ann, "resume_job", job="pay").ok()
         owner.create(f"{MOUNT}/workers/w", b"jobs: *\nslots: 1\n", ephemeral=True)
         expect_closed("/inbox/w/pay.k-1.a")
+        expect_closed("/runs/pay/k-1/~params")
         assignment = f"{MOUNT}/inbox/w/pay.k-1.a"
         lines = [line for line in owner.get(assignment)[0].splitlines()
                  if line.startswith((b"attempt:", b"fence:"))]
         owner.create(f"{assignment}/report",
                      b"\n".join([b"state: succeeded", *lines, b"", b"SECRET result"]))
-        expect_closed("/runs/pay/k-1/a")
+        wait_until(lambda: b"SECRET result" in owner.get(f"{MOUNT}/runs/pay/k-1")[0], "the result")
+        expect_closed("/runs/pay/k-1")
 
 
 if __name__ == "__main__":

@@ -117,7 +117,7 @@ class NextTask(unittest.TestCase):
         first, = worker.poll()
         self.call("define_job", job={"name": "bad", "tasks": [{"name": "t", "priority": 9}]})
         self.call("start_run", job="bad", key="1")
-        self.api.put("/tree/troupe/tasks/runs/bad/k-1/t", b"corrupt").ok()
+        self.api.put("/tree/troupe/tasks/runs/bad/k-1", b"corrupt").ok()
         self.assertEqual(worker.finish(first), [])
         self.assertEqual(worker.poll()[0]["task"], "second")
 

@@ -160,8 +160,8 @@ class Status(ProgramCase):
         reader = self.access.api(self.access.add_user("reader", "read /troupe/tasks/jobs/busy"))
         fields = ("waiting", "progress", "parameters")
         self.assertEqual([self.status(reader)[name] for name in fields], ["", "3 of 4", "order 17"])
-        for znode in ("main", "~params"):
-            self.access.troupe("setacl", f"/troupe/tasks/runs/busy/k-a/{znode}", "world:anyone:a")
+        for znode in ("k-a/~params", "k-a"):
+            self.access.troupe("setacl", f"/troupe/tasks/runs/busy/{znode}", "world:anyone:a")
         self.assertEqual([self.status(reader)[name] for name in fields], ["", "", ""])
         self.report(state="failed")
         self.expect("task main has failed, and its backoff lasts until 20")

@@ -38,7 +38,7 @@ HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
 MIN_LEVEL = 8  # A server records at least this feature level.
 PROGRAM_LEVEL = 9  # The feature level of this tree.
 SUPER_USER = f"native.super_digest={servers.SUPER_DIGEST}"
-RUN_INDEX = re.compile(r"(?P<job>.*/tasks/triggers/[^/]+)/(started|failed|keys)(/[^/]+)?")
+RUN_INDEX = re.compile(r"(?P<job>.*/tasks/triggers/[^/]+)/(order|started|failed|keys)(/[^/]+)?")
 
 
 def upgrades_from(*releases):

@@ -47,7 +47,7 @@ struct two_jobs : desk {
 
 TEST_CASE("a record that cannot be read is named, and its run waits alone", "[aside]") {
   two_jobs f;
-  const std::string damaged = "/tasks/eu/runs/bad/k-1/a";
+  const auto damaged = f.decide([](book& with) { return with.task_znode({"bad", "k-1", "a"}); });
   const auto was = f.node_data(damaged);
   f.worker("w", 7);
   SECTION("while tasks are given out") {
@@ -218,7 +218,8 @@ TEST_CASE("plain clients write their workers and reports, and nothing else", "[g
   CHECK(may(kind::set_acl, "/tasks/eu/jobs", 8));
   // What cannot be read may be repaired.
   for (const char* path :
-       {"/jobs/good", "/triggers/good", "/runs/good/k-1", "/runs/good/k-1/a", "/inbox/w"}) {
+       {"/jobs/good", "/triggers/good", "/triggers/good/order/z", "/runs/good/k-1",
+        "/runs/good/k-1/a", "/inbox/w"}) {
     f.put_node(std::string{"/tasks/eu"} + path, "scribbled over");
     CHECK(may(kind::set_data, std::string{"/tasks/eu"} + path, 8));
     CHECK(may(kind::remove, std::string{"/tasks/eu"} + path, 8));

@@ -221,10 +221,10 @@ TEST_CASE_METHOD(waiting_client, "a wait ends when its run is deleted or quarant
                  "[simulation][await]") {
   SECTION("a deleted run") { control(delete_run, "k-1"); }
   SECTION("a deleted job") { control(delete_job, ""); }
-  SECTION("a corrupt task") {
+  SECTION("a corrupt run") {
     auto& client = ensemble.client(leader());
     REQUIRE(client.open(30s));
-    REQUIRE(client.set("/tasks/runs/j/k-1/t", "garbage") == error_code::ok);
+    REQUIRE(client.set("/tasks/runs/j/k-1", "garbage") == error_code::ok);
     REQUIRE(client.create("/tasks/workers/w", "jobs: *", troupe::node_kind::ephemeral) ==
             error_code::ok);
   }

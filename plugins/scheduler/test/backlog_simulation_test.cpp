@@ -127,8 +127,10 @@ private:
 void check_delivered_once(world& servers, const std::string& run, const std::string& result,
                           instant earliest) {
   CAPTURE(run);
+  run_znode stored;
+  REQUIRE(decode(servers.ensemble.client(1).get("/tasks/runs/j/" + run).value(), stored));
   task_record task;
-  REQUIRE(decode(servers.ensemble.client(1).get("/tasks/runs/j/" + run + "/t").value(), task));
+  REQUIRE(decode(stored.task.view(), task));
   CHECK(task.result == result);
   CHECK(std::ranges::count(task.attempts, reason::completed, &attempt_record::why) == 1);
   CHECK(task.first_ready >= earliest);

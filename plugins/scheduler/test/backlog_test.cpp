@@ -211,7 +211,7 @@ TEST_CASE("a waiting run can be described, cancelled, deleted and started now", 
     CHECK_THROWS_WITH(f.start({"j", {key, "other"}, true}), Contains("other parameters"));
     CHECK_FALSE(f.start({"j", {key}, true}).begun);
     CHECK_FALSE(check_identity().in_backlog);
-    CHECK(f.node_data("/tasks/eu/runs/j/" + run + "/~params") == "input");
+    CHECK(f.parameters_of("j", run) == "input");
     CHECK(f.record({"j", run, "a"}).priority == 7);
   }
 }

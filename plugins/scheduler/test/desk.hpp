@@ -65,6 +65,9 @@ public:
       return *found;
     });
   }
+  std::string parameters_of(const std::string& job, const std::string& name) {
+    return decide([&](scheduler::book& with) { return with.run_parameters(job, name); });
+  }
   void worker(const std::string& id, std::uint64_t session, const std::string& text = "slots: 4") {
     tree.open({session});
     put_node("/tasks/eu/workers/" + id, text, session);

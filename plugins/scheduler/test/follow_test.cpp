@@ -157,7 +157,7 @@ TEST_CASE("a node below events begins a run, and is taken away by it", "[trigger
   look();
   look();
   CHECK(f.runs() == std::set<std::string>{"k-n-0000000001"});
-  CHECK(f.node_data("/tasks/eu/runs/j/k-n-0000000001/~params") == "what came in");
+  CHECK(f.parameters_of("j", "k-n-0000000001") == "what came in");
   CHECK(f.node_names("/tasks/eu/events/j") == std::set<std::string>{"n-0000000002"});
   f.work();
   CHECK(f.runs().size() == 2);

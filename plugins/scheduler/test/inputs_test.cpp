@@ -130,10 +130,9 @@ TEST_CASE("a run without parameters gets the job's", "[inputs]") {
   f.start("plain");
   f.start("own", "region=us");
   f.advance(12 * inputs_hour);
-  const std::string runs = "/tasks/eu/runs/j/";
-  CHECK(f.node_data(runs + "k-plain/~params") == "region=eu");
-  CHECK(f.node_data(runs + "k-own/~params") == "region=us");
-  CHECK(f.node_data(runs + run_of(fire_time_at(-1)) + "/~params") == "region=eu");
+  CHECK(f.parameters_of("j", "k-plain") == "region=eu");
+  CHECK(f.parameters_of("j", "k-own") == "region=us");
+  CHECK(f.parameters_of("j", run_of(fire_time_at(-1))) == "region=eu");
 }
 
 TEST_CASE("a task with inputs waits for a worker that supports them", "[inputs]") {

@@ -81,7 +81,7 @@ TEST_CASE("a message takes any key of a start, and shares the keys with it", "[m
   const std::string parameters(most_parameters, '\xff');
   f.send({key, key}, parameters);
   f.offer();
-  CHECK((f.node_data("/tasks/eu/runs/j/" + run_of_key(key) + "/~params") == parameters));
+  CHECK((f.parameters_of("j", run_of_key(key)) == parameters));
   CHECK_FALSE(f.start(key).begun);
   f.send({key});
   CHECK(f.waiting() == 0);
@@ -177,7 +177,7 @@ TEST_CASE("the frozen sample of a message starts its run", "[messages]") {
   CHECK_FALSE(may(kind::create));
   CHECK_FALSE(may(kind::set_data));
   f.offer();
-  CHECK(f.node_data("/tasks/eu/runs/j/h-4df9dbb3462374b8510500956968320d/~params") == "{}");
+  CHECK(f.parameters_of("j", "h-4df9dbb3462374b8510500956968320d") == "{}");
   CHECK(f.drain() == message_desk::run_keys{"order:17"});
 }
 

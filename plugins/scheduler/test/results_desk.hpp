@@ -110,7 +110,7 @@ struct results_desk : scheduler_tests::desk {
     }
     return decisions;
   }
-  bool has_results(const std::string& run) const { return has_node(runs_path + "/" + run + "/a"); }
+  bool has_results(const std::string& run) const { return has_node(runs_path + "/" + run); }
   std::size_t with_results(const names& runs) const {
     return static_cast<std::size_t>(
         std::ranges::count_if(runs, [&](const auto& run) { return has_results(run); }));

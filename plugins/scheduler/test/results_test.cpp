@@ -140,7 +140,7 @@ TEST_CASE("results: what was written below level 7 is indexed after the upgrade"
   const auto recent = desk.finish(is_large ? 1'010 : 10);
   const auto active = desk.start("active").run;
   // Apart from these indexes, level 6 has the same znodes.
-  for (const auto* const index : {"/started", "/failed", "/keys"}) {
+  for (const auto* const index : {"/order", "/keys"}) {
     const auto path = trigger_path + index;
     for (const auto& entry : desk.node_names(path))
       desk.tree.erase(std::string{path}.append("/").append(entry));
@@ -159,26 +159,29 @@ TEST_CASE("results: what was written below level 7 is indexed after the upgrade"
   }
   CHECK(desk.listed(by_time(1'000, run_state::failed)) == names{active, failed[1], failed[0]});
   desk.compact_after(0);
-  CHECK(desk.node_names(trigger_path + "/keys").size() == archived.size());
+  const auto indexed_keys = [&] {
+    return desk.decide(
+        [](book& with) { return with.lists_of("j").after(job_list::keys, {}, 2'000).size(); });
+  };
+  CHECK(indexed_keys() == archived.size());
   CHECK(desk.node_data(trigger_path + "/keys").empty());
   for (const auto& run : {archived.front(), archived.back()})
     CHECK_FALSE(desk.start(run.substr(2)).begun);
   CHECK(desk.rerun_all() == 3);
   desk.compact_after(32 * one_day);
   desk.compact_after(32 * one_day);
-  CHECK(desk.node_names(trigger_path + "/keys").empty());
+  CHECK(indexed_keys() == 0);
 }
 
 TEST_CASE("results: a compaction corrects the index after a change by hand", "[results]") {
   results_desk desk;
   const auto runs = desk.finish(2, true);
   desk.put_node(runs_path + "/k-restored", desk.node_data(runs_path + "/" + runs[0]));
-  for (const auto& path : {runs_path + "/" + runs[0] + "/a", runs_path + "/" + runs[0]})
-    desk.tree.erase(path);
+  desk.tree.erase(runs_path + "/" + runs[0]);
   desk.compact_after(0);
   desk.compact_after(0);
   CHECK(desk.listed(by_time(10, run_state::failed)) == names{"k-restored", runs[1]});
-  CHECK(desk.node_names(trigger_path + "/started").size() == 2);
+  CHECK(desk.decide([](book& with) { return with.order_of("j").size(run_list::started); }) == 2);
 }
 
 TEST_CASE("results: the cost of a start does not grow with the history", "[results]") {

@@ -91,7 +91,7 @@ TEST_CASE("a deferred run of a job with `overlap: allow` continues", "[retry_lat
   f.defer(60'000);
   f.definition.overlap.policy = overlap_policy::allow;
   f.define();
-  REQUIRE(f.node_data("/tasks/eu/triggers/j/executing/k-r") == "deferred");
+  REQUIRE((f.trigger().active.empty() && f.trigger().indexed_executing == 1));
   REQUIRE((f.trigger().deferred == 1 && f.trigger().placed_count() == 0));
   SECTION("and is then postponed") {
     f.pass(60'000);

@@ -30,7 +30,7 @@ TEST_CASE("events with large parameters begin their runs, some at a time", "[lar
   f.decide([](book& with) { fire(with, "j"); });
   go_on(f);
   CHECK(f.runs().size() == 70);
-  CHECK(f.node_data("/tasks/eu/runs/j/k-e69/~params").size() == most_parameters);
+  CHECK(f.parameters_of("j", "k-e69").size() == most_parameters);
 }
 
 TEST_CASE("a job is named also if only writing its records is too much", "[aside]") {

@@ -253,7 +253,7 @@ TEST_CASE("asking for a run with the same key is one run", "[trigger]") {
   };
   CHECK(ask().begun);
   CHECK_FALSE(ask().begun);
-  CHECK(f.node_data("/tasks/eu/runs/j/k-slot-7/~params") == "all of it");
+  CHECK(f.parameters_of("j", "k-slot-7") == "all of it");
 }
 
 TEST_CASE("a new definition counts from the next run on", "[trigger]") {
@@ -347,7 +347,8 @@ TEST_CASE("thousands of runs are indexed, become history, and are forgotten", "[
   f.tree.stats.max_accesses = 0;
   CHECK(compact_all(f, 0) > 1);
   CHECK(f.runs().size() == full_walk_runs);
-  CHECK(f.node_names("/tasks/eu/triggers/j/started").size() == full_walk_runs);
+  CHECK(f.decide([](book& with) { return with.order_of("j").size(run_list::started); }) ==
+        full_walk_runs);
   compact_all(f, f.tree.now().ms);
   CHECK(f.runs().empty());
   std::size_t in_history = 0;

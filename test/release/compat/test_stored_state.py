@@ -30,10 +30,12 @@ class StoredState(unittest.TestCase):
     def test_every_znode_has_its_data_acl_and_stat_and_only_indexes_are_added(self):
         server = self.open_copy()
         client = server.connect()
-        for entry in ("paused/started/0000000100000033.20250601T120000Z",
-                      "render/started/0000000300000025.k-waiting",
-                      "report/failed/0000000300000013.k-failed", "report/keys/k-archived"):
-            wait_until(lambda entry=entry: client.exists(f"/tasks/triggers/{entry}"), entry)
+        for job, entry in (("paused", b"s0000000100000033.20250601T120000Z"),
+                           ("render", b"s0000000300000025.k-waiting"),
+                           ("report", b"f0000000300000013.k-failed"), ("report", b"bk-archived")):
+            chunk = f"/tasks/triggers/{job}/order/z"
+            wait_until(lambda chunk=chunk, entry=entry:
+                       client.exists(chunk) and entry in client.get(chunk)[0], entry.decode())
         assert_same_tree(self, dump_tree(server), expected("tree"))
         self.assertEqual(marked_level(server.data_dir), PROGRAM_LEVEL)
 
