@@ -70,8 +70,9 @@ interface Scheduler {
   # `set_priority` without a `task` changes a whole run, whether it waits or has started.
   # For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
   # For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
-  # `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
-  # with `all_held` all other held runs too. It returns the number of runs, as `release_held` does.
+  # `dismiss_held` without a `run` drops the held fire times, and cancels the held runs whose start
+  # time was in the lost interval. `all_held` also cancels those that were in line or are booked for
+  # later. With a `run`, it drops only that one. It returns the number of runs, as `release_held` does.
 
   setPool @4 (call :Recipe.CallOptions, pool :Text, limit :UInt32, paused :Bool,
               reset :List(PoolSetting) $Recipe.jsonZeroes $Recipe.addedIn(9))
@@ -496,7 +497,7 @@ enum Action {
   pauseAll @12;                 # The mount starts no runs and assigns no tasks.
   resumeAll @13;
   stopBackfill @14;             # Stops a job's backfill. Its active runs continue.
-  dismissHeld @15;              # Drops a job's held fire times, or only the one that `run` names.
+  dismissHeld @15;              # Drops a job's held fire times and runs; see `control` for which.
   handOver @16;                 # Lets `define_job` with `by_program` replace a job.
   releaseHeld @17;              # Lets a job's held runs continue, or only the one that `run` names.
   endRestoreWait @18;           # Ends a job's wait for a run that a restore may have lost.
@@ -804,7 +805,8 @@ struct BacklogRun {
   key @9 :Text;                 # Only if the run's name is a hash.
   user @10 :Text;
   startId @11 :UInt64;          # As in `RunRecord`.
-  wasInLine @12 :Bool;          # The run is held, and did not wait for a start time.
+  wasInLine @12 :Bool;
+  # The run is held, and had no start time in the lost interval: it was in line, or booked for later.
   placement @13 :Placement;
 }
 
