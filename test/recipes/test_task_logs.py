@@ -107,6 +107,22 @@ class OneServer(LogCase):
         self.assertEqual(self.result("c"), "42\n")
         self.assertIn("result: none", self.troupe("tasks", "show", self.job).stdout)
 
+    def test_the_log_directory_loses_its_oldest_logs_and_no_other_file(self):
+        logs = self.home / "logs"
+        old, older = logs / "j/k-2/t~0.1.log", logs / "j/k-1/t.1.log"
+        foreign = [logs / "j/k-2/notes.log", logs / "j/t.1.log", self.home / "other/k-1/t.1.log"]
+        for age, file in enumerate([old, older, *foreign], start=1):
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(b"x" * 110_000)
+            os.utime(file, (1000 - age, 1000 - age))
+        (logs / "link").symlink_to(self.home / "other")
+        self.prepare({"name": "a", "command": "seq 20000"},
+                     options=("--log-dir", "logs", "--log-dir-limit", "300KiB"))
+        self.start("--wait")
+        wait_until(lambda: not older.parent.exists(), "the deletion of the oldest log", DEADLINE_S)
+        self.assertEqual((logs / self.job / "k-1/a.1.log").read_text(), NUMBERS)
+        self.assertEqual([file for file in (old, *foreign) if not file.exists()], [])
+
     def test_an_unwritable_log_file_fails_no_task(self):
         (self.home / "logs").mkdir()
         (self.home / "logs" / self.job).touch()

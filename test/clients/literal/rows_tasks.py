@@ -26,6 +26,7 @@ ROWS = (
     TestedIn("test/recipes/test_lifecycle.py", "observe", "--max-outage"),
 
     Refused("worker [--slots 2] -- true", "needs --job"),
+    Refused("worker --shell [--log-dir-limit 1MiB]", "requires --log-dir"),
     Refused("worker --shell [--timeout 5m]", "--timeout: .*session timeout.* at most"),
     *(Refused(f"worker --shell [{option} '']", option)
       for option in ("--job", "--label", "--resource")),

@@ -49,6 +49,7 @@ struct worker_options {
   std::vector<std::string> program, labels, resources, jobs, allowed_env;
   std::string name, mount, log_directory, secrets_directory;
   std::uint32_t slots = 1, load = 0;
+  std::int64_t log_limit = std::int64_t{1} << 30;
   double kill_after_s = 10, max_outage_s = unlimited_outage;
 };
 
@@ -307,7 +308,7 @@ int run_worker(const worker_options& options, workers::worker_settings settings,
   workers::process_launcher launcher{
       {options.program, settings.name, static_cast<int>(settings.kill_after),
        [&log](const std::string& line) { log.error(line); }, on_fault, log_directory,
-       secrets_directory, allowed_env, environment.replacements()},
+       secrets_directory, allowed_env, environment.replacements(), options.log_limit},
       io.unixEventPort,
       timer,
       signals.blocked()};
@@ -420,6 +421,12 @@ void add_worker_verb(command_host& host) {
                   "Also write each attempt's output to DIR/JOB/RUN/TASK.ATTEMPT.log")
       ->type_name("DIR")
       ->local_path();
+  command
+      .add_option("--log-dir-limit", options->log_limit,
+                  "Delete the oldest logs in DIR above this size; -1 keeps all (default: 1GiB)")
+      ->bytes()
+      ->or_unlimited()
+      ->needs(command.get_option("--log-dir"));
   command
       .add_option("--secrets-dir", options->secrets_directory,
                   "Read each of a task's `secrets` from the file DIR/NAME")

@@ -14,6 +14,8 @@
 
 #include <troupe/base/text.hpp>
 
+#include "client/worker/log_pruner.hpp"
+
 namespace scheduler::worker {
 namespace {
 
@@ -48,6 +50,7 @@ struct log_writer::file {
   std::string unwritten = {};
   std::optional<std::string> error = {};
   bool is_queued = false;
+  bool is_new = true;  ///< It has had no write.
 };
 
 struct log_writer::queue {
@@ -58,6 +61,7 @@ struct log_writer::queue {
   handle current;         ///< The file that the thread is writing; null while it is idle.
   std::chrono::steady_clock::time_point write_start;
   bool is_closed = false;
+  std::unique_ptr<log_pruner> pruner;  ///< Null without a limit.
 
   [[nodiscard]] bool is_stalled() const {
     return current && std::chrono::steady_clock::now() - write_start >= stall_timeout;
@@ -91,8 +95,13 @@ struct log_writer::queue {
       const auto output = std::exchange(target->unwritten, {});
       write_start = std::chrono::steady_clock::now();
       lock.unlock();
-      const auto error = append_to_path(target->path, output);
+      auto error = append_to_path(target->path, output);
+      // A pruner may remove a directory just before the file is created in it.
+      if (error == std::errc::no_such_file_or_directory)
+        error = append_to_path(target->path, output);
       lock.lock();
+      const auto overhead = std::exchange(target->is_new, false) ? log_pruner::file_overhead : 0;
+      if (pruner) pruner->note_written(output.size() + overhead);
       current = nullptr;
       bytes -= output.size() + queued_file_bytes;
       if (!error) continue;
@@ -102,7 +111,11 @@ struct log_writer::queue {
   }
 };
 
-log_writer::log_writer() : queue_(std::make_shared<queue>()) {
+log_writer::log_writer(std::string directory, std::int64_t max_bytes)
+    : queue_(std::make_shared<queue>()) {
+  if (max_bytes >= 0)
+    queue_->pruner =
+        std::make_unique<log_pruner>(std::move(directory), static_cast<std::uint64_t>(max_bytes));
   std::thread{[shared = queue_] { shared->write_until_closed(); }}.detach();
 }
 

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +24,8 @@ public:
   using handle = std::shared_ptr<file>;
 
   /// The thread inherits the caller's signal mask.
-  log_writer();
+  /// @param max_bytes the limit for all logs in `directory`; negative for none.
+  log_writer(std::string directory, std::int64_t max_bytes);
   /// Does not wait for the thread, which may never return from a write.
   ~log_writer();
   log_writer(const log_writer&) = delete;

@@ -30,7 +30,8 @@ struct process_settings {
   std::string secrets_directory = {};
   /// The only names of `env` and `secrets` that a task may give to `program`.
   std::vector<std::string> allowed_env = {};
-  variables default_env = {};  ///< A task's `env` and `secrets` override these.
+  variables default_env = {};       ///< A task's `env` and `secrets` override these.
+  std::int64_t max_log_bytes = -1;  ///< Of `log_directory`; negative for no limit.
 };
 
 /// Passes a task's data as environment variables and files, never as part of a command line.
@@ -39,7 +40,10 @@ public:
   process_launcher(process_settings settings, kj::UnixEventPort& events, kj::Timer& timer,
                    const troupe::cli::ending_signals& signals)
       : settings_(std::move(settings)), events_(events), timer_(timer), signals_(signals),
-        log_writer_(settings_.log_directory.empty() ? nullptr : std::make_unique<log_writer>()) {}
+        log_writer_(
+            settings_.log_directory.empty()
+                ? nullptr
+                : std::make_unique<log_writer>(settings_.log_directory, settings_.max_log_bytes)) {}
 
   kj::Promise<report_text> run(const assignment_text& task, const task_inputs& inputs,
                                kj::Promise<void> stop, output_sink on_output) override;
