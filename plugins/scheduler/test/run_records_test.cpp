@@ -146,6 +146,30 @@ TEST_CASE("records: the level rises while runs are active", "[records]") {
     CHECK_FALSE(mount.start(key).begun);
 }
 
+TEST_CASE("records: runs that wait keep their order while the level rises", "[records]") {
+  const bool has_backlog = GENERATE(false, true);
+  backlog_desk mount{1, has_backlog ? max_backlog : 0};
+  mount.common.counts = small_counts;
+  mount.tree.ensemble_level = {troupe::min_level};
+  if (!has_backlog) mount.definition.overlap.policy = overlap_policy::forbid;
+  mount.define();
+  const backlog_desk::run_keys keys{"9", "8", "7", "6", "5", "4", "3", "2", "1"};
+  for (const auto& key : keys) {
+    if (key == "3") mount.tree.ensemble_level = {troupe::program_level};
+    mount.start({"j", {key, "for " + key}});
+  }
+  if (!has_backlog) {
+    CHECK(mount.node_names("/tasks/eu/triggers/j/waiting") == name_set{"k-4", "k-5"});
+    CHECK(mount.trigger().indexed_waiting == 5);
+  }
+  for (const auto& key : keys) {
+    CHECK(mount.execute(1) == backlog_desk::run_keys{key});
+    CHECK(mount.parameters_of("j", "k-" + key) == "for " + key);
+    mount.ring();
+  }
+  CHECK(mount.trigger().active_count() == 0);
+}
+
 TEST_CASE("records: a run in bulk takes at most 6.5 znode changes", "[records]") {
   constexpr std::size_t runs = 1'600;
   backlog_desk mount{max_active_limit};
