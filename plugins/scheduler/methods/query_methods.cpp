@@ -8,6 +8,7 @@
 
 #include "codec/job_reader.hpp"
 #include "codec/name_params.hpp"
+#include "decisions/calls/backlog_position.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/calls/logs.hpp"
 #include "decisions/calls/overview.hpp"
@@ -39,6 +40,9 @@ void serve_describe_run(call_context& in, calls::DescribeRunParams::Reader param
   put_each(outcome.tasks, results.initTasks(list_size(outcome.tasks)));
   const auto status = status_of_run(in.with, job, outcome, in.call.who);
   results.setWaiting(text_of(status.waiting));
+  if (const auto ahead =
+          outcome.summary->in_backlog ? runs_ahead_of(in.with, job, run) : std::nullopt)
+    results.setRunsAhead(static_cast<std::int32_t>(*ahead));
   results.setProgress(data_of(status.progress));
   results.setParameters(data_of(status.parameters));
 }

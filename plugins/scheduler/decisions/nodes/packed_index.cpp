@@ -94,6 +94,31 @@ std::vector<packed_index::entry> packed_index::scan(std::string_view prefix, std
   return found;
 }
 
+std::size_t packed_index::estimate(std::string_view from, std::string_view until,
+                                   std::size_t& allowance) {
+  constexpr std::size_t sample_size = 200, names_per_listing = 64;
+  const auto sample = scan({}, sample_size, from);
+  const auto exact = static_cast<std::size_t>(
+      std::ranges::count_if(sample, [&](const entry& found) { return found.first < until; }));
+  if (exact < sample_size) return exact;
+  std::size_t sampled_chunks = 0, sampled_entries = 0;
+  const auto sample_end = chunks_.upper_bound(chunk_name_of(sample.back().first));
+  for (auto next = chunks_.upper_bound(chunk_name_of(from)); next != sample_end; ++next) {
+    ++sampled_chunks;
+    sampled_entries += next->second.entries.size();
+  }
+  const auto last_name = chunk_name_of(until);
+  std::size_t chunks = 0;
+  for (auto after = chunk_name_of(from); after < last_name && allowance >= names_per_listing;) {
+    const auto names = tree_.children_after(parent_, after, names_per_listing);
+    if (names.empty()) break;
+    allowance -= names.size();
+    chunks += static_cast<std::size_t>(std::ranges::upper_bound(names, last_name) - names.begin());
+    after = names.back();
+  }
+  return std::max(exact, chunks * sampled_entries / std::max<std::size_t>(sampled_chunks, 1));
+}
+
 void packed_index::set(std::string_view key, std::string_view value) {
   auto owner = chunk_of(key);
   if (owner == chunks_.end()) owner = add_chunk(unbounded_chunk);

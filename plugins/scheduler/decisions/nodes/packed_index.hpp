@@ -39,6 +39,10 @@ public:
   /// Returns up to `limit` entries that begin with `prefix`, from the key `prefix + from` on.
   [[nodiscard]] std::vector<entry> scan(std::string_view prefix, std::size_t limit,
                                         std::string_view from = {});
+  /// Counts the keys in [from, until): exactly if they are few, and else by their chunks. Subtracts
+  /// the listed chunks from `allowance`, and stops counting when that is used up.
+  [[nodiscard]] std::size_t estimate(std::string_view from, std::string_view until,
+                                     std::size_t& allowance);
   /// Keys and values have at most 255 bytes.
   void set(std::string_view key, std::string_view value);
   /// Refuses the decision if the key is missing.
