@@ -8,7 +8,6 @@
 #include <troupe/base/text.hpp>
 #include <troupe/client/recipe.hpp>
 
-#include "client/worker/input_reader.hpp"
 #include "core/assignment/job_filter.hpp"
 
 namespace scheduler::worker {
@@ -100,6 +99,7 @@ kj::Promise<void> worker::stay_registered() {
     ++around_.seed;
     session_ = std::make_shared<client::session>(around_, settings_.connection);
     calls_ = std::make_shared<worker_calls>(*session_, settings_.mount, settings_.name);
+    describer_ = std::make_shared<task_describer>(calls_, around_.timer);
   }
   return connect()
       .then([this] { return serve(); })
@@ -257,7 +257,7 @@ void worker::prepare(attempt_id id) {
   };
   const auto& one = table_.at(id);
   auto read = takes_job(one.assignment.task)
-                  ? read_inputs(calls_, around_.timer, one.assignment.task, one.inputs)
+                  ? read_inputs(describer_, one.assignment.task, one.inputs)
                   : kj::Exception{kj::Exception::Type::FAILED, __FILE__, __LINE__,
                                   kj::str("the worker's --job excludes this job; give workers with "
                                           "different jobs different names")};

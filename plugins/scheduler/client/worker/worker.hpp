@@ -17,6 +17,7 @@
 
 #include "client/worker/codec/worker_calls.hpp"
 #include "client/worker/core/worker_session.hpp"
+#include "client/worker/input_reader.hpp"
 #include "client/worker/launcher.hpp"
 
 namespace scheduler::worker {
@@ -111,7 +112,8 @@ private:
 
   std::shared_ptr<troupe::client::session> session_;
   std::shared_ptr<worker_calls> calls_;  ///< Of `session_`.
-  bool was_registered_ = false;          ///< At least one registration has succeeded.
+  std::shared_ptr<task_describer> describer_;
+  bool was_registered_ = false;  ///< At least one registration has succeeded.
   std::optional<std::string> rejection_, expiry_;
   troupe::client::outage_tracker outage_{settings_.max_outage};
   std::mt19937_64 jitter_{around_.seed};
