@@ -1,4 +1,4 @@
-"""Usage: centre.py SERVERS NAME. Delivers parcels until a signal ends it."""
+"""Usage: centre.py SERVERS NAME [LABEL]... Delivers parcels until a signal ends it."""
 
 import json
 import sys
@@ -12,4 +12,5 @@ def deliver(task: troupe.Task) -> str:
 
 if __name__ == "__main__":
     with troupe.connect(sys.argv[1], session_timeout=4, wait_for_server=True) as client:
-        client.worker(jobs=["deliver"], slots=8, name_prefix=sys.argv[2])(deliver).run()
+        client.worker(jobs=["deliver"], slots=8, name_prefix=sys.argv[2],
+                      labels=sys.argv[3:])(deliver).run()
