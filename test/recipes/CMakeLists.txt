@@ -159,6 +159,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(recipes:start_runs test_start_runs.py 120)
   troupe_process_test(recipes:program_jobs test_program_jobs.py 120)
   troupe_process_test(recipes:submitted_runs test_submitted_runs.py 120)
+  troupe_process_test(recipes:steering test_steering.py 120)
   troupe_process_test(recipes:task_logs test_task_logs.py 120)
   troupe_process_test(recipes:volume volume/test_volume.py 300 ARGUMENTS Volume.test_small)
   troupe_process_test(recipes:full_volume volume/test_volume.py 3600 TIER long

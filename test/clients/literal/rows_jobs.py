@@ -1,10 +1,12 @@
-"""The keys of a job file, and the options of `troupe tasks pool`."""
+"""The keys of a job file, and the options of `troupe tasks` that steer work."""
 
-from frame import Effect, JobKey, Refused
+from frame import Effect, JobKey, Refused, TestedIn
 
 SCHEDULED = {"schedule": "0 3 * * *"}
 SLOW_JOB = {"job.yaml": "{name: $N, tasks: [{name: work, backoff: 1h}]}"}
 POOLS = "--json tasks pools"
+BACKLOG = {"job.yaml": "{name: $N, backlog: 9, tasks: [{name: work}]}"}
+EXPLAIN = "--json tasks explain $N 1"
 RULE = {"error_class": "exit-2", "retry": False}
 
 ROWS = (
@@ -13,6 +15,7 @@ ROWS = (
                          ("misfire_tolerance", "5m"), ("start_deadline", "5m"))),
     JobKey(SCHEDULED | {"max_missed": 5}, "fire_all", {"misfire": "fire_all"}),
     JobKey({"max_queued": 5}, "overlap: queue", {"overlap": "queue"}),
+    JobKey({"tenant_limit": 2}, "backlog", {"backlog": 9}),
     JobKey({"follow_rule": "all_done"}, "without `follows`"),
     JobKey({"name": ""}, "the job needs a name", {"name": "$N"}),
     JobKey({"task.name": ""}, "task 2 needs a name", {"task.name": "work"}),
@@ -28,6 +31,21 @@ ROWS = (
     JobKey({"task.errors": [RULE | {"backoff": "1m"}]}, "a backoff and `retry: false`"),
     Effect("tasks show [--json] $N", '"longestBackoffMs": ?3600000', files=SLOW_JOB,
            before=["tasks define job.yaml"]),
+    *(Effect(f"tasks run $N --key 1 {options}", pattern, then=EXPLAIN, files=BACKLOG,
+             before=["tasks define job.yaml"])
+      for options, pattern in (("[--label cold,big]", r'"labels": ?\[[^]]*"cold"'),
+                               ("[--labels cold]", r'"labels": ?\["cold"'),
+                               ("[--cost north=0,east=5]", '"east": ?5'),
+                               ("[--costs east=5]", '"east": ?5'),
+                               ("--cost east=5 [--patience 10m]", '"patience_ms": ?600000'))),
+    Refused("tasks run $N [--cost north]", "is not NAME=COST"),
+    Refused("tasks run $N [--label '']", "--label"),
+    Refused("tasks run-many $N -", "line 1 is not a JSON object", stdin="parcel-7\n"),
+    Refused("tasks priority $N 1 work", "PRIORITY"),
+    TestedIn("test/recipes/test_steering.py", "tasks drain", "--undo"),
+    Refused("tasks release $N 1 [--no-wait]", "excludes"),
+    Refused("tasks release $N [--no-wait]", "does not wait for a run", code=3, files=BACKLOG,
+            before=["tasks define job.yaml"]),
     Refused("tasks pool $N", "--limit, --pause or --resume"),
     Refused("tasks pool $N --pause [--resume]", "excludes"),
     Effect("tasks pool $N --limit 2 [--resume]", r'"$N",[^}]*"state": ?""', then=POOLS,

@@ -16,6 +16,7 @@ void add_suggestions_and_aliases(troupe::cli::command_spec& root) {
   tasks.suggest("run --parameters JSON", {"--params", "--param", "--args", "--conf"});
   tasks.suggest("run --in DURATION", {"--delay", "--countdown", "--after"});
   tasks.suggest("run --at TIME", {"--eta", "--start-at"});
+  tasks.suggest("run-many", {"start-many", "bulk", "batch"});
   tasks.suggest("runs --backlog JOB", {"backlog", "queued", "scheduled", "pending"});
   tasks.suggest("show", {"describe", "get"});
   tasks.suggest("explain", {"describe", "status", "why"});

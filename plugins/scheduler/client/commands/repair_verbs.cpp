@@ -146,6 +146,20 @@ std::uint32_t release_in_job(const task_wish& wish, const std::string& job, task
   return door.call(request).tasks;
 }
 
+/// The job must have held runs, a wait, or both. Returns the number of released runs.
+std::uint32_t release_without_wait(const task_wish& wish, task_door& door) {
+  const auto job = summary_if_readable(wish, door);
+  const bool has_held_runs = job.held_fire_times > job.held_without_run;
+  const auto runs = has_held_runs ? release_in_job(wish, wish.on.job, door) : 0U;
+  try {
+    door.call(tasks::control{
+        .action = tasks::action::end_restore_wait, .job = wish.on.job, .mount = wish.mount});
+  } catch (const call_refused& refusal) {
+    if (!has_held_runs || refusal.kind != client::fault::no_node) throw;
+  }
+  return runs;
+}
+
 }  // namespace
 
 void report_repairable_runs(const tasks::job_facts& job, workplace& at) {
@@ -202,12 +216,15 @@ int dismiss_fire_times(const task_wish& wish, task_door& door, workplace& at) {
 
 int release_restored_runs(const task_wish& wish, task_door& door, workplace& at) {
   if (wish.on.job.empty() && !wish.all) throw usage_error("name a JOB, or pass --all");
-  std::uint32_t runs = wish.all ? 0 : release_in_job(wish, wish.on.job, door);
+  std::uint32_t runs = 0;
   if (wish.all) {
     for (const auto& job : all_jobs(wish.mount, door)) {
       // The job's count includes its held runs.
       if (job.held_fire_times > job.held_without_run) runs += release_in_job(wish, job.job, door);
     }
+  } else {
+    runs =
+        wish.no_wait ? release_without_wait(wish, door) : release_in_job(wish, wish.on.job, door);
   }
   at.show.number("runs", runs);
   return exit_ok;

@@ -88,6 +88,17 @@ std::string tasks_report(const std::string& run, json_value::array_t all) {
          table_text(rows, {"task", "state", "attempts", "worker", "duration", "reason"});
 }
 
+std::string placement_report(const json_value& run) {
+  std::vector<std::string> costs;
+  const auto stated = run.value("costs", json_value::object());
+  for (const auto& cost : stated.items())
+    costs.push_back(formatted("{}={}", cost.key(), cost.value().dump()));
+  const auto patience = absl::Milliseconds(run.value("patience_ms", std::int64_t{0}));
+  return report_line("labels", joined(run.value("labels", std::vector<std::string>{}), ",")) +
+         report_line("costs", joined(costs, ",")) +
+         report_line("patience", run.contains("patience_ms") ? absl::FormatDuration(patience) : "");
+}
+
 std::string run_report(const std::string& job, const json_value& fields) {
   const auto& run = fields.at("run");
   const auto name = run.value("name", ""), waiting = run.value("waiting", "");
@@ -96,9 +107,12 @@ std::string run_report(const std::string& job, const json_value& fields) {
       harmless(formatted("run {} of {}: {}", name, job, state)) +
       (run.at("overdue") == true ? ", overdue\n" : "\n") + report_line("reason", waiting) +
       report_line("waiting", waiting.empty() ? fields.value("waiting", "") : "") +
+      report_line("runs ahead",
+                  run.contains("runs_ahead") ? "about " + run.at("runs_ahead").dump() : "") +
       report_line("key", name.starts_with("k-") ? "" : run.value("key", "")) +
       report_line("tenant", run.value("tenant", "")) +
       report_line("priority", run.contains("priority") ? run.at("priority").dump() : "") +
+      placement_report(run) +
       report_line(run.contains("in_backlog") ? "due" : "fire time",
                   report_time(reported_ms(run, "due"))) +
       report_line("started", waiting.empty() ? report_time(reported_ms(run, "begun")) : "") +

@@ -1,7 +1,8 @@
-/// `troupe tasks run`: starts a run, and says when and why it waits.
+/// `troupe tasks run` and `run-many`: start runs, and say when and why they wait.
 #include <algorithm>
 #include <ostream>
 #include <random>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,29 @@ bool has_start_time(const tasks::start_run& request) {
   return request.delay.count() > 0 || request.start_at.has_value();
 }
 
+std::vector<std::string> placement_words(const std::vector<std::string>& lists) {
+  std::vector<std::string> words;
+  for (const auto& list : lists)
+    for (const auto word : split(list, ","))
+      words.emplace_back(word);
+  return words;
+}
+
+/// The server checks the names and the range of the costs.
+void set_placement(const task_wish& wish, tasks::start_run& request) {
+  request.labels = placement_words(wish.labels);
+  for (const auto& word : placement_words(wish.costs)) {
+    const auto equals = word.find('=');
+    const auto cost = parse_number<std::int64_t>(std::string_view{word}.substr(equals + 1));
+    if (equals == std::string::npos || !cost)
+      throw usage_error("--cost", formatted("\"{}\" is not NAME=COST; write a worker's label or "
+                                            "name, and a whole number, such as north=0",
+                                            harmless(word)));
+    request.costs.push_back({word.substr(0, equals), *cost});
+  }
+  request.patience = milliseconds{to_milliseconds(wish.patience_s)};
+}
+
 tasks::start_run start_request(const task_wish& wish, workplace& at) {
   tasks::start_run request{.job = wish.on.job,
                            .key = wish.key.empty() ? random_run_key() : wish.key,
@@ -37,6 +61,7 @@ tasks::start_run start_request(const task_wish& wish, workplace& at) {
   // A task that books a later run of its own job does not wait for that run.
   request.now = wish.now;
   request.from_task = !wish.now && starts_now(wish) && !has_start_time(request);
+  set_placement(wish, request);
   return request;
 }
 
@@ -58,7 +83,10 @@ void report_existing_run(const tasks::start_run& request, const std::string& end
   for (const auto& [option, is_given] : {std::pair{"--priority", request.priority.has_value()},
                                          {"--in", request.delay.count() > 0},
                                          {"--at", request.start_at.has_value()},
-                                         {"--tenant", !request.tenant.empty()}})
+                                         {"--tenant", !request.tenant.empty()},
+                                         {"--label", !request.labels.empty()},
+                                         {"--cost", !request.costs.empty()},
+                                         {"--patience", request.patience.count() > 0}})
     if (is_given) ignored.emplace_back(option);
   at.err << "troupe: a run with this key exists, so no new run was started";
   if (!ignored.empty())
@@ -84,7 +112,60 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
                                 typed_word(request.key)));
 }
 
+json_value run_of_line(const input_message& line) {
+  auto run = json_value::parse(line.data, nullptr, false);
+  if (!run.is_object())
+    throw usage_error(
+        formatted(R"(line {} is not a JSON object; write one such as {{"key": "p7"}})", line.line));
+  // As with `tasks run`, given parameters count even if they are empty.
+  if (run.contains("parameters") && !run.contains("allow_empty")) run["allow_empty"] = true;
+  return run;
+}
+
 }  // namespace
+
+void add_placement(command_spec& command, task_wish& wish) {
+  command.example("tasks run deliver --cost north=0,east=5 --patience 10m");
+  command
+      .add_option("--label,--labels", wish.labels,
+                  "A label that its workers need, beside those of its tasks")
+      ->type_name("NAME")
+      ->not_empty();
+  command
+      .add_option("--cost,--costs", wish.costs,
+                  "Its cost on the workers with this label or name; replaces the tasks' costs")
+      ->type_name("NAME=COST")
+      ->not_empty();
+  add_duration(command, "--patience", wish.patience_s,
+               "Wait so long for a worker with the lowest cost");
+}
+
+int start_many_runs(const task_wish& wish, task_door& /*door*/, workplace& at) {
+  if (wish.file == "-" && at.in_shell)
+    throw usage_error("the shell reads its commands from stdin; name a FILE instead of -");
+  std::int64_t runs = 0, started = 0;
+  send_batches({.file = wish.file, .has_lines = true}, at.err,
+               [&](std::span<const input_message> lines) {
+                 json_value::array_t rest;
+                 for (const auto& line : lines)
+                   if (line.data.find_first_not_of(" \t") != std::string::npos)
+                     rest.push_back(run_of_line(line));
+                 while (!rest.empty()) {
+                   const json_value params{
+                       {"job", wish.on.job}, {"runs", rest}, {"from_task", starts_now(wish)}};
+                   const auto reply =
+                       json_value::parse(at.with.call(wish.mount, "start_runs", json_line(params)));
+                   const auto flags = reply.at("started").get<std::vector<bool>>();
+                   runs += std::ssize(flags);
+                   started += std::ranges::count(flags, true);
+                   rest.erase(rest.begin(), rest.begin() + std::ssize(flags));
+                 }
+               });
+  at.show.number("started", started);
+  if (started < runs)
+    at.err << "troupe: " << runs - started << " of " << runs << " keys had a run already\n";
+  return exit_ok;
+}
 
 int start_job_run(const task_wish& wish, task_door& door, workplace& at) {
   const auto request = start_request(wish, at);

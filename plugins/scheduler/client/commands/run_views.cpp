@@ -132,6 +132,13 @@ void add_key_and_tenant(explanation& lines, const tasks::run_facts& run) {
     tokens.push_back({.key = "key", .value = run.key, .quoted = true});
 }
 
+void add_placement_fields(json_value& run, const tasks::placement& placement) {
+  if (!placement.labels.empty()) run["labels"] = placement.labels;
+  for (const auto& cost : placement.costs)
+    run["costs"][cost.name] = cost.amount;
+  if (placement.patience.count() > 0) run["patience_ms"] = placement.patience.count();
+}
+
 /// A fanned-out task has no attempts; its tasks are listed themselves.
 void print_failed_logs(const json_value& tasks, const task_wish& wish, task_door& door,
                        workplace& at) {
@@ -185,6 +192,8 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   if (!summary.tenant.empty()) object["run"]["tenant"] = summary.tenant;
   if (summary.priority) object["run"]["priority"] = *summary.priority;
   if (summary.in_backlog) object["run"]["in_backlog"] = true;
+  if (run.runs_ahead) object["run"]["runs_ahead"] = *run.runs_ahead;
+  if (summary.placement) add_placement_fields(object["run"], *summary.placement);
   if (!run.waiting.empty()) object["waiting"] = run.waiting;
   const auto job = explained_job(wish, door, at);
   if (job.repairable_runs > 0 && object.contains("job"))
@@ -198,6 +207,7 @@ int explain_run(const task_wish& wish, task_door& door, workplace& at) {
   report_repairable_runs(job, at);
   if (is_terminal) return exit_ok;
   report_waiting(wish.on.run, summary.waiting, at);
+  if (run.runs_ahead) at.err << "troupe: runs ahead of it: about " << *run.runs_ahead << '\n';
   for (const auto& reason : missing)
     at.err << "troupe: waiting: " << reason << '\n';
   return exit_ok;

@@ -14,14 +14,13 @@
 
 #include "client/commands/apply_warnings.hpp"
 #include "client/commands/codec/job_file.hpp"
-#include "client/commands/date_range.hpp"
 #include "client/commands/job_check.hpp"
 #include "client/commands/job_source.hpp"
 #include "client/commands/log_views.hpp"
 #include "client/commands/missing_workers.hpp"
 #include "client/commands/task_names.hpp"
+#include "client/commands/word_checks.hpp"
 #include "codec/job_codec.hpp"
-#include "core/runs/names.hpp"
 
 namespace troupe::cli {
 namespace {
@@ -91,7 +90,6 @@ int act(tasks::action what, const task_wish& wish, task_door& door, workplace& a
                            .job = wish.on.job,
                            .run = wish.on.run,
                            .task = wish.on.task,
-                           .priority = wish.priority,
                            .mount = wish.mount});
   at.show.done();
   return exit_ok;
@@ -131,9 +129,6 @@ int skip(const task_wish& wish, task_door& door, workplace& at) {
 int succeed(const task_wish& wish, task_door& door, workplace& at) {
   return mark_task(tasks::action::mark_success, wish, door, at);
 }
-int set_priority(const task_wish& wish, task_door& door, workplace& at) {
-  return act(tasks::action::set_priority, wish, door, at);
-}
 
 /// A command that changes a run needs its name, because a newer run can start at any moment.
 bool accepts_latest(task_job how) {
@@ -169,36 +164,6 @@ int with_door(task_job how, task_wish wish, workplace& at) {
            << hint_for_refusal(refusal.what(), wish, typed_run, at) << '\n';
     return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
   }
-}
-
-/// An empty word, as of a variable that is not set, must not count as left out: that means more,
-/// such as the whole job in place of one run.
-std::string not_empty_word(const std::string& word) {
-  return word.empty() ? "it is empty; check for an unset shell variable" : "";
-}
-
-std::string problem_of_prefix(const std::string& word) {
-  const bool is_valid = scheduler::is_name(word) && word.size() <= 40;
-  return is_valid ? "" : "write 1 to 40 of the characters a-z A-Z 0-9 _ -";
-}
-
-std::string problem_of_key(const std::string& word) {
-  if (word.empty() || scheduler::is_key(word)) return not_empty_word(word);
-  return formatted("write UTF-8 text of at most {} bytes", scheduler::max_key_bytes);
-}
-
-std::string problem_of_time(const std::string& word) {
-  const auto time = read_time(word);
-  return time ? "" : time.error().message(word);
-}
-
-std::string problem_of_bound(const std::string& word) {
-  return word.empty() ? "" : problem_of_time(word);
-}
-
-std::string problem_of_time_or_date(const std::string& word) {
-  if (is_date_word(word) || read_time(word)) return "";
-  return problem_of_time(word) + ", or a date such as 2026-11-22";
 }
 
 /// Declares commands below `tasks`.
@@ -335,6 +300,28 @@ void add_waiting(command_spec& command, task_wish& wish) {
                "Like --wait, but exit with 3 if the run is still active after this time");
 }
 
+void add_bulk_start(declarer& to) {
+  auto& command = to.add("run-many", "Start a run for each line of a file", start_many_runs,
+                         "deliver parcels.jsonl");
+  to.about(command, 1, 1)
+      .footer(R"(A line has the fields of start_run, such as {"key": "p7", "tenant": "acme"}.)")
+      ->add_option("FILE", to.wish().file, "One JSON object per line, or - for stdin")
+      ->local_path()
+      ->required();
+}
+
+void add_steering(declarer& to) {
+  auto& priority = to.add("priority", "Change the priority of a run or of one task",
+                          change_priority, "deliver first 9");
+  to.about(priority, 2, 3).example("tasks priority etl first pack 9");
+  priority.footer("Without TASK, PRIORITY follows RUN, and applies to the whole run.");
+  priority.add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)");
+  auto& drain = to.add("drain", "Give a worker no new tasks, and print how many it still has",
+                       change_drain, "north-1");
+  drain.add_option("WORKER", to.wish().worker, "The worker's name")->required();
+  drain.add_flag("--undo", to.wish().undo, "Let the worker take tasks again");
+}
+
 void add_beginnings(declarer& to) {
   to.add("define", "Create or update a job from a YAML or JSON file", define, "etl.yaml")
       .footer(job_file_sample)
@@ -368,7 +355,9 @@ void add_beginnings(declarer& to) {
       .add_option("--priority", to.wish().run_priority,
                   "The priority of all its tasks; 9 is the highest (default: each task's own)")
       ->between(scheduler::least_priority, scheduler::most_priority);
+  add_placement(run_command, to.wish());
   add_waiting(run_command, to.wish());
+  add_bulk_start(to);
   auto& range = to.about(to.add("backfill", "Start the missing runs of a past time range",
                                 backfill_runs, "etl 2026-11-01 2026-11-22"),
                          1, 1);
@@ -396,6 +385,9 @@ void add_beginnings(declarer& to) {
       0, 2);
   release.add_flag("--all", to.wish().all, "Release the held runs of all jobs")
       ->excludes(release.get_option("JOB"));
+  release.add_flag("--no-wait", to.wish().no_wait, "Also stop waiting for the restore's lost runs")
+      ->needs(release.get_option("JOB"))
+      ->excludes(release.get_option("RUN"));
 }
 
 void add_controls(declarer& to) {
@@ -429,9 +421,6 @@ void add_controls(declarer& to) {
   to.about(to.add("succeed", "Mark a waiting or dead task as succeeded; the run goes on", succeed,
                   "etl first pack"),
            3, 3);
-  to.about(to.add("priority", "Change a task's priority", set_priority, "etl first pack 9"), 3, 3)
-      .add_option("PRIORITY", to.wish().priority, "0 (lowest) to 9 (highest)")
-      ->required();
   auto& remove = to.add("delete", "Delete a job, one run or a job's backlog", delete_job_or_run,
                         "etl first");
   to.about(remove, 1, 2).add_flag("--force", to.wish().force, force_deletion_help);
@@ -474,6 +463,7 @@ void add_task_verbs(command_spec& app, const take_job& take) {
   add_apply(to);
   add_views(to);
   add_controls(to);
+  add_steering(to);
   for (const char* const name : {"run", "backfill", "rerun", "skip", "succeed"})
     command.find_subcommand(name)->add_flag(
         "--now", to.wish().now, "Do not wait for the job's other runs, whatever its overlap");

@@ -28,7 +28,7 @@ struct task_wish {
   std::uint32_t limit = 100;
   std::string from, until;  ///< Valid times, or empty. `backfill` also takes dates.
   std::uint32_t at_a_time = 1;
-  std::int32_t priority = 0;
+  std::optional<std::int64_t> priority;
   std::optional<std::int64_t> run_priority;
   std::string pool;
   std::optional<std::int64_t> pool_limit;
@@ -47,6 +47,10 @@ struct task_wish {
   std::optional<std::string> only_tenant;
   double delay_s = 0;
   bool failed = false, backlog = false, newest_first = false;
+  std::vector<std::string> labels, costs;  ///< Each is a list with commas.
+  double patience_s = 0;
+  std::string worker;
+  bool undo = false, no_wait = false;
 };
 
 /// Declares `tasks` and its subcommands.
@@ -80,6 +84,10 @@ std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door
 
 int apply_jobs(const task_wish& wish, task_door& door, workplace& at);
 int start_job_run(const task_wish& wish, task_door& door, workplace& at);
+void add_placement(command_spec& command, task_wish& wish);
+int start_many_runs(const task_wish& wish, task_door& door, workplace& at);
+int change_priority(const task_wish& wish, task_door& door, workplace& at);
+int change_drain(const task_wish& wish, task_door& door, workplace& at);
 void add_backlog_list(command_spec& command, task_wish& wish);
 void add_backlog_deletion(command_spec& command, task_wish& wish);
 int delete_job_or_run(const task_wish& wish, task_door& door, workplace& at);

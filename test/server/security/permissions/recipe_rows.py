@@ -392,6 +392,8 @@ def tasks():
             {"name": name, "labels": ["absent"]} for name in "abc"]})),
         (WRITE,      Command("tasks run alpha --key second")),
         (WRITE,      Command("tasks priority alpha second a 9")),
+        (WRITE,      Command("tasks run-many alpha runs.jsonl")),
+        (ADMIN,      Command("tasks drain alpha")),
         (WRITE,      Command("tasks skip alpha second a")),
         (WRITE,      Command("tasks succeed alpha second b")),
         (WRITE,      Command("tasks cancel alpha second")),

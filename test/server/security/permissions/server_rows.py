@@ -315,6 +315,7 @@ INPUT_FILES = {
     "alpha-applied.yaml": _JOB % "applied",
     "alpha-users.yaml": "users: { alpha-applied: {} }\n",
     "crontab": "CRON_TZ=UTC\n0 0 1 1 * true\n",
+    "runs.jsonl": '{"key":"listed"}\n',
     "schema.json": '{"type": "number"}',
     "settings/key": "1",
     "tree.jsonl": '{"path":"/exported","data":"1"}\n',
