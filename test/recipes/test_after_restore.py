@@ -190,6 +190,9 @@ class AfterRestore(CommandCase):
         self.troupe("tasks", "run", "sync", "--key", "next")
         self.assertIn("a run that the restore has lost",
                       self.call("tasks", "describe_run", job="sync", run="k-next")["waiting"])
+        self.troupe("tasks", "release", "sync", "--no-wait")
+        wait_until(lambda: not self.call("tasks", "describe_run", job="sync",
+                                         run="k-next")["summary"]["waiting"], "the run's turn")
 
     def test_a_paused_job_backfills_lost_fire_times_with_force(self):
         self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s")
