@@ -185,14 +185,11 @@ class AfterRestore(CommandCase):
         self.define("sync", {"name": "t", "command": "true"}, overlap="forbid", cancel_grace="1h")
         self.addCleanup(self.troupe, "tasks", "delete", "sync")
         self.back_up()
-        self.troupe("tasks", "run", "sync", "--key", "lost")
+        self.troupe(*(run := ("tasks", "run", "sync", "--key")), "lost")
         self.restore()
-        self.troupe("tasks", "run", "sync", "--key", "next")
-        self.assertIn("a run that the restore has lost",
-                      self.call("tasks", "describe_run", job="sync", run="k-next")["waiting"])
+        self.assertIn("a run that the restore has lost", self.troupe(*run, "next").stderr)
         self.troupe("tasks", "release", "sync", "--no-wait")
-        wait_until(lambda: not self.call("tasks", "describe_run", job="sync",
-                                         run="k-next")["summary"]["waiting"], "the run's turn")
+        wait_until(lambda: "waits" not in self.troupe(*run, "next").stderr, "the run's turn")
 
     def test_a_paused_job_backfills_lost_fire_times_with_force(self):
         self.define("bill", {"name": "t", "command": "true"}, schedule="@every 1s")

@@ -6,26 +6,14 @@
 #include "client/commands/task_verbs.hpp"
 
 namespace troupe::cli {
-namespace {
-
-/// A leader of 0.8.0, which has no `list_pools`, would reset an omitted setting.
-void require_kept_pool_settings(const task_wish& wish, task_door& door) try {
-  door.call(tasks::list_pools{.after = "~~", .mount = wish.mount});
-} catch (const call_refused& refusal) {
-  if (refusal.kind != client::fault::unimplemented) return;
-  throw call_refused(formatted("{}; while the leader runs 0.8.0, pass --limit together with "
-                               "--pause or --resume",
-                               refusal.what()));
-}
-
-}  // namespace
 
 int configure_pool(const task_wish& wish, task_door& door, workplace& at) {
   if (!wish.pool_limit && !wish.paused && !wish.resumed) {
     at.err << "troupe: pass --limit, --pause or --resume; `troupe tasks pools` lists the pools\n";
     return exit_usage;
   }
-  if (!wish.pool_limit || (!wish.paused && !wish.resumed)) require_kept_pool_settings(wish, door);
+  if (!wish.pool_limit || (!wish.paused && !wish.resumed))
+    door.require_upgraded_leader(wish.mount, "changing only one of a pool's two settings");
   tasks::set_pool request{.pool = wish.pool,
                           .limit = static_cast<std::uint32_t>(wish.pool_limit.value_or(0)),
                           .paused = wish.paused,
