@@ -15,7 +15,8 @@ namespace {
 /// only if there is room to spare. The tree does not count the new run's records yet.
 bool should_assign_after_start(book& with, const std::string& job) {
   constexpr std::size_t spare_bytes = 64 << 10;
-  return with.budget.spent(work_kind::run_task) > 0 &&
+  const bool has_new_offer = !with.common().touched->kinds.empty();
+  return (with.budget.spent(work_kind::run_task) > 0 || has_new_offer) &&
          with.tree().has_room(with.paths().job(job), spare_bytes + with.budget.bytes());
 }
 

@@ -3,6 +3,7 @@
 #include <troupe/base/text.hpp>
 
 #include "codec/name_params.hpp"
+#include "codec/placement_codec.hpp"
 #include "core/runs/start_id.hpp"
 #include "decisions/calls/backlog_report.hpp"
 #include "decisions/nodes/job_state.hpp"
@@ -35,7 +36,8 @@ run_request request_of_run(auto call, auto run, const std::string& user, std::ui
                      .priority = run.getPriority(),
                      .allow_empty = run.getAllowEmpty(),
                      .tenant = string_of(run.getTenant()),
-                     .start_id = start_id},
+                     .start_id = start_id,
+                     .placement = placement_of(run)},
           .now = call.getNow(),
           .delay = run.getDelayMs(),
           .start_at = run.getStartAtMs(),

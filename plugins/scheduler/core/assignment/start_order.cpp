@@ -4,7 +4,9 @@
 #include <functional>
 #include <map>
 #include <numeric>
+#include <ranges>
 #include <tuple>
+#include <utility>
 
 namespace scheduler {
 
@@ -29,6 +31,36 @@ std::vector<planned_start> start_order(std::span<const std::int32_t> priorities,
                               : planned_start{*most_urgent});
     is_planned[order.back().task] = true;
     follows_overtaking = overtakes;
+  }
+  return order;
+}
+
+std::vector<planned_start> order_of_starts(std::span<const ranked_head> work,
+                                           bool follows_overtaking) {
+  std::vector<std::size_t> by_importance(work.size());
+  std::iota(by_importance.begin(), by_importance.end(), std::size_t{0});
+  auto by_wait = by_importance;
+  std::ranges::stable_sort(by_importance, {}, [&](std::size_t i) {
+    return std::tuple{-work[i].matters, work[i].since, -work[i].priority};
+  });
+  std::ranges::stable_sort(
+      by_wait, {}, [&](std::size_t i) { return std::pair{work[i].priority, work[i].waits}; });
+  std::map<std::int32_t, std::size_t> next;  // For each priority, a position in `by_wait`.
+  for (std::size_t i = 0; i < by_wait.size(); ++i)
+    next.try_emplace(work[by_wait[i]].priority, i);
+  std::vector<std::int32_t> priorities;
+  std::vector<std::size_t> members;
+  for (const auto i : by_importance) {
+    priorities.push_back(work[i].priority);
+    members.push_back(by_wait[next[work[i].priority]++]);
+  }
+  auto order = start_order(priorities, follows_overtaking);
+  std::int64_t matters = 0;
+  for (auto& start : std::views::reverse(order)) {
+    // Placement goes by importance, so that must not contradict the order.
+    start.matters = matters = std::max(matters, work[by_importance[start.task]].matters);
+    start.task = members[start.task];
+    if (start.overtakes) start.overtakes = members[*start.overtakes];
   }
   return order;
 }

@@ -16,6 +16,7 @@ struct planned_start {
   std::size_t task = 0;
   /// Set if the task is ahead only through waiting: the most urgent task that it overtakes.
   std::optional<std::size_t> overtakes = {};
+  std::int64_t matters = 0;  ///< Set by `order_of_starts`. No later start matters more.
 };
 
 /// Keeps the order of importance, but the task with the highest priority follows each task that
@@ -33,7 +34,7 @@ struct wait_rank {
   auto operator<=>(const wait_rank&) const = default;
 };
 
-/// The first work of one priority in one class.
+/// A waiting task or run; for `leading_kinds`, the first of one priority in one class.
 struct ranked_head {
   std::string_view kind;  ///< The name of the class, which breaks ties.
   std::int64_t matters = 0, since = 0;
@@ -41,8 +42,12 @@ struct ranked_head {
   wait_rank waits = {};
 };
 
-/// Returns the classes that decide the first `count` starts. The most important or the most urgent
-/// of the remaining tasks gives each start its priority, and `waits` selects the work.
+/// Orders all of `work`. Ageing and `start_order` give each start its priority, and `waits` selects
+/// the work of that priority. The order in `work` breaks the remaining ties.
+std::vector<planned_start> order_of_starts(std::span<const ranked_head> work,
+                                           bool follows_overtaking);
+
+/// Returns the classes that decide the first `count` of those starts.
 std::set<std::string_view> leading_kinds(std::vector<ranked_head> heads, std::size_t count);
 
 }  // namespace scheduler

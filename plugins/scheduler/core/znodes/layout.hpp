@@ -21,6 +21,7 @@
 ///           /inbox/<worker>/<assignment>     a task that it has; text
 ///           /inbox/<worker>/<assignment>/report  what it says about it; text
 ///           /ready/<class>/<priority>/<chunk>/<task>   an index
+///           /ready/<class>/~<placement>                a backlog offers runs of this class
 ///           /timers/<bucket>/<chunk>/<who>             an index
 ///           /events/<job>/<key>              written by plain clients: begins a run
 ///           /once/<name>                     who did what once
@@ -32,6 +33,7 @@
 ///           /.sdk/logs, /.sdk/logs-by-age    the output of attempts; closed to clients
 ///           /.sdk/data/backlog/<job>/runs/<run>     a run in the backlog; closed to clients
 ///           /.sdk/data/backlog/<job>/index/<chunk>  the orders of these runs
+///           /.sdk/data/backlog/<job>/placements/<id>  a placement that some of them have
 #pragma once
 
 #include <cstdint>

@@ -202,6 +202,7 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
   summary.key = key_of_run(name, run.key);
   summary.tenant = run.tenant;
   summary.priority = run.priority;
+  summary.placement = run.placement;
   return summary;
 }
 

@@ -26,6 +26,7 @@ struct run_facts {
   bool in_backlog = false;              ///< The run has no tasks yet.
   instant key_until = 0;  ///< Of a run that was evicted: the end of `keep_runs`, in elapsed time.
   std::uint64_t start_id = no_start_id;  ///< Only of a run that holds its key from the history.
+  run_placement placement = {};
 
   [[nodiscard]] bool is_evicted() const noexcept { return key_until != 0; }
 };

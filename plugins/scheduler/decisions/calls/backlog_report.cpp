@@ -12,6 +12,7 @@
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -28,21 +29,23 @@ bool is_at_max_active(const job_line& line) {
   return line.load.counted() >= line.rules.most_active;
 }
 
-/// Uses what the last batch has found out about the job's classes.
-std::string why_earlier_tasks_wait(book& with, const std::string& job) {
+/// Uses what the last batch has found out about the job's classes. Empty if it has none.
+std::string why_classes_wait(book& with, const std::string& job) {
   constexpr std::size_t max_classes = 8;
   const auto parent = with.paths().folder("ready"), prefix = job + ".";
-  std::string reason;
+  std::string busy, unmatched;
   for (const auto& name : with.tree().children_after(parent, prefix, max_classes)) {
     if (!name.starts_with(prefix)) break;
     const auto path = std::string{parent}.append("/").append(name);
     if (is_outdated_class(with, job, path)) continue;
     const auto stored = look_into(with, path).what.obstacle;
     if (const auto missing = missing_worker(path, stored); !missing.empty())
-      return "no worker can take the tasks of earlier runs: " + missing;
-    if (reason.empty()) reason = stored;
+      unmatched = "no worker can take the job's next tasks: " + missing;
+    else if (busy.empty())
+      busy = "the job's next tasks wait for a busy worker" + (stored.empty() ? "" : ": " + stored);
   }
-  return "the tasks of earlier runs wait for a busy worker" + (reason.empty() ? "" : ": " + reason);
+  if (busy.empty() || unmatched.empty()) return busy + unmatched;
+  return troupe::formatted("{}, and no worker can take some of them", busy);
 }
 
 std::string why_in_line(book& with, const std::string& job) {
@@ -62,6 +65,7 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
   summary.key = key_of_run(run.run, run.inputs.key);
   summary.tenant = run.inputs.tenant;
   summary.priority = run.inputs.priority;
+  summary.placement = run.inputs.placement;
   summary.in_backlog = true;
   if (const auto date = date_if_unmoved(with, job, run)) {
     summary.due = *date;
@@ -72,7 +76,10 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
     summary.waiting = why_run_is_held(job, run.run);
   } else {
     if (in_line.empty()) in_line = why_in_line(with, job);
-    summary.waiting = in_line;
+    summary.waiting =
+        room_of_tenant(with, job, run.inputs.tenant) > 0
+            ? in_line
+            : "it is in the backlog, and its tenant has reached the job's tenant_limit";
     summary.overdue = !with.job(job)->deleted && is_overdue_in_line(with, job, summary.due);
   }
   return summary;
@@ -162,8 +169,12 @@ std::string backlog_obstacle(book& with, const std::string& job) {
         "the job's quota, the mount or the tree is full, so only {} runs are active at a time",
         max_runs_without_room);
   }
-  if (count_ready(with, job, 1) > 0)
-    return why_earlier_tasks_wait(with, job) + " (see `troupe tasks waiting`)";
+  if (const auto reason = why_classes_wait(with, job); !reason.empty())
+    return reason + " (see `troupe tasks waiting`)";
+  if (line.rules.tenant_limit > 0 && backlog_lanes{with, job}.all_heads().empty()) {
+    return troupe::formatted("each waiting tenant has reached its limit of {} (tenant_limit)",
+                             backlog_count(line.rules.tenant_limit, "active run"));
+  }
   return "the next runs are about to start";
 }
 

@@ -232,7 +232,7 @@ waiting_page list_waiting(book& with, const std::string& after, const troupe::id
         with.aside().has(path))
       continue;
     auto found = look_into(with, path);
-    list_first(with, found, 1);
+    list_all_heads(with, found);
     accesses += found.listed;
     auto since = with.elapsed();
     for (const auto& task : found.first)

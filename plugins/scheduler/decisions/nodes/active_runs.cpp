@@ -11,6 +11,7 @@
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
 
 namespace scheduler {
@@ -133,6 +134,7 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
   auto& trigger = trigger_of(with, job);
   const auto& record = *with.run(job, run);
   TROUPE_CHECK(record.state == run_state::active, "a finished run is counted as active");
+  count_for_tenant(with, job, run, record.tenant);
   const std::size_t max_listed = with.common().counts.listed;
   const bool is_list_full = trigger.active.size() >= 2 * max_listed;
   if (record.cause == run_cause::backfill ||
@@ -148,6 +150,7 @@ void add_active_run(book& with, const std::string& job, const std::string& run) 
 
 void remove_active_run(book& with, const std::string& job, const std::string& run) {
   auto& trigger = trigger_of(with, job);
+  uncount_for_tenant(with, job, run);
   if (std::erase(trigger.active, run) > 0 || leave_line(with, job, run)) return;
   if (trigger.indexed_executing == 0) return;
   const auto mark = active_list{with, job, job_list::executing}.erase(run);

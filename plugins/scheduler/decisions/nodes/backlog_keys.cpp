@@ -1,11 +1,24 @@
 #include "decisions/nodes/backlog_keys.hpp"
 
+#include "core/znodes/stable_hash.hpp"
+
 namespace scheduler::backlog_keys {
 namespace {
 
 constexpr unsigned number_bytes = 8;
+constexpr char placement_mark = 'P';
 
 }  // namespace
+
+placement_id id_of(const run_placement& placement) {
+  if (placement.empty()) return 0;
+  auto bytes = encode_fields(static_cast<std::uint64_t>(placement.patience));
+  for (const auto& label : placement.labels)
+    append(bytes, terminated{label});
+  for (const auto& [label, cost] : placement.costs)
+    bytes += '=' + encode_fields(terminated{label}, static_cast<std::uint64_t>(cost));
+  return stable_hash(bytes) << 2U | 2U | (placement.patience > 0 ? 1U : 0U);
+}
 
 void append(std::string& bytes, std::uint64_t field) {
   for (auto left = number_bytes; left > 0; --left)
@@ -29,28 +42,47 @@ bool take(std::string_view& bytes, std::string& field) {
 }
 
 void append(std::string& bytes, priority field) {
+  if (field.placement != 0) {
+    bytes += placement_mark;
+    append(bytes, field.placement);
+  }
   bytes += static_cast<char>('0' + most_priority - field.value);
 }
 
 bool take(std::string_view& bytes, priority& field) {
+  field.placement = 0;
+  if (bytes.starts_with(placement_mark)) {
+    bytes.remove_prefix(1);
+    if (!take(bytes, field.placement) || field.placement == 0) return false;
+  }
   if (bytes.empty()) return false;
   field.value = most_priority - (bytes.front() - '0');
   bytes.remove_prefix(1);
   return field.value >= least_priority && field.value <= most_priority;
 }
 
-void append(std::string& bytes, const lane& field) {
-  append(bytes, field.rank);
-  bytes += field.tenant;
+void append(std::string& bytes, const terminated& field) {
+  bytes += field.value;
   bytes += '\0';
 }
 
-bool take(std::string_view& bytes, lane& field) {
-  if (!take(bytes, field.rank)) return false;
+bool take(std::string_view& bytes, terminated& field) {
   const auto end = bytes.find('\0');
   if (end == std::string_view::npos) return false;
-  field.tenant = bytes.substr(0, end);
+  field.value = bytes.substr(0, end);
   bytes.remove_prefix(end + 1);
+  return true;
+}
+
+void append(std::string& bytes, const lane& field) {
+  append(bytes, field.rank);
+  append(bytes, terminated{field.tenant});
+}
+
+bool take(std::string_view& bytes, lane& field) {
+  terminated tenant;
+  if (!take(bytes, field.rank) || !take(bytes, tenant)) return false;
+  field.tenant = std::move(tenant.value);
   return true;
 }
 

@@ -17,13 +17,25 @@
 
 namespace scheduler::backlog_keys {
 
-/// One byte. Higher priorities sort first.
+/// Identifies a placement in its job; 0 is the empty one. The lowest bit is set if it has patience.
+using placement_id = std::uint64_t;
+placement_id id_of(const run_placement& placement);
+constexpr bool has_patience(placement_id placement) noexcept { return (placement & 1U) != 0; }
+
+/// A priority of one placement's runs. Higher ones sort first. It is one digit, after `P` and the
+/// placement unless that is empty.
 struct priority {
   std::int32_t value = 0;
+  placement_id placement = 0;
   bool operator==(const priority&) const = default;
 };
 
-/// The runs of one priority and tenant. A zero ends the tenant.
+/// A text that is not the last field. A zero ends it.
+struct terminated {
+  std::string value = {};
+};
+
+/// The runs of one placement, priority and tenant. A zero ends the tenant.
 struct lane {
   priority rank = {};
   std::string tenant = {};
@@ -49,6 +61,7 @@ struct no_value {};
 void append(std::string& bytes, std::uint64_t field);
 void append(std::string& bytes, const std::string& field);
 void append(std::string& bytes, priority field);
+void append(std::string& bytes, const terminated& field);
 void append(std::string& bytes, const lane& field);
 void append(std::string& bytes, age field);
 void append(std::string& bytes, descending field);
@@ -58,10 +71,27 @@ inline void append(std::string& /*bytes*/, no_value /*field*/) {}
 bool take(std::string_view& bytes, std::uint64_t& field);
 bool take(std::string_view& bytes, std::string& field);
 bool take(std::string_view& bytes, priority& field);
+bool take(std::string_view& bytes, terminated& field);
 bool take(std::string_view& bytes, lane& field);
 bool take(std::string_view& bytes, age& field);
 bool take(std::string_view& bytes, descending& field);
 inline bool take(std::string_view& /*bytes*/, no_value& /*field*/) { return true; }
+
+/// With a `tenant_limit`: the number of a tenant's active runs, unless it is 0.
+struct active_of_tenant {
+  static constexpr char tag = 'a';
+  using value = std::uint64_t;
+  std::string tenant = {};
+  auto fields() { return std::tie(tenant); }
+};
+
+/// The tenant of each of those runs, whose own record may be corrupt when it ends.
+struct tenant_of_run {
+  static constexpr char tag = 'b';
+  using value = std::string;
+  std::string run = {};
+  auto fields() { return std::tie(run); }
+};
 
 /// A postponed run that a restore has held is due at this time plus the date at which it was due.
 /// So it stays behind its lane's other runs, and the lane never wakes for it.
@@ -82,12 +112,38 @@ struct held_postponed {
   auto fields() { return std::tie(due); }
 };
 
-/// The turn of a lane that is in the ring.
+/// The lanes of a placement with patience, by the age of their first runs.
+struct patient_head {
+  static constexpr char tag = 'i';
+  using value = lane;
+  priority rank = {};
+  age since = {};
+  auto fields() { return std::tie(rank, since); }
+};
+
+/// Replaces a lane's entry in the ring while its tenant is at the limit. The value is its turn.
+struct parked_lane {
+  static constexpr char tag = 'k';
+  using value = std::uint64_t;
+  terminated tenant = {};
+  priority rank = {};
+  auto fields() { return std::tie(tenant, rank); }
+};
+
+/// The turn of a lane that is in the ring, or parked.
 struct turn_of_lane {
   static constexpr char tag = 'l';
   using value = std::uint64_t;
   lane owner = {};
   auto fields() { return std::tie(owner); }
+};
+
+/// The number of unstarted runs with a placement that is not empty.
+struct size_of_placement {
+  static constexpr char tag = 'm';
+  using value = std::uint64_t;
+  placement_id placement = 0;
+  auto fields() { return std::tie(placement); }
 };
 
 /// The number of a tenant's runs, with the postponed ones.
@@ -126,7 +182,11 @@ struct postponed_head {
 using sleeping_lane = postponed_head<'q'>;  ///< The run waits for its time.
 using due_lane = postponed_head<'u'>;       ///< The run waits for its turn.
 
-/// The lanes of each priority, in the order of their turns.
+/// A start raises the backlog's `sequence` to the elapsed time, shifted by so many bits. So a turn
+/// also says when its lane last started a run, and the format is still that of 0.8.0.
+inline constexpr unsigned turn_time_shift = 20;
+
+/// The lanes of each placement and priority, in the order of their turns.
 struct ring {
   static constexpr char tag = 'r';
   using value = lane;

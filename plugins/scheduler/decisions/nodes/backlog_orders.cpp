@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/assignment/start_order.hpp"
+#include <troupe/base/znode_path.hpp>
+
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -18,13 +19,15 @@ void use_start_key(const backlog_run& run, Use use) {
   use(backlog_keys::delayed{start});
 }
 
-/// Returns, of each priority, the lane that had the last turn.
-std::vector<backlog_keys::lane> last_turns(const backlog_record& record) {
-  std::vector<backlog_keys::lane> lanes;
-  std::string_view bytes = record.last_turn;
-  for (backlog_keys::lane next; backlog_keys::take(bytes, next);)
-    lanes.push_back(next);
-  return lanes;
+backlog_keys::in_line key_in_line(const backlog_run& run) {
+  return {{{run.rank, backlog_keys::id_of(run.inputs.placement)}, run.inputs.tenant},
+          {run.time, run.sequence}};
+}
+
+void create_closed_parents(book& with, const std::string& path) {
+  if (with.tree().node(path)) return;
+  create_closed_parents(with, std::string{troupe::parent_path(path)});
+  create_closed_node(with.tree(), path);
 }
 
 }  // namespace
@@ -42,12 +45,9 @@ void notice_restore(book& with, backlog_record& record) {
   record.restored_at = mount.lost_until - mount.gaps.clock_offset;
 }
 
-void set_last_turn(backlog_record& record, const backlog_keys::lane& lane) {
-  std::string bytes;
-  for (const auto& other : last_turns(record))
-    if (other.rank != lane.rank) backlog_keys::append(bytes, other);
-  backlog_keys::append(bytes, lane);
-  record.last_turn = std::move(bytes);
+void create_backlog(book& with, const std::string& job) {
+  create_closed_parents(with, with.paths().backlog(job) + "/runs");
+  create_closed_parents(with, with.paths().backlog(job) + "/index");
 }
 
 backlog_orders::backlog_orders(book& with, const std::string& job)
@@ -60,11 +60,11 @@ void backlog_orders::insert(const backlog_run& run) {
   if (run.was_in_line) ++record_.held_in_line;
   if (run.state != backlog_state::in_line)
     return use_start_key(run, [&](const auto& key) { index_.set(key, run.run); });
-  const backlog_keys::in_line key{{{run.rank}, run.inputs.tenant}, {run.time, run.sequence}};
+  const auto key = key_in_line(run);
   const auto head = first_age(key.owner);
   index_.set(key, run.run);
   if (!head && !is_due(key.owner)) enter_ring(key.owner);
-  if (!head || key.since < *head) replace_head(head, key.since);
+  if (!head || key.since < *head) replace_head(key.owner, head, key.since);
 }
 
 void backlog_orders::erase(const backlog_run& run) {
@@ -72,10 +72,10 @@ void backlog_orders::erase(const backlog_run& run) {
   if (run.was_in_line && record_.held_in_line > 0) --record_.held_in_line;
   if (run.state != backlog_state::in_line)
     return use_start_key(run, [&](const auto& key) { index_.erase(key); });
-  const backlog_keys::in_line key{{{run.rank}, run.inputs.tenant}, {run.time, run.sequence}};
+  const auto key = key_in_line(run);
   index_.erase(key);
   const auto head = first_age(key.owner);
-  if (!head || key.since < *head) replace_head(key.since, head);
+  if (!head || key.since < *head) replace_head(key.owner, key.since, head);
   if (!head && !is_due(key.owner)) leave_ring(key.owner);
   if (!record_.has_line()) record_.overtook = false;
 }
@@ -127,22 +127,12 @@ bool backlog_orders::wake_next_lane() {
   return true;
 }
 
-backlog_orders::candidate backlog_orders::take_turn() {
-  auto heads = candidates();
-  if (heads.empty()) refuse_unreadable(index_.path());
-  std::ranges::stable_sort(
-      heads, {}, [](const candidate& head) { return std::pair{-head.weight, head.since.time}; });
-  std::vector<std::int32_t> ranks;
-  ranks.reserve(heads.size());
-  for (const auto& head : heads)
-    ranks.push_back(head.owner.rank.value);
-  const auto first = start_order(ranks, record_.overtook).front();
-  const auto& chosen = heads[first.task];
-  record_.overtook = first.overtakes.has_value();
-  set_last_turn(record_, chosen.owner);
-  leave_ring(chosen.owner);
-  enter_ring(chosen.owner);
-  return chosen;
+void backlog_orders::end_turn(const backlog_keys::lane& owner) {
+  if (!index_.find(backlog_keys::turn_of_lane{owner})) return;  // That was the lane's last run.
+  const auto now = static_cast<std::uint64_t>(with_.elapsed()) << backlog_keys::turn_time_shift;
+  record_.sequence = std::max(record_.sequence, now);
+  leave_ring(owner);
+  enter_ring(owner);
 }
 
 std::uint32_t& backlog_orders::count_of(backlog_state state) {
@@ -156,9 +146,13 @@ std::optional<backlog_keys::age> backlog_orders::first_age(const lane& owner) {
   return first->key.since;
 }
 
-void backlog_orders::replace_head(std::optional<age> before, std::optional<age> after) {
+void backlog_orders::replace_head(const lane& owner, std::optional<age> before,
+                                  std::optional<age> after) {
   if (after) index_.set(backlog_keys::lane_head{*after});
   if (before) index_.erase(backlog_keys::lane_head{*before});
+  if (!backlog_keys::has_patience(owner.rank.placement)) return;
+  if (after) index_.set(backlog_keys::patient_head{owner.rank, *after}, owner);
+  if (before) index_.erase(backlog_keys::patient_head{owner.rank, *before});
 }
 
 std::optional<backlog_keys::age> backlog_orders::first_postponed_age(const lane& owner) {
@@ -202,16 +196,6 @@ void backlog_orders::replace_postponed_head(const lane& owner, std::optional<age
   if (!record_.has_line()) record_.overtook = false;
 }
 
-backlog_orders::candidate backlog_orders::first_of(const lane& owner) {
-  if (is_due(owner)) {
-    auto first = index_.first<backlog_keys::postponed>(owner).value();
-    return {owner, first.key.due, std::move(first.value), true};
-  }
-  auto first = index_.first<backlog_keys::in_line>(owner);
-  if (!first) refuse_unreadable(index_.path());
-  return {owner, first->key.since, std::move(first->value)};
-}
-
 void backlog_orders::enter_ring(const lane& owner) {
   const auto turn = ++record_.sequence;
   index_.set(backlog_keys::turn_of_lane{owner}, turn);
@@ -220,24 +204,12 @@ void backlog_orders::enter_ring(const lane& owner) {
 
 void backlog_orders::leave_ring(const lane& owner) {
   const backlog_keys::turn_of_lane key{owner};
-  index_.erase(backlog_keys::ring{owner.rank, index_.find(key).value_or(0)});
+  const backlog_keys::ring place{owner.rank, index_.find(key).value_or(0)};
+  if (index_.find(place))
+    index_.erase(place);
+  else
+    index_.erase(backlog_keys::parked_lane{{owner.tenant}, owner.rank});
   index_.erase(key);
-}
-
-std::vector<backlog_orders::candidate> backlog_orders::candidates() {
-  const auto last = last_turns(record_);
-  std::vector<candidate> heads;
-  for (auto rank = most_priority; rank >= least_priority; --rank) {
-    auto lanes = index_.scan_from(backlog_keys::ring{{rank}}, 2);
-    if (lanes.empty()) break;
-    rank = lanes.front().key.rank.value;  // The priorities in between have no lanes.
-    if (lanes.back().key.rank.value != rank) lanes.pop_back();
-    // No lane gets two turns in a row, so a new tenant waits for no further run of a large one.
-    const bool had_last_turn = std::ranges::count(last, lanes.front().value) > 0;
-    auto& head = heads.emplace_back(first_of((had_last_turn ? lanes.back() : lanes.front()).value));
-    head.weight = importance_of(rank, with_.elapsed() - head.since.time, with_.common().growth);
-  }
-  return heads;
 }
 
 }  // namespace scheduler

@@ -1,9 +1,8 @@
-/// The orders of a job's backlog. Only the backlog's store uses this header.
+/// The orders of a job's backlog. Only the files of this folder use this header.
 #pragma once
 
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "decisions/nodes/backlog_keys.hpp"
 #include "decisions/nodes/book.hpp"
@@ -15,11 +14,11 @@ backlog_keys::typed_index index_of_backlog(book& with, const std::string& job);
 /// Counts the runs that were in line at a restore, unless the restore hook has handled this job.
 void notice_restore(book& with, backlog_record& record);
 
-/// Replaces the lane of the same priority in the record's `last_turn`.
-void set_last_turn(backlog_record& record, const backlog_keys::lane& lane);
+/// Creates the backlog's parent znodes where they are missing.
+void create_backlog(book& with, const std::string& job);
 
-/// Keeps the index and the counts in step with the runs. A lane is in its priority's ring exactly
-/// while it has a run in line, or is a `due_lane`.
+/// Keeps the index and the counts in step with the runs. A lane is in its priority's ring, or is
+/// parked, exactly while it has a run in line, or is a `due_lane`.
 class backlog_orders {
 public:
   backlog_orders(book& with, const std::string& job);
@@ -34,17 +33,10 @@ public:
   /// Makes the first sleeping lane due, if its time has come. Returns false otherwise.
   bool wake_next_lane();
 
-  /// The run that would leave next at one priority.
-  struct candidate {
-    backlog_keys::lane owner;
-    backlog_keys::age since;
-    std::string run;
-    bool is_postponed = false;
-    importance weight = 0;
-  };
-
-  /// Chooses the next run, and sends its lane to the end of the ring.
-  candidate take_turn();
+  /// Follows the start of the lane's first run. Sends the lane to the end of its ring.
+  void end_turn(const backlog_keys::lane& owner);
+  /// Whether the lane's first postponed run waits for its turn.
+  bool is_due(const backlog_keys::lane& owner);
 
 private:
   using lane = backlog_keys::lane;
@@ -52,17 +44,13 @@ private:
 
   std::uint32_t& count_of(backlog_state state);
   std::optional<age> first_age(const lane& owner);
-  void replace_head(std::optional<age> before, std::optional<age> after);
+  void replace_head(const lane& owner, std::optional<age> before, std::optional<age> after);
   /// Leaves out the held runs.
   std::optional<age> first_postponed_age(const lane& owner);
   void count_held_postponed(int change);
-  bool is_due(const lane& owner);
   void replace_postponed_head(const lane& owner, std::optional<age> before);
-  candidate first_of(const lane& owner);
   void enter_ring(const lane& owner);
   void leave_ring(const lane& owner);
-  /// One for each priority that has runs in line, from the highest.
-  std::vector<candidate> candidates();
 
   book& with_;
   backlog_keys::typed_index index_;

@@ -6,11 +6,11 @@
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
-#include <troupe/base/znode_path.hpp>
 
 #include "codec/backlog_codec.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_orders.hpp"
+#include "decisions/nodes/backlog_placements.hpp"
 #include "decisions/nodes/job_state.hpp"
 
 namespace scheduler {
@@ -24,17 +24,6 @@ backlog_run indexed_run(book& with, const std::string& job, const std::string& r
   auto found = is_run(run) ? stored_in_backlog(with, job, run) : std::nullopt;
   if (!found) refuse_unreadable(with.paths().backlog_run(job, run));
   return std::move(*found);
-}
-
-void create_closed_parents(book& with, const std::string& path) {
-  if (with.tree().node(path)) return;
-  create_closed_parents(with, std::string{troupe::parent_path(path)});
-  create_closed_node(with.tree(), path);
-}
-
-void create_backlog(book& with, const std::string& job) {
-  create_closed_parents(with, with.paths().backlog(job) + "/runs");
-  create_closed_parents(with, with.paths().backlog(job) + "/index");
 }
 
 backlog_keys::postponed key_of_postponed(const postponed_run& run) {
@@ -85,16 +74,21 @@ std::string cursor_of_key(std::string_view key) {
 }
 
 /// Returns up to `limit` entries of the tenant's runs in line, from the key `from` on.
-std::vector<packed_index::entry> scan_lanes(packed_index& index, const std::string& tenant,
-                                            std::string_view from, std::size_t limit) {
+std::vector<packed_index::entry> scan_lanes(book& with, const std::string& job,
+                                            const std::string& tenant, std::string_view from,
+                                            std::size_t limit) {
+  auto& index = index_of_backlog(with, job).untyped();
   std::vector<packed_index::entry> entries;
-  for (auto rank = most_priority; rank >= least_priority && entries.size() < limit; --rank) {
-    const auto lane = backlog_keys::in_line::tag +
-                      backlog_keys::encode_fields(backlog_keys::lane{{rank}, tenant});
-    const bool continues = from.starts_with(lane);
-    if (!continues && from > lane) continue;
-    const auto rest = continues ? from.substr(lane.size()) : std::string_view{};
-    std::ranges::move(index.scan(lane, limit - entries.size(), rest), std::back_inserter(entries));
+  for (const auto placement : waiting_placements(with, job)) {
+    for (auto rank = most_priority; rank >= least_priority && entries.size() < limit; --rank) {
+      const auto lane = backlog_keys::in_line::tag +
+                        backlog_keys::encode_fields(backlog_keys::lane{{rank, placement}, tenant});
+      const bool continues = from.starts_with(lane);
+      if (!continues && from > lane) continue;
+      const auto rest = continues ? from.substr(lane.size()) : std::string_view{};
+      std::ranges::move(index.scan(lane, limit - entries.size(), rest),
+                        std::back_inserter(entries));
+    }
   }
   return entries;
 }
@@ -128,7 +122,8 @@ void refuse_if_in_backlog(book& with, const std::string& job, const std::string&
 
 std::size_t size_in_backlog(const backlog_run& run) {
   constexpr std::size_t overhead = 320;  // The znode, its path, the record and the index entry.
-  return overhead + run.inputs.parameters.size() + run.inputs.key.size() + 2 * run.run.size();
+  return overhead + run.inputs.parameters.size() + run.inputs.key.size() + 2 * run.run.size() +
+         size_of_placement(run.inputs.placement);
 }
 
 void add_to_backlog(book& with, const std::string& job, backlog_run run) {
@@ -138,16 +133,18 @@ void add_to_backlog(book& with, const std::string& job, backlog_run run) {
   run.sequence = ++record.sequence;
   record.bytes += size_in_backlog(run);
   create_closed_node(with.tree(), with.paths().backlog_run(job, run.run), encode(run));
-  with.budget.add_bytes(run.inputs.parameters.size());
+  with.budget.add_bytes(run.inputs.parameters.size() + size_of_placement(run.inputs.placement));
   backlog_orders orders{with, job};
   orders.insert(run);
   orders.resize_tenant(run.inputs.tenant, 1);
+  add_placement(with, job, run.inputs.placement);
 }
 
 void remove_from_backlog(book& with, const std::string& job, const backlog_run& run) {
   backlog_orders orders{with, job};
   orders.erase(run);
   orders.resize_tenant(run.inputs.tenant, -1);
+  remove_placement(with, job, run.inputs.placement);
   count_against_cutoff(with, job, run.inputs.tenant, run.sequence);
   auto& bytes = trigger_of(with, job).backlog.bytes;
   bytes -= std::min<std::uint64_t>(bytes, size_in_backlog(run));
@@ -249,16 +246,16 @@ bool wake_next_lane(book& with, const std::string& job) {
   return true;
 }
 
-run_in_line take_next_in_line(book& with, const std::string& job) {
-  const auto next = backlog_orders{with, job}.take_turn();
-  if (next.is_postponed) {
-    auto run = postponed_run_at({next.owner, next.since}, next.run);
-    remove_postponed(with, job, run);
-    return run;
-  }
-  auto run = indexed_run(with, job, next.run);
-  remove_from_backlog(with, job, run);
-  return run;
+run_in_line take_from_lane(book& with, const std::string& job, const lane_run& next) {
+  run_in_line taken;
+  if (next.is_postponed)
+    remove_postponed(
+        with, job,
+        taken.emplace<postponed_run>(postponed_run_at({next.owner, next.since}, next.run)));
+  else
+    remove_from_backlog(with, job, taken.emplace<backlog_run>(indexed_run(with, job, next.run)));
+  backlog_orders{with, job}.end_turn(next.owner);
+  return taken;
 }
 
 std::optional<postponed_run> oldest_due_run(book& with, const std::string& job) {
@@ -274,10 +271,6 @@ postponed_run take_oldest_due(book& with, const std::string& job) {
   auto run = oldest_due_run(with, job).value();
   remove_postponed(with, job, run);
   return run;
-}
-
-void note_turn(book& with, const std::string& job, std::int32_t rank, const std::string& tenant) {
-  set_last_turn(trigger_of(with, job).backlog, {{rank}, tenant});
 }
 
 std::optional<start_time> next_start_time(book& with, const std::string& job) {
@@ -309,7 +302,7 @@ backlog_page list_backlog(book& with, const std::string& job, const std::string&
   auto& index = index_of_backlog(with, job).untyped();
   std::vector<packed_index::entry> entries;
   if (tenant) {
-    entries = scan_lanes(index, *tenant, from, limit + 1);
+    entries = scan_lanes(with, job, *tenant, from, limit + 1);
     from = std::max(from, std::string{backlog_keys::held::tag});
   }
   const auto max_read = limit + (tenant ? max_skipped : 0);
@@ -341,8 +334,7 @@ std::vector<run_in_line> first_runs_of_tenant(book& with, const std::string& job
   std::vector<run_in_line> runs;
   for (auto& run : list_postponed(with, job, limit, tenant))
     runs.emplace_back(std::move(run));
-  auto index = index_of_backlog(with, job);
-  for (const auto& entry : scan_lanes(index.untyped(), tenant, {}, limit - runs.size()))
+  for (const auto& entry : scan_lanes(with, job, tenant, {}, limit - runs.size()))
     runs.emplace_back(indexed_run(with, job, entry.second));
   return runs;
 }
@@ -416,7 +408,7 @@ bool delete_backlog(book& with, const std::string& job, std::size_t& allowance) 
     must(with.tree().remove(path, troupe::any_version), "remove", path);
     allowance -= std::min<std::size_t>(allowance, 1);
   };
-  for (const auto& parent : {root + "/runs", root + "/index"}) {
+  for (const auto& parent : {root + "/runs", root + "/index", root + "/placements"}) {
     if (!with.tree().node(parent)) continue;
     // Samples need no ordered index of a million names.
     const auto prefix = parent + "/";

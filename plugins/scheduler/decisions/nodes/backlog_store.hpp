@@ -1,11 +1,12 @@
 /// The znodes of a job's backlog, and the order in which its runs leave.
 ///
 /// A run is one closed znode. All orders are in one `packed_index`, and the job's trigger has the
-/// counts. A lane holds the runs of one priority and tenant, oldest first. The lanes of a priority
-/// form a ring, in which they take turns.
+/// counts. A lane holds the runs of one placement, priority and tenant, oldest first. The lanes
+/// of a placement and priority form a ring, in which they take turns (backlog_lanes.hpp).
 ///
 /// A postponed run keeps its own znodes, and has only an entry in the index. When it is due, it is
-/// ahead of its lane's other runs. That moves no entry, however many runs come due together.
+/// ahead of its lane's other runs. That moves no entry, however many runs come due together. Its
+/// lane is always one of the empty placement.
 #pragma once
 
 #include <optional>
@@ -14,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "decisions/nodes/backlog_lanes.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
@@ -70,14 +72,12 @@ std::optional<instant> next_lane_due(book& with, const std::string& job);
 bool wake_next_lane(book& with, const std::string& job);
 
 using run_in_line = std::variant<backlog_run, postponed_run>;
-/// Removes and returns the run whose turn it is. The line must not be empty.
-run_in_line take_next_in_line(book& with, const std::string& job);
+/// Removes and returns the first run of a lane, and ends that lane's turn.
+run_in_line take_from_lane(book& with, const std::string& job, const lane_run& next);
 /// Returns the postponed run that has been due for the longest time.
 std::optional<postponed_run> oldest_due_run(book& with, const std::string& job);
 /// Removes and returns that run, out of turn. There must be one.
 postponed_run take_oldest_due(book& with, const std::string& job);
-/// Notes the turn of a run that starts without having been in line.
-void note_turn(book& with, const std::string& job, std::int32_t rank, const std::string& tenant);
 
 struct start_time {
   std::string run;

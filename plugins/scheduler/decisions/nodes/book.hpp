@@ -107,7 +107,7 @@ struct decision_events {
   std::deque<run_name> ended_runs;
   std::deque<std::string> freed_jobs;  ///< A run no longer counts against their limits.
   std::set<std::string> drained_jobs;  ///< They have fewer ready tasks.
-  std::set<std::string> backlog_jobs;  ///< Runs may be able to leave their backlogs.
+  std::set<std::string> backlog_jobs;  ///< Other runs may be able to leave their backlogs.
   /// Runs, by job, in which a task has changed beside one that waits for RetryLater.
   std::set<std::pair<std::string, std::string>> deferring_runs;
 };

@@ -11,6 +11,16 @@ namespace {
 /// More are forgotten, all at once.
 constexpr std::size_t max_cached = 256;
 
+std::optional<std::uint32_t> first_task_of(const job_definition& job) {
+  std::optional<std::uint32_t> first;
+  for (std::uint32_t i = 0; job.overlap.backlog > 0 && i < job.tasks.size(); ++i) {
+    const auto& task = job.tasks[i];
+    if (!task.upstream.empty() || task.delay > 0) continue;
+    if (!first || task.priority > job.tasks[*first].priority) first = i;
+  }
+  return first;
+}
+
 }  // namespace
 
 std::shared_ptr<const known_job> definition_cache::read(const std::string& path,
@@ -27,6 +37,7 @@ std::shared_ptr<const known_job> definition_cache::read(const std::string& path,
     known->demands.push_back(demand_with_features(*job, task));
     known->uses_near = known->uses_near || !task.near.empty();
   }
+  known->first_task = first_task_of(*job);
   known->job = std::move(*job);
   if (entries_.size() >= max_cached) entries_.clear();
   entries_[path] = {bytes, known};

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,9 @@ struct known_job {
   std::vector<demand> demands = {};  ///< Of each task, with the worker features that it needs.
   bool uses_near = false;            ///< A task has `near`.
   task_graph graph = {};
+  /// The task for which a run in the backlog needs a slot: the most urgent one that is READY at
+  /// once. Without one, or without a `backlog`, the runs leave by `max_active` alone.
+  std::optional<std::uint32_t> first_task = {};
 };
 
 /// Reading the definition of a thousand tasks takes longer than everything else that a decision

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
@@ -32,6 +33,8 @@ public:
   std::vector<std::string> lists_in(const std::string& parent);
   /// Counts the unwritten entries below a path.
   [[nodiscard]] std::size_t unwritten_below(std::string_view path) const;
+  /// Returns 0, 1 and so on, for names that keep the order of one decision's entries.
+  std::uint64_t next_number() noexcept { return numbers_++; }
 
 private:
   /// The unwritten entries of one list, which all belong to its last chunk.
@@ -45,6 +48,7 @@ private:
 
   troupe::decision_tree& tree_;
   bool is_open_ = false;
+  std::uint64_t numbers_ = 0;
   std::map<std::string, tail, std::less<>> tails_;  ///< By the list's path. Empty unless open.
 };
 

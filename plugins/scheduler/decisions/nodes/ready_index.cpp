@@ -6,19 +6,14 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
+#include "core/znodes/stable_hash.hpp"
+#include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/suspects.hpp"
 
 namespace scheduler {
 
 namespace {
-
-std::uint64_t hash_of(std::string_view bytes) noexcept {
-  std::uint64_t hash = 14695981039346656037ULL;  // FNV-1a
-  for (const char c : bytes)
-    hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211ULL;
-  return hash;
-}
 
 constexpr duration slow_class_ms = 60'000;
 /// Names of the tree that `queue_age_after` lists, about.
@@ -28,11 +23,28 @@ std::string class_name(const std::string& job, std::uint64_t hash) {
   return job + "." + troupe::hex_number(hash, 16);
 }
 
-/// The path of a class that is there afterwards; empty if there is no room for it.
+/// The sequence is the decision's number in its epoch, and the entry's number in the decision.
+std::string entry_name(book& with, instant since, const task_name& name) {
+  constexpr unsigned entry_bits = 16;
+  const auto decision = with.tree().next_zxid().value & 0xffff'ffffU;
+  const auto sequence = (decision << entry_bits) + with.ready_lists.next_number();
+  return troupe::formatted("{:015}-{}.", since, troupe::hex_number(sequence, 12)) + entry_of(name);
+}
+
+}  // namespace
+
+class_record class_of_task(const known_job& known, std::uint32_t task,
+                           const run_placement& placement, bool is_patient) {
+  class_record what{known.job.name, placed_demand(known.demands[task], placement, is_patient),
+                    known.job.tasks[task].weight, {}};
+  what.has_placement = !placement.empty();
+  return what;
+}
+
 std::string class_for(book& with, const class_record& what) {
   const auto folder = with.paths().folder("ready");
   const auto bytes = encode(what);
-  for (auto hash = hash_of(bytes.view());; ++hash) {
+  for (auto hash = stable_hash(bytes.view());; ++hash) {
     const auto path = folder + "/" + class_name(what.job, hash) + class_suffix(what.needs.kind);
     const auto facts = with.tree().node(path);
     if (facts) {
@@ -53,24 +65,58 @@ std::string class_for(book& with, const class_record& what) {
   }
 }
 
-std::string entry_name(instant since, const task_name& name) {
-  return troupe::formatted("{:015}.", since) + entry_of(name);
-}
-
-}  // namespace
-
 std::string add_ready(book& with, const task_name& name, const task_record& task) {
   if (has_hold_mark(with, name.job, name.run)) return {};
   const auto& definition = with.definition(name, task);
-  const auto& known = with.definition(name.job, with.run(name.job, name.run)->revision);
-  class_record what{name.job, known.demands[task.definition], definition.weight, {}};
+  const auto& run = *with.run(name.job, name.run);
+  auto what = class_of_task(with.definition(name.job, run.revision), task.definition, run.placement,
+                            with.elapsed() < run.patient_until);
   if (const auto units = suspect_units(task, definition); units > 0)
     what.needs.needs[suspect_resource] = units;
   const auto path = class_for(with, what);
   if (path.empty()) return {};
   with.common().touched->queues.insert(name.job);
   return with.ready_lists.append(path + "/" + std::to_string(task.priority),
-                                 entry_name(task.ready, name));
+                                 entry_name(with, task.ready, name));
+}
+
+void end_patience(book& with, const task_name& name, task_record& task) {
+  const auto until = task.place.empty() ? 0 : with.run(name.job, name.run)->patient_until;
+  if (until <= task.ready || until > with.elapsed()) return;
+  const auto list = troupe::parent_path(troupe::parent_path(task.place));
+  const std::string path{troupe::parent_path(list)};
+  if (with.aside().has(path) || !with.tree().node(path)) return;
+  if (!look_into(with, path).what.needs.is_patient) return;
+  remove_ready(with, task);
+  task.place = add_ready(with, name, task);
+}
+
+std::string offer_path(const std::string& kind, const lane_group& lanes) {
+  return kind + "/~" + troupe::hex_number(lanes.placement) + (lanes.is_late ? "-late" : "");
+}
+
+std::optional<lane_offer> read_offer(book& with, const std::string& path) {
+  const auto node = with.tree().node(path);
+  if (!node) return std::nullopt;
+  std::uint64_t placement = 0, patience = 0, since = 0;
+  if (!backlog_keys::parse_fields(node->data.view(), placement, patience, since))
+    refuse_unreadable(path);
+  return lane_offer{{placement, static_cast<duration>(patience), path.ends_with("-late")},
+                    static_cast<instant>(since)};
+}
+
+void add_offer(book& with, const std::string& path, const lane_offer& offer) {
+  const auto bytes = backlog_keys::encode_fields(offer.lanes.placement,
+                                                 static_cast<std::uint64_t>(offer.lanes.patience),
+                                                 static_cast<std::uint64_t>(offer.since));
+  create_node(with.tree(), path, troupe::blob{bytes});
+  with.common().touched->kinds.emplace(troupe::base_name(troupe::parent_path(path)));
+}
+
+void remove_offer(book& with, const std::string& path) {
+  const std::string kind{troupe::parent_path(path)};
+  const bool has_unwritten_tasks = with.ready_lists.unwritten_below(kind) > 0;
+  remove_entry(with.tree(), path, has_unwritten_tasks ? kind : with.paths().folder("ready"));
 }
 
 bool is_outside(const task_record& task) noexcept {
@@ -127,6 +173,10 @@ void list_first(book& with, waiting_class& which, std::size_t most) {
   which.listed += 1 + priorities.size();
   for (const auto& priority : priorities) {
     const auto list = which.path + "/" + priority;
+    if (priority.starts_with('~')) {
+      which.offers.push_back(list);
+      continue;
+    }
     auto entries = with.ready_lists.first_of(list, most, which.listed);
     // A stray znode at the head must not hide the tasks behind it.
     constexpr std::size_t max_strays = 32;
@@ -137,10 +187,46 @@ void list_first(book& with, waiting_class& which, std::size_t most) {
       if (!task) continue;
       std::string_view priority_text = priority;
       auto name = troupe::base_name(entry);
+      wait_rank waits{troupe::take_number<instant>(name).value_or(0)};
+      if (name.starts_with('-')) {  // A leader before 0.9.0 has written no sequence.
+        name.remove_prefix(1);
+        waits.sequence = troupe::take_number<std::uint64_t>(name, 16).value_or(0);
+      }
       which.first.push_back({std::move(*task),
                              troupe::take_number<std::int32_t>(priority_text).value_or(0),
-                             troupe::take_number<instant>(name).value_or(0), entry});
+                             waits.since, entry, waits});
     }
+  }
+}
+
+void list_placeholders(book& with, waiting_class& which, backlog_lanes& lanes, std::size_t most) {
+  for (const auto& path : which.offers) {
+    const auto offer = read_offer(with, path);
+    if (!offer) continue;
+    for (const auto priority : lanes.priorities(offer->lanes.placement)) {
+      instant since = 0;  // No run ages faster than the one that is ahead of it.
+      for (const auto& run : lanes.next_runs(offer->lanes, priority, most)) {
+        since = std::max(since, run.since.time);
+        which.first.push_back({{which.what.job, {}, {}}, priority, since,
+                               path + "/" + std::to_string(run.since.sequence), run.waits,
+                               offer->lanes});
+        ++which.listed;
+      }
+    }
+  }
+}
+
+void list_all_heads(book& with, waiting_class& which) {
+  list_first(with, which, 1);
+  if (which.offers.empty()) return;
+  try {
+    which.what = look_into(with, which.path).what;
+    const auto& job = which.what.job;
+    if (with.aside().has_job(with.paths(), job) || with.trigger(job) == nullptr) return;
+    backlog_lanes lanes{with, job};
+    list_placeholders(with, which, lanes, 1);
+  } catch (const troupe::decision_refused&) {
+    return;  // A batch quarantines what is corrupt, and that is reported.
   }
 }
 
@@ -150,6 +236,7 @@ std::size_t count_in_class(book& with, const std::string& path, std::size_t enou
   std::size_t count = with.ready_lists.unwritten_below(path);
   if (count >= enough) return count;
   for (const auto& priority : with.tree().children(path)) {
+    if (priority.starts_with('~')) continue;
     const auto list = std::string{path}.append("/").append(priority);
     for (const auto& chunk : with.tree().children_after(list, {}, enough - count)) {
       const auto node = with.tree().node(std::string{list}.append("/").append(chunk));
@@ -166,7 +253,7 @@ bool is_outdated_class(book& with, const std::string& job, const std::string& pa
   const auto* record = with.job(job);
   if (record == nullptr || record->revision <= 1) return false;
   auto kind = decode_class(with.tree().node(path).value().data.view());
-  if (!kind) return false;  // A batch quarantines the class.
+  if (!kind || kind->has_placement) return false;  // A batch quarantines a corrupt class.
   kind->needs.kind = kind_of_class(path).value_or(worker_kind::any);
   kind->needs.needs.erase(suspect_resource);
   const auto& demands = with.definition(job, record->revision).demands;
@@ -195,14 +282,14 @@ queue_age queue_age_after(book& with, std::string_view after) {
        ++name) {
     if (listed >= max_ready_listed) return found;
     waiting_class one{folder + "/" + *name, {}, {}, 0};
-    list_first(with, one, 1);
+    list_all_heads(with, one);
     listed += one.listed;
     duration oldest = 0;
     for (const auto& head : one.first)
-      oldest = std::max(oldest, with.elapsed() - head.since);
+      oldest = std::max(oldest, with.elapsed() - head.waits.since);
     found.oldest = std::max(found.oldest, oldest);
     if (oldest >= slow_class_ms) found.slow_classes.push_back(one.path);
-    if (!one.first.empty() && with.elapsed() - one.first.front().since >= 5 * slow_class_ms)
+    if (!one.first.empty() && with.elapsed() - one.first.front().waits.since >= 5 * slow_class_ms)
       found.old_heads[one.path] = one.first.front().entry;
     found.after = *name;
   }

@@ -16,6 +16,7 @@
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/promises.hpp"
@@ -145,6 +146,9 @@ void store_inputs(book& with, const std::string& job, const run_offer& offer, ru
   run.tenant = inputs.tenant;
   run.start_id = inputs.start_id;
   run.priority = inputs.priority;
+  run.placement = inputs.placement;
+  if (const auto patience = inputs.placement.patience; patience > 0)
+    run.patient_until = offer.due - with.clock_offset() + patience;
   const auto& parameters =
       inputs.takes_job_parameters() ? newest_definition(with, job).parameters : inputs.parameters;
   if (parameters.empty()) return;
@@ -165,9 +169,9 @@ void create_run(book& with, const std::string& job, const run_offer& offer, bool
   with.budget.spend(work_kind::run_task, tasks_at_first(definition));
   if (offer.request.source != run_source::backlog_run)
     with.seen.lateness.push_back(std::max<duration>(run.begun - offer.due, 0));
+  store_inputs(with, job, offer, run);
   add_active_run(with, job, offer.run);
   if (offer.is_lost) add_hold_mark(with, job, offer.run);
-  store_inputs(with, job, offer, run);
   arm_promise(with, job, offer.run, run);
   create_tasks(with, job, offer, definition);
 }
@@ -208,7 +212,7 @@ void join_backlog(book& with, const std::string& job, const run_offer& offer) {
   add_to_backlog(with, job, std::move(run));
 }
 
-/// Ready tasks that are quarantined never start, so they must not block the backlog.
+/// Ready tasks that are quarantined never start, so they must not hold other runs back.
 bool has_quarantined_tasks(book& with, const std::string& job) {
   return std::ranges::any_of(with.aside().scopes(), [&](const std::string& scope) {
     return scope.starts_with(with.paths().runs(job) + "/") ||
@@ -302,8 +306,6 @@ admission offer_in_line(book& with, const std::string& job, const run_offer& off
   }
   const auto applied = apply_admission(with, job, line, request);
   create_run(with, job, offer, applied == admission::wait);
-  if (request.source == run_source::manual && !request.now && line.rules.backlog > 0)
-    note_turn(with, job, rank_of(newest_definition(with, job), offer), offer.inputs.tenant);
   return applied;
 }
 
@@ -318,27 +320,22 @@ admission manual_offers::offer(book& with, const std::string& job, run_offer& of
   if (line_) {
     count_backlog(trigger_of(with, job), line_->load);
   } else {
-    is_saturated_ = backlog_request(with, job, run_source::manual, 0).is_saturated;
+    has_ready_task_ = has_ready_tasks(with, job, 1);
     line_ = line_of_job(with, job);
   }
-  offer.request.is_saturated = is_saturated_;
+  // No worker may suit a run with a placement, so it gets no place before it has a slot.
+  const bool needs_slot = !offer.inputs.placement.empty() &&
+                          with.definition(job, with.job(job)->revision).first_task.has_value();
+  offer.request.is_saturated =
+      has_ready_task_ || needs_slot || room_of_tenant(with, job, offer.inputs.tenant) == 0;
   const auto verdict = offer_in_line(with, job, offer, *line_);
   if (verdict != admission::backlog) forget();
   return verdict;
 }
 
-std::size_t ready_tasks_wanted(book& with, const std::string& job, std::size_t free_slots) {
-  const auto enough = ready_tasks_ahead + free_slots;
-  if (newest_definition(with, job).overlap.backlog == 0 || has_quarantined_tasks(with, job))
-    return enough;
-  return enough - std::min(enough, count_ready(with, job, enough));
-}
-
-admission_request backlog_request(book& with, const std::string& job, run_source source,
-                                  std::size_t free_slots) {
-  admission_request request{source};
-  request.is_saturated = ready_tasks_wanted(with, job, free_slots) == 0;
-  return request;
+bool has_ready_tasks(book& with, const std::string& job, std::size_t count) {
+  return newest_definition(with, job).overlap.backlog > 0 && !has_quarantined_tasks(with, job) &&
+         count_ready(with, job, count) >= count;
 }
 
 bool would_hold(book& with, const std::string& job, const admission_request& request) {

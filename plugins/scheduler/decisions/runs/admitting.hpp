@@ -35,18 +35,12 @@ public:
 
 private:
   std::optional<job_line> line_;  ///< Set while the last run has joined the backlog.
-  bool is_saturated_ = false;
+  bool has_ready_task_ = false;
 };
 
-/// A run leaves the backlog while its job has fewer ready tasks beyond the free slots.
-inline constexpr std::size_t ready_tasks_ahead = 4;
-
-/// Returns how many further ready tasks the job may get, at least, before that rule holds it back.
-std::size_t ready_tasks_wanted(book& with, const std::string& job, std::size_t free_slots);
-
-/// Returns the request of a manual run or of the backlog, with `is_saturated`.
-admission_request backlog_request(book& with, const std::string& job, run_source source,
-                                  std::size_t free_slots);
+/// Whether a job with a `backlog` has `count` ready tasks or more, which show that workers are
+/// short.
+bool has_ready_tasks(book& with, const std::string& job, std::size_t count);
 
 /// Whether `admit` would leave such a request with its source.
 bool would_hold(book& with, const std::string& job, const admission_request& request);

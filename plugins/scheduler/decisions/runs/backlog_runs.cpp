@@ -14,6 +14,7 @@
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/bulk.hpp"
@@ -64,6 +65,73 @@ void create_from_backlog(book& with, const std::string& job, const backlog_run& 
   with.budget.spend(work_kind::backlog_start);
   const auto verdict = offer_run(with, job, {request, run.run, due, run.inputs});
   TROUPE_CHECK(verdict == admission::start, "a run that has left the backlog starts");
+}
+
+/// The run has been taken from the backlog.
+void start_taken_run(book& with, const std::string& job, run_in_line taken) {
+  if (const auto* run = std::get_if<backlog_run>(&taken))
+    create_from_backlog(with, job, *run, due_at_start(with, *run), {run_source::backlog_run});
+  else
+    continue_postponed(with, job, std::get<postponed_run>(std::move(taken)));
+  trigger_of(with, job).backlog.repaired_last = false;
+}
+
+bool is_backlog_stopped(book& with, const std::string& job) {
+  const auto& record = *with.job(job);
+  return record.paused || record.deleted || all_are_paused(with) ||
+         trigger_of(with, job).backlog.is_being_held();
+}
+
+/// The places that `max_active` and `overlap` have for runs of the backlog.
+std::size_t places_by_admission(book& with, const std::string& job) {
+  const auto line = line_of_job(with, job);
+  if (admit(line.rules, line.load, {run_source::backlog_run}).verdict == admission::hold) return 0;
+  if (line.rules.policy != overlap_policy::allow) return 1;
+  return line.rules.most_active - line.load.counted();
+}
+
+/// What leaves the backlog next without a slot.
+enum class slotless_step : std::uint8_t { none, repair, next_in_turn, oldest_due };
+
+slotless_step step_without_room(book& with, const std::string& job) {
+  if (!may_use_reserve(with, job)) return slotless_step::none;
+  if (!may_create_in_reserve(trigger_of(with, job))) return slotless_step::oldest_due;
+  return backlog_lanes{with, job}.all_heads().empty() ? slotless_step::none
+                                                      : slotless_step::next_in_turn;
+}
+
+/// Beside a line, repairs get half of the free slots, and a contested place every second time.
+bool is_repair_next(book& with, const std::string& job, std::size_t free_slots, bool is_contested) {
+  if (!has_repairs_in_line(with, job)) return false;
+  const bool has_line = !backlog_lanes{with, job}.all_heads().empty();
+  if (has_line && is_contested && trigger_of(with, job).backlog.repaired_last) return false;
+  return !has_ready_tasks(with, job, std::max<std::size_t>(free_slots / (has_line ? 2 : 1), 1));
+}
+
+slotless_step next_slotless_step(book& with, const std::string& job, std::size_t free_slots) {
+  const auto places = has_backlog_line(with, job) ? places_by_admission(with, job) : 0;
+  if (places == 0) return slotless_step::none;
+  if (!has_room_to_leave(with, job)) return step_without_room(with, job);
+  const bool needs_slot = with.definition(job, with.job(job)->revision).first_task.has_value();
+  if (is_repair_next(with, job, free_slots, places == 1 || !needs_slot))
+    return slotless_step::repair;
+  if (!needs_slot) {
+    return backlog_lanes{with, job}.all_heads().empty() ? slotless_step::none
+                                                        : slotless_step::next_in_turn;
+  }
+  const auto due = oldest_due_run(with, job);
+  return due && room_of_tenant(with, job, due->tenant) > 0 && !fits_its_lane(with, {job, due->run})
+             ? slotless_step::oldest_due
+             : slotless_step::none;
+}
+
+void continue_oldest_due(book& with, const std::string& job) {
+  const auto deletion = trigger_of(with, job).deletion;  // The take may end a cut-off.
+  run_in_line taken{take_oldest_due(with, job)};
+  if (discard_if_cut_off(with, job, deletion, taken))
+    with.budget.spend(work_kind::backlog_start);
+  else
+    start_taken_run(with, job, std::move(taken));
 }
 
 void create_out_of_turn(book& with, const std::string& job, const backlog_run& run, instant due) {
@@ -140,45 +208,41 @@ bool has_backlog_line(book& with, const std::string& job) {
   return trigger_of(with, job).backlog.has_line() || has_repairs_in_line(with, job);
 }
 
+std::size_t free_places(book& with, const std::string& job) {
+  if (!trigger_of(with, job).backlog.has_line() || is_backlog_stopped(with, job)) return 0;
+  const auto places = places_by_admission(with, job);
+  if (places == 0) return 0;
+  evict_for_run(with, job, bytes_for_run(with, job));
+  return has_room_to_leave(with, job) ? places : 0;
+}
+
+bool start_from_lane(book& with, const std::string& job, const lane_run& next) {
+  if (!may_leave_in_decision(with, job) || free_places(with, job) == 0) return false;
+  start_taken_run(with, job, take_from_lane(with, job, next));
+  with.events.backlog_jobs.insert(job);
+  return true;
+}
+
 bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
                           reserve_use reserve) {
-  auto& backlog = trigger_of(with, job).backlog;
-  if (with.job(job)->paused || all_are_paused(with) || backlog.is_being_held()) return false;
-  std::size_t wanted = 0;  // A lower bound, so that most runs need no new count of ready tasks.
-  while (has_backlog_line(with, job)) {
-    if (!may_leave_in_decision(with, job)) return false;
-    if (wanted == 0) wanted = ready_tasks_wanted(with, job, free_slots);
-    admission_request request{run_source::backlog_run};
-    request.is_saturated = wanted == 0;
-    if (would_hold(with, job, request)) break;
+  if (is_backlog_stopped(with, job)) return false;
+  while (has_backlog_line(with, job) && places_by_admission(with, job) > 0) {
     evict_for_run(with, job, bytes_for_run(with, job));
     const bool has_room = has_room_to_leave(with, job);
-    if (has_room && (!backlog.has_line() || !backlog.repaired_last) &&
-        has_repairs_in_line(with, job)) {
+    if (!has_room && reserve == reserve_use::forbidden) return false;
+    const auto step = next_slotless_step(with, job, free_slots);
+    if (step == slotless_step::none) return has_room;
+    if (!may_leave_in_decision(with, job)) return false;
+    if (step == slotless_step::repair) {
       with.budget.spend(work_kind::backlog_start);
       if (!repair_next_in_line(with, job)) return false;
-      backlog.repaired_last = true;
-      wanted = 0;
-      continue;
-    }
-    if (!has_room && (reserve == reserve_use::forbidden || !may_use_reserve(with, job)))
-      return false;
-    const auto deletion = trigger_of(with, job).deletion;  // The take may end a cut-off.
-    auto next = has_room || may_create_in_reserve(trigger_of(with, job))
-                    ? take_next_in_line(with, job)
-                    : run_in_line{take_oldest_due(with, job)};
-    if (discard_if_cut_off(with, job, deletion, next)) {
-      with.budget.spend(work_kind::backlog_start);
-      continue;
-    }
-    if (const auto* run = std::get_if<backlog_run>(&next)) {
-      create_from_backlog(with, job, *run, due_at_start(with, *run), request);
-      wanted -= std::min(wanted, tasks_at_first(newest_definition(with, job)));
+      trigger_of(with, job).backlog.repaired_last = true;
+    } else if (step == slotless_step::oldest_due) {
+      continue_oldest_due(with, job);
     } else {
-      continue_postponed(with, job, std::get<postponed_run>(std::move(next)));
-      wanted = 0;
+      const auto next = backlog_lanes{with, job}.choose_without_slot();
+      start_taken_run(with, job, take_from_lane(with, job, next.value()));
     }
-    backlog.repaired_last = false;
   }
   return true;
 }
@@ -291,11 +355,13 @@ instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   const auto next = next_due_time(with, job);
   if (next && *next <= with.elapsed()) return at_once;
   const auto or_next = [&](instant at) { return next ? std::min(at, *next) : at; };
-  if (is_settled || !has_line || with.job(job)->paused ||
-      would_hold(with, job, backlog_request(with, job, run_source::backlog_run, 0)))
+  if (is_settled || !has_line || with.job(job)->paused || places_by_admission(with, job) == 0)
     return next.value_or(0);
-  if (all_are_paused(with) || (!has_room_to_leave(with, job) && !may_use_reserve(with, job)))
+  if (all_are_paused(with)) return or_next(with.elapsed() + backlog_poll_period);
+  if (next_slotless_step(with, job, 0) == slotless_step::none) {
+    if (has_room_to_leave(with, job)) return next.value_or(0);  // The runs wait for slots.
     return or_next(with.elapsed() + backlog_poll_period);
+  }
   return may_leave_in_decision(with, job) ? with.elapsed() : at_once;
 }
 

@@ -21,10 +21,17 @@ enum class reserve_use : std::uint8_t {
 /// Whether runs in line, due postponed runs, or repairs of `rerun_failed`, wait for a place.
 bool has_backlog_line(book& with, const std::string& job);
 
-/// Starts the runs whose turn it is, as far as `admit` and the decision's budget allow. Repairs get
-/// every second place.
-/// `free_slots` counts the slots that could take the first task of a run at once. Returns true if
-/// the line is settled: it is empty, or `admit` holds the next run.
+/// Returns how many runs may leave the backlog now, if they get slots. It evicts to make room.
+std::size_t free_places(book& with, const std::string& job);
+
+/// Creates or continues the first run of a lane. Returns false, and does nothing, if the job has no
+/// free place, or the decision no budget.
+bool start_from_lane(book& with, const std::string& job, const lane_run& next);
+
+/// Starts what leaves the backlog without a slot, as far as `admit` and the decision's budget
+/// allow: repairs, the runs of a job without `known_job::first_task` or without room, and the
+/// postponed runs that do not fit their lanes. Returns true if nothing of that is left to do.
+/// @param free_slots the slots that could take a task of the job at once; repairs get so many
 bool release_from_backlog(book& with, const std::string& job, std::size_t free_slots,
                           reserve_use reserve);
 

@@ -9,6 +9,7 @@
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/tasks/successors.hpp"
@@ -25,8 +26,7 @@ constexpr duration quarantined_run_delay = 60'000;
 using task_list = std::vector<std::pair<task_name, task_record*>>;
 
 /// Unlike `tasks_of`, this does not write the decision's records first.
-task_list read_tasks(book& with, const run_name& name, const run_record& run) {
-  with.budget.spend(work_kind::search, 2 * std::size_t{run.tasks});
+task_list list_task_records(book& with, const run_name& name, const run_record& run) {
   task_list tasks;
   for (const auto& defined : with.definition(name.job, run.revision).job.tasks) {
     const task_name whole{name.job, name.run, defined.name};
@@ -38,6 +38,11 @@ task_list read_tasks(book& with, const run_name& name, const run_record& run) {
         tasks.emplace_back(item_name(whole, i), item);
   }
   return tasks;
+}
+
+task_list read_tasks(book& with, const run_name& name, const run_record& run) {
+  with.budget.spend(work_kind::search, 2 * std::size_t{run.tasks});
+  return list_task_records(with, name, run);
 }
 
 bool may_read_tasks(const book& with, const run_record& run) {
@@ -128,6 +133,29 @@ void review_deferral(book& with, const run_name& name) {
   const bool is_deferred = is_deferrable(with, name, *run);
   if (set_deferred(with, name.job, name.run, is_deferred) && is_deferred)
     with.events.freed_jobs.push_back(name.job);
+}
+
+bool fits_its_lane(book& with, const run_name& name) {
+  const auto& newest = with.definition(name.job, with.job(name.job)->revision);
+  const auto* run = readable_run(with, name.job, name.run);
+  if (run == nullptr || !run->is_postponed() || !newest.first_task) return false;
+  const auto offered = class_of_task(newest, *newest.first_task, {}, false);
+  const auto& own = with.definition(name.job, run->revision);
+  return std::ranges::any_of(read_tasks(with, name, *run), [&](const auto& entry) {
+    const auto& task = *entry.second;
+    return task.deferred && task.until <= with.elapsed() &&
+           task.definition < own.job.tasks.size() &&
+           class_of_task(own, task.definition, run->placement, false) == offered;
+  });
+}
+
+std::vector<task_name> ready_tasks_of(book& with, const run_name& name) {
+  std::vector<task_name> names;
+  const auto* run = readable_run(with, name.job, name.run);
+  if (run == nullptr) return names;
+  for (auto& [task, record] : list_task_records(with, name, *run))
+    if (record->state == task_state::ready) names.push_back(std::move(task));
+  return names;
 }
 
 void continue_postponed(book& with, const std::string& job, postponed_run entry) {

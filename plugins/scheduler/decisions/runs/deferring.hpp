@@ -6,6 +6,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/book.hpp"
@@ -14,6 +15,13 @@ namespace scheduler {
 
 /// Call it after a task has changed in a run that has, or has just had, a deferred task.
 void review_deferral(book& with, const run_name& name);
+
+/// Whether a postponed run continues with the task that the class of its lane stands for, or with
+/// one of the same demand. A slot for that class could otherwise not take it.
+bool fits_its_lane(book& with, const run_name& name);
+
+/// Returns the READY tasks of a run that this decision has created or continued.
+std::vector<task_name> ready_tasks_of(book& with, const run_name& name);
 
 /// Continues a postponed run that has got its turn, and has been taken from the backlog.
 void continue_postponed(book& with, const std::string& job, postponed_run entry);

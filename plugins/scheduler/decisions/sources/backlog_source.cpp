@@ -1,6 +1,7 @@
 #include "decisions/sources/backlog_source.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <troupe/base/text.hpp>
@@ -11,6 +12,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/backlog_holding.hpp"
+#include "decisions/runs/backlog_offers.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/rerun_failed.hpp"
@@ -30,18 +32,28 @@ const known_job* working_definition(book& with, const std::string& job) {
 }
 
 void advance_backlog(book& with, const std::string& job, std::size_t free_slots) {
-  auto* trigger = with.aside().has_job(with.paths(), job) ? nullptr : with.trigger(job);
-  const auto* known = trigger == nullptr ? nullptr : working_definition(with, job);
-  if (known == nullptr) return;
-  if (trigger->backlog.total() == 0 &&
-      (known->job.overlap.backlog == 0 || !has_repairs_in_line(with, job)))
+  const bool is_quarantined =
+      with.aside().has_job(with.paths(), job) || with.aside().has(with.paths().trigger(job));
+  auto* trigger = is_quarantined ? nullptr : with.trigger(job);
+  if (trigger == nullptr) return;
+  const auto* known = working_definition(with, job);
+  if (known == nullptr || (trigger->backlog.total() == 0 &&
+                           (known->job.overlap.backlog == 0 || !has_repairs_in_line(with, job)))) {
+    if (trigger->backlog.sequence != 0) withdraw_offers(with, job);
     return;
+  }
   on_behalf_of(with.paths().job(job), [&] {
     admit_due_runs(with, job);
-    const bool is_settled = !has_backlog_line(with, job) ||
-                            (!has_prior_request(with, job) &&
-                             release_from_backlog(with, job, free_slots, reserve_use::forbidden));
-    const auto at = backlog_alarm(with, job, is_settled);
+    bool is_settled = !has_backlog_line(with, job);
+    std::optional<instant> renewal;
+    if (is_settled || has_prior_request(with, job)) {
+      withdraw_offers(with, job);
+    } else {
+      is_settled = release_from_backlog(with, job, free_slots, reserve_use::forbidden);
+      renewal = renew_offers(with, job);
+    }
+    auto at = backlog_alarm(with, job, is_settled);
+    if (renewal && (at == 0 || *renewal < at)) at = *renewal;
     if (at != 0 && (trigger->timer.empty() || is_armed_after(trigger->timer, at)))
       arm(with, timer_of(job), at, trigger->timer);
   });
@@ -64,24 +76,22 @@ bool release_one_held_run(book& with, const std::string& job, const std::string&
 }  // namespace
 
 void advance_backlogs(book& with) {
-  auto jobs = std::exchange(with.events.backlog_jobs, {});
+  auto& jobs = with.events.backlog_jobs;
   for (const auto& job : std::exchange(with.events.drained_jobs, {})) {
     const auto* known = working_definition(with, job);
     if (known != nullptr && known->job.overlap.backlog > 0) jobs.insert(job);
   }
-  for (const auto& job : jobs) {
-    with.common().touched->queues.insert(job);  // A free slot may let a further run leave.
+  while (!jobs.empty()) {  // A job returns only after it has started a run, which uses the budget.
+    const auto job = std::move(jobs.extract(jobs.begin()).value());
+    with.common().touched->queues.insert(job);
     advance_backlog(with, job, 0);
   }
 }
 
-void feed_class(book& with, const class_record& kind, std::size_t free_slots) {
-  const auto* known = working_definition(with, kind.job);
-  if (known == nullptr || known->job.overlap.backlog == 0) return;
-  // Free slots for later tasks would only lengthen the queue of the first ones.
-  for (std::size_t i = 0; i < known->job.tasks.size(); ++i)
-    if (known->job.tasks[i].upstream.empty() && known->demands[i] == kind.needs)
-      return advance_backlog(with, kind.job, free_slots);
+void feed_repairs(book& with, const std::string& job, std::size_t free_slots) {
+  const auto* known = free_slots > 1 ? working_definition(with, job) : nullptr;
+  if (known != nullptr && known->job.overlap.backlog > 0 && has_repairs_in_line(with, job))
+    advance_backlog(with, job, free_slots);
 }
 
 std::uint32_t dismiss_held_runs(book& with, const std::string& job, const std::string& run,

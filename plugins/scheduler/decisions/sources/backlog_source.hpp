@@ -8,12 +8,13 @@
 
 namespace scheduler {
 
-/// Lets runs leave the backlogs of the jobs in `book::events`, unless another source comes first,
-/// and arms each job's timer for the rest. A decision calls it before its batch, and at its end.
+/// For the jobs in `book::events`: starts what needs no slot and renews the offers, unless another
+/// source comes first, and arms the job's timer. A decision calls it around its batch, and at its
+/// end.
 void advance_backlogs(book& with);
 
-/// The same for one job, before a batch lists a class whose tasks `free_slots` slots could take.
-void feed_class(book& with, const class_record& kind, std::size_t free_slots);
+/// Starts repairs of `rerun_failed` for the free slots, before a batch lists a class of the job.
+void feed_repairs(book& with, const std::string& job, std::size_t free_slots);
 
 enum class held_scope : std::uint8_t {
   all,

@@ -9,10 +9,12 @@
 #include "codec/record_codec.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/eviction.hpp"
+#include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/rights.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/ending.hpp"
@@ -64,6 +66,23 @@ void check_backlog_options(book& with, const run_request& request) {
       request.start_at > with.now() + max_duration) {
     refuse(error_code::bad_arguments,
            "the delay or start time is negative, or over ten years ahead; both are milliseconds");
+  }
+}
+
+void check_placement(book& with, const run_request& request) {
+  const auto& placement = request.inputs.placement;
+  if (placement.empty()) return;
+  const auto problem = problem_of_placement(placement, newest_definition(with, request.job));
+  if (!problem.empty()) refuse(error_code::bad_arguments, "the run " + problem);
+  with.tree().require_level(troupe::feature_level::v0_9, "a run with labels, costs or patience");
+}
+
+/// The job's newest revision has another `tenant_limit` than the one before.
+void apply_tenant_limit(book& with, const std::string& job, std::uint32_t previous_limit) {
+  if (previous_limit > 0) return reset_tenant_limit(with, job);
+  for (const auto& name : active_runs(with, job, max_active_limit)) {
+    const auto* run = readable_run(with, job, name);
+    if (run != nullptr && !run->is_postponed()) count_for_tenant(with, job, name, run->tenant);
   }
 }
 
@@ -214,6 +233,7 @@ void check_definition(book& with, const job_definition& job,
   if (const auto checked = check_new_job(job); !checked) {
     refuse(error_code::bad_arguments, checked.error().message);
   }
+  if (job.overlap.tenant_limit > 0) with.tree().require_level(troupe::feature_level::v0_9, "tenant_limit");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
@@ -234,8 +254,10 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
   check_definition(with, job, {}, caller);
   if (with.job(job.name) == nullptr) make_job(with, job.name);
   auto& record = *with.job(job.name);
+  std::uint32_t previous_limit = 0;
   if (record.revision > 0) {
     const auto& present = with.definition(job.name, record.revision).job;
+    previous_limit = present.overlap.tenant_limit;
     if (present == job) return record.revision;
     unfollow(with, present);
     // Nobody has missed what another schedule would have had before.
@@ -246,6 +268,7 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
   record.by_program = false;
   record.is_upgraded = true;
   create_node(with.tree(), with.paths().definition(job.name, record.revision), encode(job));
+  if (job.overlap.tenant_limit != previous_limit) apply_tenant_limit(with, job.name, previous_limit);
   arm_trigger(with, job.name);
   return record.revision;
 }
@@ -260,6 +283,7 @@ run_reply request_run(book& with, const run_request& request, manual_offers& off
   const auto run = run_of_key(request.inputs.key);
   check_key(request.inputs.key);
   check_backlog_options(with, request);
+  check_placement(with, request);
   if (request.inputs.priority != no_priority) check_priority(request.inputs.priority);
   const auto parameter_bytes = request.inputs.parameters.size();
   if (parameter_bytes > most_parameters) {

@@ -252,6 +252,8 @@ void decide_held_runs(book& with, const std::string& job, const held_decision& d
 
 void arm_trigger(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
+  // The backlog's offers depend on the same changes, and may need the timer too.
+  if (trigger.backlog.sequence != 0) with.events.backlog_jobs.insert(job);
   // The schedule begins now, so earlier steps do not affect it.
   if (trigger.last == with.now()) trigger.gaps.clock_offset = with.clock_offset();
   const auto* record = with.job(job);

@@ -166,6 +166,10 @@ void rearm(book& with, const task_name& name, task_record& task) {
   const auto not_after = [&](instant when) { at = at == 0 ? when : std::min(at, when); };
   if (const auto late = late_at(task, definition.promise)) not_after(*late);
   if (is_outside(task)) not_after(next_try(task, with.elapsed()));
+  if (task.state == task_state::ready) {
+    const auto patient_until = with.run(name.job, name.run)->patient_until;
+    if (patient_until > with.elapsed()) not_after(patient_until);
+  }
   if (task.behind) not_after(with.elapsed());
   arm(with, timer_of(name), at, task.timer);
 }

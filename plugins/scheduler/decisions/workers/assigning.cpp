@@ -1,6 +1,7 @@
 #include "decisions/workers/assigning.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <limits>
 #include <map>
 #include <optional>
@@ -14,8 +15,10 @@
 #include "core/assignment/start_order.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/backlog_offers.hpp"
 #include "decisions/sources/backlog_source.hpp"
 #include "decisions/tasks/life.hpp"
+#include "decisions/workers/candidates.hpp"
 #include "decisions/workers/placing.hpp"
 #include "decisions/workers/roster.hpp"
 
@@ -51,6 +54,8 @@ bool remove_orphans(book& with, waiting_class& which, std::size_t limit) {
   list_first(with, which, limit);
   for (const auto& head : which.first)
     with.ready_lists.remove(head.entry, with.paths().folder("ready"));
+  for (const auto& offer : which.offers)
+    remove_offer(with, offer);
   which.listed += which.first.size();
   return !which.first.empty();
 }
@@ -65,71 +70,13 @@ void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t
   std::erase_if(which.first, [&](const auto& head) {
     return with.aside().has_run(with.paths(), head.name.job, head.name.run);
   });
-}
-
-/// Takes tasks in the order of their importance, and returns them in the order of their starts.
-std::vector<candidate> in_start_order(const std::vector<candidate>& all, bool follows_overtaking) {
-  std::vector<std::int32_t> priorities;
-  priorities.reserve(all.size());
-  for (const auto& task : all)
-    priorities.push_back(task.which->priority);
-  std::vector<candidate> ordered;
-  for (const auto& start : start_order(priorities, follows_overtaking)) {
-    auto& task = ordered.emplace_back(all[start.task]);
-    if (!start.overtakes) continue;
-    task.overtakes = all[*start.overtakes].which;
-    task.overtaken_class = all[*start.overtakes].of;
-  }
-  // Placement goes by importance, so that must not contradict the order.
-  for (auto i = ordered.size(); i > 1; --i)
-    ordered[i - 2].matters = std::max(ordered[i - 2].matters, ordered[i - 1].matters);
-  return ordered;
-}
-
-/// Returns nothing if a requeued task is older than one ahead of it, so that the first task of a
-/// priority does not bound the importance of the others.
-std::optional<known_queue> queue_of(const waiting_class& kind, std::size_t fed_slots) {
-  known_queue queue{{}, fed_slots};
-  for (const auto& task : kind.first) {
-    if (queue.heads.empty() || queue.heads.back().priority != task.priority)
-      queue.heads.push_back({task.priority, task.since});
-    if (task.since < queue.heads.back().since) return std::nullopt;
-  }
-  return queue;
+  on_behalf_of(with.paths().job(job),
+               [&] { list_offered_runs(with, which, std::min(limit, free_slots)); });
 }
 
 std::string_view obstacle_name(const kind_verdict& verdict) {
   const auto reason = verdict.full_pool.empty() ? verdict.closest.reason : obstacle::pool;
   return reason == obstacle::none ? "" : to_string(reason);
-}
-
-/// The heads of all these classes; what matters most first.
-/// @param starts only so many of the first starts count, before the pools' limits apply
-std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class>& classes,
-                                     std::size_t most, std::size_t starts) {
-  std::vector<candidate> all;
-  for (const auto& one : classes) {
-    for (const auto& head : one.first)
-      all.push_back({&one, &head,
-                     importance_of(head.priority, with.elapsed() - head.since,
-                                   with.common().growth)});
-  }
-  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
-    return a.matters != b.matters ? a.matters > b.matters : a.which->since < b.which->since;
-  });
-  all = in_start_order(
-      all, std::ranges::any_of(classes, [](const auto& kind) { return kind.what.is_overtaken; }));
-  if (all.size() > starts) all.resize(starts);
-  // What a pool has no room for does not keep others from being looked at.
-  std::map<std::string, std::size_t> room;
-  std::erase_if(all, [&](const candidate& one) {
-    const auto& pool = one.of->what.needs.pool;
-    const auto [where, is_new] = room.try_emplace(pool, 0);
-    if (is_new) where->second = room_in_pool(with, pool, most);
-    return where->second == 0 || (where->second--, false);
-  });
-  if (all.size() > most) all.resize(most);
-  return all;
 }
 
 std::string explanation_of(const std::vector<alternative>& all,
@@ -164,6 +111,7 @@ public:
     hand_out_all(best_plan());
     mount_room_ = room_in_pool(with_, std::string{all_tasks}, unlimited);
     if (assigned_ > 0) record_overtaking();
+    advance_backlogs(with_);  // A class whose offer ends then needs no further batch.
     for (const auto& [id, tasks] : receivers_)
       cache_.refresh_worker(with_, id);
     for (const auto& kind : fitting_)
@@ -177,14 +125,6 @@ public:
 
 private:
   static constexpr std::size_t unlimited = std::numeric_limits<std::size_t>::max();
-
-  /// It points into `fitting_`.
-  struct start_plan {
-    std::vector<candidate> chosen;
-    std::vector<open_task> tasks;
-    assignment given;
-    std::vector<open_worker> workers;
-  };
 
   [[nodiscard]] bool is_over_budget() const {
     return listed_ >= most_listed || requeued_ >= limits_.tasks || cache_.is_exhausted();
@@ -226,7 +166,6 @@ private:
     if (!kind.queue || kind.record.is_overtaken || !with_.aside().scopes().empty()) return false;
     const auto verdict = judge(kind.record, limits_.tasks, &wanted_workers_);
     if (verdict.state != kind_state::fitting) return keep_waiting(kind, verdict, false);
-    if (slots_for(kind.record, verdict) > kind.queue->fed_slots) return false;
     unread_.push_back(&kind);
     return true;
   }
@@ -251,10 +190,30 @@ private:
     std::vector<ranked_head> heads;
     const auto now = with_.elapsed();
     for (const auto* kind : unread_)
-      for (const auto& [priority, since] : kind->queue.value().heads)
+      for (const auto& [priority, since, waits] : kind->queue.value().heads)
         heads.push_back({kind->name, importance_of(priority, now - since, with_.common().growth),
-                         since, priority});
-    const auto names = leading_kinds(std::move(heads), starts);
+                         since, priority, waits});
+    return read_kinds(leading_kinds(std::move(heads), starts));
+  }
+
+  /// Returns the unread kinds that may replace planned work, because they cost less.
+  std::set<std::string_view> cheaper_unread_kinds(const start_plan& plan) {
+    std::map<std::pair<std::size_t, std::int32_t>, std::int64_t> costs;  // By worker and priority.
+    for (std::size_t i = 0; i < plan.chosen.size(); ++i) {
+      const auto worker = plan.given[i].value();
+      auto& highest = costs[{worker, plan.chosen[i].which->priority}];
+      highest = std::max(highest, cost_on(*plan.tasks[i].needs, plan.workers[worker]));
+    }
+    std::set<std::string_view> names;
+    for (const auto& [slot, cost] : costs)
+      if (cost > 0)
+        names.merge(
+            cheaper_kinds(unread_, plan.workers[slot.first], slot.second, cost, plan.chosen.size()));
+    return names;
+  }
+
+  /// Returns false if the cache was wrong about one of these unread kinds.
+  bool read_kinds(const std::set<std::string_view>& names) {
     std::vector<const cached_kind*> leading;
     std::erase_if(unread_, [&](const cached_kind* kind) {
       if (names.contains(kind->name)) leading.push_back(kind);
@@ -271,12 +230,9 @@ private:
     return was_right;
   }
 
-  start_plan plan_for(std::size_t starts) {
-    std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
-    start_plan plan;
-    plan.chosen = candidates_of(with_, fitting_, std::min(mount_room_, window_), starts);
+  start_plan place_all(std::vector<candidate> chosen) {
+    start_plan plan{std::move(chosen), {}, {}, {}};
     if (plan.chosen.empty()) return plan;
-    trim_lookahead(plan.chosen, limits_.tasks);
     plan.workers = workers_for(plan.chosen);
     for (const auto& task : plan.chosen)
       plan.tasks.push_back(task_of_kind(task.of->what, task.matters));
@@ -284,14 +240,33 @@ private:
     return plan;
   }
 
-  /// If the first tasks take all free slots, no later task can get one, so the other kinds stay
-  /// unread.
+  static bool places_all(const start_plan& plan, std::size_t count) {
+    const auto is_placed = [](const auto& worker) { return worker.has_value(); };
+    return std::cmp_equal(std::ranges::count_if(plan.given, is_placed), count);
+  }
+
+  start_plan plan_for(std::size_t starts) {
+    std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
+    const auto all = candidates_of(with_, fitting_);
+    auto chosen = first_with_room(with_, all, std::min(mount_room_, window_), starts);
+    trim_lookahead(chosen, limits_.tasks);
+    auto plan = place_all(std::move(chosen));
+    if (!prefer_cheaper_work(with_, all, plan)) return plan;
+    auto replanned = place_all(plan.chosen);  // The new work may have still cheaper slots.
+    if (places_all(replanned, plan.chosen.size())) return replanned;
+    return plan;
+  }
+
+  /// If the first tasks take all free slots, no later task can get one unless it is cheaper, so the
+  /// other kinds stay unread.
   start_plan best_plan() {
     const auto starts = unread_.empty() ? unlimited : possible_starts();
     if (starts < limits_.tasks && read_leading_kinds(starts) && !unread_.empty()) {
-      auto plan = plan_for(starts);
-      const auto is_placed = [](const auto& worker) { return worker.has_value(); };
-      if (std::cmp_equal(std::ranges::count_if(plan.given, is_placed), starts)) return plan;
+      if (auto plan = plan_for(starts); places_all(plan, starts)) {
+        const auto cheaper = cheaper_unread_kinds(plan);
+        if (cheaper.empty()) return plan;
+        if (read_kinds(cheaper)) return plan_for(starts);
+      }
     }
     for (const auto* kind : std::exchange(unread_, {})) {
       examine(std::string{kind->name});
@@ -313,14 +288,13 @@ private:
     if (verdict.state != kind_state::unmatched && !kind_of_class(name)) return requeue(name, kind);
     if (verdict.state != kind_state::fitting) return conclude(name, kind, verdict);
     cache_.record(name, kind.what, verdict, true);
-    const auto slots = slots_for(kind.what, verdict);
-    feed_class(with_, kind.what, slots);
+    feed_repairs(with_, kind.what.job, slots_for(kind.what, verdict));
     if (is_planned_ahead(kind.what.needs) && verdict.closest.free_slots >= limits_.tasks)
       list_heads(with_, kind, window_, window_);
     else
       list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
     listed_ += kind.listed;
-    cache_.set_queue(name, with_.aside().scopes().empty() ? queue_of(kind, slots) : std::nullopt);
+    cache_.set_queue(name, with_.aside().scopes().empty() ? queue_of(kind) : std::nullopt);
     fitting_.push_back(std::move(kind));
   }
 
@@ -393,7 +367,7 @@ private:
     }
     std::set<const waiting_class*> seen;
     for (const auto& task : chosen) {
-      if (auto near = near_whom(with_, task.which->name); !near.empty())
+      if (auto near = near_whom(with_, *task.which); !near.empty())
         ids.insert(std::move(near));
       if (!seen.insert(task.of).second) continue;
       const auto& kind = task.of->what;
@@ -421,6 +395,18 @@ private:
     return workers;
   }
 
+  /// Returns a READY task for a placeholder, or an empty name. A run with several such tasks serves
+  /// as many placeholders.
+  task_name task_for(const candidate& placeholder) {
+    progressed_ = true;  // If no run starts, its job or this decision has met a limit.
+    auto& tasks = created_[placeholder.of];
+    if (tasks.empty()) {
+      with_.subject = with_.paths().job(placeholder.of->what.job);
+      tasks.append_range(start_offered_run(with_, placeholder.of->path, *placeholder.which));
+    }
+    return tasks.empty() ? task_name{} : take_event(tasks);
+  }
+
   void hand_out_all(const start_plan& plan) {
     const auto& chosen = plan.chosen;
     const auto& given = plan.given;
@@ -428,8 +414,9 @@ private:
     const auto occupied = workers_with(plan.tasks, plan.workers, given);
     for (std::size_t i = 0; i < count && with_.budget.may_write(); ++i) {
       if (!given[i]) continue;
-      const auto& name = chosen[i].which->name;
-      auto* task = task_at(*chosen[i].which);
+      const auto name = chosen[i].which->lanes ? task_for(chosen[i]) : chosen[i].which->name;
+      if (name.run.empty()) continue;
+      auto* task = chosen[i].which->lanes ? with_.task(name) : task_at(*chosen[i].which);
       if (task == nullptr || is_stopping(with_, name.job, name.run)) continue;
       const auto& worker = plan.workers[*given[i]].id;
       const auto why = explain(plan.tasks, occupied, given, i, alternatives_kept);
@@ -457,6 +444,7 @@ private:
   std::map<std::string, std::vector<task_name>> receivers_;
   /// The tasks that this batch has overtaken and has not assigned, with their classes.
   std::map<const waiting_class::one*, const waiting_class*> overtaken_;
+  std::map<const waiting_class*, std::deque<task_name>> created_;  ///< Not yet handed out.
   std::size_t listed_ = 0, assigned_ = 0, requeued_ = 0;
   bool progressed_ = false;  ///< If not, another batch with the same kinds would do the same.
 };

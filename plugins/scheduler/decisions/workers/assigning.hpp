@@ -41,6 +41,7 @@ struct batch_reply : worker_totals {
 };
 
 /// Gives the tasks that matter most to the workers that fit, so that Σ importance × load is small.
+/// The runs of backlogs compete as placeholders, and are created when they get a slot.
 /// Each task remembers why this worker, and each class why none of it was placed.
 batch_reply assign_batch(book& with, const batch_limits& limits, const batch_request& request = {});
 

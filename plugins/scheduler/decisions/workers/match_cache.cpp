@@ -3,12 +3,45 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <ranges>
+#include <tuple>
 #include <utility>
 
 #include <troupe/base/check.hpp>
 #include <troupe/base/znode_path.hpp>
 
 namespace scheduler {
+
+std::optional<known_queue> queue_of(const waiting_class& kind) {
+  known_queue queue;
+  const waiting_class::one* head = nullptr;
+  for (const auto& work : kind.first) {
+    if (head == nullptr || head->priority != work.priority || head->lanes != work.lanes) {
+      head = &work;
+      queue.heads.push_back({work.priority, work.since, work.waits});
+    }
+    if (work.since < head->since || work.waits < head->waits) return std::nullopt;
+  }
+  return queue;
+}
+
+std::set<std::string_view> cheaper_kinds(const std::vector<const cached_kind*>& kinds,
+                                         const open_worker& worker, std::int32_t priority,
+                                         std::int64_t cost, std::size_t count) {
+  std::vector<std::tuple<std::int64_t, wait_rank, std::string_view>> found;
+  for (const auto* kind : kinds) {
+    const auto price = cost_on(kind->record.needs, worker);
+    if (price >= cost || obstacle_to(task_of_kind(kind->record), worker) != obstacle::none)
+      continue;
+    for (const auto& head : kind->queue.value().heads)
+      if (head.priority == priority) found.emplace_back(price, head.waits, kind->name);
+  }
+  std::ranges::sort(found);
+  std::set<std::string_view> names;
+  for (const auto& entry : std::views::take(found, static_cast<std::ptrdiff_t>(count)))
+    names.insert(std::get<std::string_view>(entry));
+  return names;
+}
 
 std::uint64_t match_cache::begin_batch(book& with, change_set changes, std::uint64_t confirmed) {
   TROUPE_CHECK(confirmed <= batches_, "a confirmed batch has used this cache");

@@ -7,10 +7,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "core/assignment/start_order.hpp"
 #include "core/assignment/worker_index.hpp"
 #include "decisions/nodes/book.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "decisions/workers/roster.hpp"
 
 namespace scheduler {
@@ -35,11 +38,15 @@ struct known_queue {
   struct head {
     std::int32_t priority = 0;
     instant since = 0;
+    wait_rank waits = {};
     bool operator==(const head&) const = default;
   };
-  std::vector<head> heads;    ///< The first task of each priority.
-  std::size_t fed_slots = 0;  ///< The backlog has supplied tasks for so many free slots.
+  std::vector<head> heads;  ///< The first task, and each offer's first run, of each priority.
 };
+
+/// Returns nothing if a requeued task is older than one ahead of it, so that the first task of a
+/// priority does not bound the others.
+std::optional<known_queue> queue_of(const waiting_class& kind);
 
 struct cached_kind {
   std::string name;
@@ -52,6 +59,12 @@ struct cached_kind {
 inline open_task task_of_kind(const class_record& kind, importance matters = 1) {
   return {matters, kind.weight, &kind.needs, kind.job};
 }
+
+/// Returns the names of up to `count` of the kinds that have work of this priority, and that cost
+/// less than `cost` on the worker: the cheapest ones. Each of `kinds` must have its `queue`.
+std::set<std::string_view> cheaper_kinds(const std::vector<const cached_kind*>& kinds,
+                                         const open_worker& worker, std::int32_t priority,
+                                         std::int64_t cost, std::size_t count);
 
 /// Only selects what a batch reads: every assignment rests on znodes that its own decision has
 /// read. A decision may be refused or repeated, so all that a batch has read is read again, unless

@@ -18,13 +18,7 @@ constexpr std::int64_t far_away = 1'000;
 
 /// What it costs to do a task on a worker, beside the load that it finds there.
 std::int64_t cost_of(const demand& needs, const std::string& near, const open_worker& worker) {
-  std::int64_t cost = needs.costs.empty() ? 0 : most_cost;
-  const auto consider = [&](const std::string& label) {
-    if (const auto found = needs.costs.find(label); found != needs.costs.end())
-      cost = std::min(cost, found->second);
-  };
-  consider(worker.id);
-  std::ranges::for_each(worker.labels, consider);
+  auto cost = cost_on(needs, worker);
   if (!near.empty() && near != worker.id) cost += far_away;
   return std::min(cost, most_cost);
 }
@@ -41,7 +35,7 @@ sorted_tasks sort_out(book& with, const std::vector<candidate>& chosen,
   sorted_tasks found;
   for (const auto i : which) {
     const auto& what = chosen[i].of->what;
-    auto near = near_whom(with, chosen[i].which->name);
+    auto near = near_whom(with, *chosen[i].which);
     if (!what.needs.costs.empty() || !near.empty()) {
       found.costly.push_back(i);
       found.near.push_back(std::move(near));
@@ -119,7 +113,7 @@ void take_turns(book& with, const std::vector<candidate>& chosen,
   for (std::size_t task = 0; task < tasks.size(); ++task) {
     const auto& needs = *tasks[task].needs;
     const auto& own = workers[places[task]];
-    const auto near = near_whom(with, chosen[task].which->name);
+    const auto near = near_whom(with, *chosen[task].which);
     for (std::size_t next = 0; next < places[task]; ++next) {
       const auto& other = workers[next];
       if (received[next] > 0 || other.load > own.load) continue;
@@ -174,8 +168,9 @@ void trim_lookahead(std::vector<candidate>& chosen, std::size_t batch) {
   chosen.erase(std::remove_if(lookahead, chosen.end(), is_needless), chosen.end());
 }
 
-std::string near_whom(book& with, const task_name& name) {
-  const auto* task = with.task(name);
+std::string near_whom(book& with, const waiting_class::one& waiting) {
+  const auto& name = waiting.name;
+  const auto* task = waiting.lanes ? nullptr : with.task(name);
   if (task == nullptr) return {};
   const auto& upstream = with.definition(name, *task).near;
   const auto* before = upstream.empty() ? nullptr : with.task({name.job, name.run, upstream});
@@ -188,12 +183,12 @@ assignment place(book& with, const std::vector<candidate>& chosen,
   auto given = best_places(with, chosen, tasks, workers);
   take_turns(with, chosen, tasks, workers, given);
   const auto cost = [&](std::size_t task, std::size_t worker) {
-    return cost_of(*tasks[task].needs, near_whom(with, chosen[task].which->name), workers[worker]);
+    return cost_of(*tasks[task].needs, near_whom(with, *chosen[task].which), workers[worker]);
   };
   failed_workers failed;
   failed.reserve(chosen.size());
   for (const auto& task : chosen)
-    failed.push_back(workers_that_failed(with.task(task.which->name)));
+    failed.push_back(workers_that_failed(task.which->lanes ? nullptr : with.task(task.which->name)));
   leave_worse_workers(tasks, workers, cost, failed, given);
   return given;
 }

@@ -11,7 +11,7 @@
 
 namespace scheduler {
 
-/// A waiting task that may be given out.
+/// A waiting task, or a placeholder for one, that may be given out.
 struct candidate {
   const waiting_class* of;
   const waiting_class::one* which;
@@ -33,7 +33,7 @@ bool is_planned_ahead(const demand& needs);
 void trim_lookahead(std::vector<candidate>& chosen, std::size_t batch);
 
 /// The worker that did the task upstream that this one wants to be near; empty: none.
-std::string near_whom(book& with, const task_name& name);
+std::string near_whom(book& with, const waiting_class::one& waiting);
 
 /// Tasks for which it matters where they are done go where it costs least; then those that are
 /// spread to zones that have few of them; then all others, so that Σ importance × load is small.

@@ -10,6 +10,7 @@
 
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
+#include "decisions/runs/backlog_offers.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/roster.hpp"
 
@@ -43,6 +44,7 @@ struct candidate {
   waiting_class::one which;
   class_record what;
   std::size_t kind = 0;  ///< the number of its class
+  std::string path = {};  ///< Of its class.
 };
 
 /// The first tasks of classes that fit no worker, highest priority first.
@@ -58,9 +60,14 @@ std::vector<candidate> those_in_need(book& with, const batch_limits& limits) {
     auto of = look_into(with, path);
     if (!lacks_room(of.what) || with.aside().has_job(with.paths(), of.what.job)) continue;
     list_first(with, of, most_of_class);
+    on_behalf_of(with.paths().job(of.what.job), [&] { list_offered_runs(with, of, most_of_class); });
     listed += of.listed;
     ++kinds;
     for (auto& one : of.first) {
+      if (one.lanes) {
+        found.push_back({std::move(one), of.what, kinds, path});
+        continue;
+      }
       if (with.aside().has_run(with.paths(), one.name.job, one.name.run)) continue;
       const auto* task = with.task(one.name);
       const bool waits = task != nullptr && task->place == one.entry;
@@ -91,7 +98,7 @@ public:
   }
 
   /// Whether the task got somebody's place.
-  bool place(const waiting_class::one& which, const class_record& what) {
+  bool place(const waiting_class::one& which, const class_record& what, const std::string& kind) {
     const open_task wanted{1, what.weight, &what.needs, what.job};
     // Somebody may have got room since the last batch; then the next one gives it out.
     if (fits_somewhere(wanted)) return false;
@@ -100,8 +107,11 @@ public:
       auto& worker = workers_[one->worker];
       take(one->task.what, worker);
       if (obstacle_to(wanted, worker) == obstacle::none) {
-        put(wanted, worker);
-        swap(one->task, which, worker.id);
+        const auto winners =
+            which.lanes ? start_offered_run(with_, kind, which) : std::vector{which.name};
+        put(winners.empty() ? one->task.what : wanted, worker);
+        if (winners.empty()) return false;
+        swap(one->task, winners.front(), worker.id);
         held_.erase(one);
         return true;
       }
@@ -132,16 +142,16 @@ private:
            static_cast<std::size_t>(lost) < most_preemptions;
   }
 
-  void swap(const held_task& loser, const waiting_class::one& winner, const std::string& worker) {
-    auto* task = with_.task(winner.name);
+  void swap(const held_task& loser, const task_name& winner, const std::string& worker) {
+    auto* task = with_.task(winner);
     on_behalf_of(with_.paths().run(loser.name.job, loser.name.run), [&] {
-      loser.record->attempts.back().error = "gave way to " + entry_of(winner.name);
+      loser.record->attempts.back().error = "gave way to " + entry_of(winner);
       ++loser.record->forgiven;
       ++with_.seen.preempted;
       move(with_, loser.name, *loser.record, task_state::ready, reason::withdrawn);
     });
-    on_behalf_of(with_.paths().run(winner.name.job, winner.name.run), [&] {
-      hand_out(with_, winner.name, *task, worker,
+    on_behalf_of(with_.paths().run(winner.job, winner.run), [&] {
+      hand_out(with_, winner, *task, worker,
                troupe::formatted("{}: in place of {}", worker, entry_of(loser.name)));
     });
   }
@@ -162,8 +172,8 @@ std::size_t preempt(book& with, const batch_limits& limits) {
   for (const auto& one : waiting) {
     if (placed == limits.tasks || !with.budget.may_write()) break;
     if (hopeless.contains(one.kind) || !may_begin(with, one.what)) continue;
-    if (is_stopping(with, one.which.name.job, one.which.name.run)) continue;
-    if (found.place(one.which, one.what)) {
+    if (!one.which.lanes && is_stopping(with, one.which.name.job, one.which.name.run)) continue;
+    if (found.place(one.which, one.what, one.path)) {
       ++placed;
     } else {
       hopeless.insert(one.kind);

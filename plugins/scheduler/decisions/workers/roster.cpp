@@ -100,9 +100,15 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   if (with_.aside().has(with_.paths().pool(definition.needs.pool))) return;
   const auto matters =
       importance_of(task->priority, with_.elapsed() - task->ready, with_.common().growth);
-  const auto& needs = known.demands[task->definition];
+  const auto& run = *with_.run(name.job, name.run);
+  std::shared_ptr<const demand> placed;
+  if (!run.placement.empty()) {
+    placed = std::make_shared<demand>(placed_demand(known.demands[task->definition], run.placement,
+                                                    with_.elapsed() < run.patient_until));
+  }
+  const auto& needs = placed ? *placed : known.demands[task->definition];
   const bool is_suspect = suspect_units(*task, definition) > 0;
-  into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}, is_suspect});
+  into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}, is_suspect, placed});
 }
 
 roster workers_after(book& with, std::string_view after, std::size_t most) {

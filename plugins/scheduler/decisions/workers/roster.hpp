@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,6 +47,7 @@ struct held_task {
   task_record* record = nullptr;
   open_task what;
   bool is_suspect = false;  ///< It has lost a worker, so `what` lacks a demand (suspects.hpp).
+  std::shared_ptr<const demand> placed = {};  ///< Owns `what.needs` if the run has a placement.
 };
 
 /// Reads what workers have, as much of it as one decision may look at.

@@ -97,6 +97,7 @@ void ring_task(book& with, const task_name& name, const std::string& entry,
   if (task == nullptr || task->timer != entry) return remove_entry(with.tree(), entry, folder);
   hear_unread(with, name);
   if (task->behind) catch_up(with, name, *task);
+  end_patience(with, name, *task);
   if (is_outside(*task)) task->place = add_ready(with, name, *task);
   check_promise(with, name, *task);
   const auto what = alarm_of(with, name, *task);

@@ -1,6 +1,7 @@
 #include "methods/codec/result_fields.hpp"
 
 #include "codec/amounts.hpp"
+#include "codec/placement_codec.hpp"
 #include "core/runs/masked_result.hpp"
 
 namespace scheduler {
@@ -103,6 +104,7 @@ void put_fields(const run_facts& run, wire::RunFacts::Builder to) {
   to.setInBacklog(run.in_backlog);
   to.setKey(text_of(run.key));
   to.setEvicted(run.is_evicted());
+  if (!run.placement.empty()) put_placement(run.placement, to.initPlacement());
 }
 
 void put_fields(const task_details& task, wire::TaskDetails::Builder to) {

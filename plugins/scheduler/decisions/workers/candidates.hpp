@@ -1,0 +1,35 @@
+/// Which of the waiting work gets the free slots.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "decisions/nodes/book.hpp"
+#include "decisions/nodes/ready_index.hpp"
+#include "decisions/workers/placing.hpp"
+
+namespace scheduler {
+
+/// It points into the classes of one batch.
+struct start_plan {
+  std::vector<candidate> chosen;
+  std::vector<open_task> tasks;  ///< Of the chosen ones.
+  assignment given;
+  std::vector<open_worker> workers;
+};
+
+/// Returns all listed work of the classes, in the order of its starts.
+std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class>& classes);
+
+/// Returns the first `limit` candidates for which their pools and backlogs have room.
+/// @param starts only so many of the first candidates count
+std::vector<candidate> first_with_room(book& with, const std::vector<candidate>& all,
+                                       std::size_t limit, std::size_t starts);
+
+/// Gives each planned slot to the work that is cheapest there, among that of the same priority. The
+/// planned work keeps its slot if it has waited one period of ageing longer. Returns whether the
+/// plan has changed; it then has only work with a slot.
+/// @param all the result of `candidates_of`
+bool prefer_cheaper_work(book& with, const std::vector<candidate>& all, start_plan& plan);
+
+}  // namespace scheduler
