@@ -84,7 +84,8 @@ class Dispatch(unittest.TestCase):
         self.assertEqual([len(centre.poll()) for centre in centres], [6, 6, 0])
 
     def test_the_runs_of_one_call_start_in_their_order(self):
-        job, keys = self.define("ordered"), [f"{number * 17 % 40:02}" for number in range(40, 0, -1)]
+        job = self.define("ordered")
+        keys = [f"{number * 17 % 40:02}" for number in range(1, 41)]
         worker = self.worker("only", [job])
         self.start(job, keys)
         self.assertEqual(keys_of(worker.complete(40)), keys)
