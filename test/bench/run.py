@@ -20,6 +20,7 @@ from runner.client_start import CLIENT_START
 from runner.consumers import QUEUE_CONSUMERS
 from runner.cycles import CYCLES
 from runner.discovery import DISCOVERY
+from runner.dispatch import DISPATCH
 from runner.embedded import EMBEDDED
 from runner.distant_join import DISTANT_JOIN
 from runner.envelope import ENVELOPE
@@ -58,7 +59,7 @@ PAGES = (ROOT / "docs/operate/performance.md", ROOT / "test/bench/README.md")
 SINGLE = {**ALONE, **NATIVE, **CATCHING_UP, **HTTP_API, **QUEUES, **DISCOVERY, **SECURITY}
 SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS | SUBMIT_PATHS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
-SINGLE |= USAGE | BACKLOG | TURNS | WAITING | BULK_JOBS | CLIENT_START
+SINGLE |= USAGE | BACKLOG | TURNS | WAITING | BULK_JOBS | CLIENT_START | DISPATCH
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
@@ -107,6 +108,9 @@ def arguments():
                "`one-slot` measures the rate of workers with one slot; "
                "`celery` compares Python's submitters and workers with Celery on Redis; "
                "`bullmq` compares 100,000 runs in bulk with BullMQ on Redis; "
+               "`regions`: the share of parcels that reach their cheap centre; "
+               "`backlog-turns`: a new leader and the longest turn beside a million waiting runs; "
+               "`dispatch`: these two, `celery` and `bullmq`; "
                "`process-workers` compares Python's workers with threads and with processes; "
                "`run-crowd` measures a start beside 3,000 active runs; "
                "`submit-paths` counts them for each way to decode a native call; "
@@ -162,6 +166,8 @@ def chosen(names):
         return list(NEIGHBOURS)
     if names == ["recipes"]:
         return [*NATIVE, "scheduler"]
+    if names == ["dispatch"]:
+        return ["bullmq", "celery", *DISPATCH]
     if names == ["ensemble"]:
         return [*ENSEMBLE, *CATCHING_UP]
     unknown = [name for name in names if name not in COMPARABLE and name not in SINGLE]

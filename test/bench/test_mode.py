@@ -26,6 +26,7 @@ from runner.backlog import backlog_costs
 from runner.bulk_jobs import bullmq
 from runner.client_start import python_start
 from runner.cycles import cycles
+from runner.dispatch import backlog_turns, regions
 from runner.distant_join import distant_join
 from runner.ensembles import BareEnsemble, TroupeEnsemble
 from runner.failover import failover
@@ -187,6 +188,7 @@ def test_scheduler(folder):
     figures += one_slot(folder, Tiny(), ["troupe"]) + run_crowd(folder, Tiny(), ["troupe"], 20)
     figures += celery(folder, Tiny(), ["troupe"]) + process_workers(folder, Tiny(), [], 1000)
     expect(len(bullmq(folder, Tiny(), ["troupe"], 50)) > 1, "the bulk runs have no figures")
+    figures += regions(folder, Tiny(), ["troupe"], 400)
     expect_page_rows(figures, "scheduler", "task-crowd", "process-workers")
     expect(figures and all(one["value"] > 0 for one in figures), f"a figure is zero: {figures}")
 
@@ -342,9 +344,10 @@ def test_envelope(folder):
 
 
 def test_turns(folder):
-    """The meter sees the turns of a server with 3,000 results and 300 entities."""
+    """The meter sees the turns of servers with 3,000 results, 300 entities and 1,000 runs."""
     figures = long_turns(folder, Tiny(), ["troupe"], 0.001)
-    expect(len(figures) == 7 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
+    figures += backlog_turns(folder, Tiny(), ["troupe"], 1000)
+    expect(len(figures) == 11 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
 
 
 def test_neighbours(folder):

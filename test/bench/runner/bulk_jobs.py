@@ -5,8 +5,10 @@ with keys and 100 bytes of parameters, and prints the seconds that this took. `w
 with 256 slots, and ends; for Troupe, pool_worker.cpp does that. `check` reads a sample of results.
 """
 
+import json
 import os
 import pathlib
+import subprocess
 import time
 from collections.abc import Mapping, Sequence
 
@@ -15,18 +17,22 @@ from support.servers import ROOT, wait_until
 
 from .consumers import log_bytes, output_of, python_command
 from .http_api import Figures
-from .noise import at_most, ratio_at_most, sampled
+from .noise import at_most, ratio_at_least, ratio_at_most, sampled
 from .paired import Timing
 from .python_jobs import PROGRAMS
 from .queues import QueueTroupe, Redis
 from .servers import BenchError, binary
+from .single import figure
+from .turns import await_archive
 
 NODE_MODULES = ROOT / "build/bullmq/node_modules"
-MAX_RATIO = 1
+MAX_CHANGES = 6.5
 MAX_LOG_BYTES = 600
 UNITS = {"submitting": "s", "server time to start a run": "µs", "server time per run": "µs",
          "runs executed": "1/s", "memory per finished run": "B"}
-COMPARED = ("submitting", "server time per run")
+TARGETS = {"submitting": (ratio_at_most, 1), "server time per run": (ratio_at_most, 0.7),
+           "runs executed": (ratio_at_least, 1.2)}
+ZNODE_CHANGES = ("create", "delete", "set", "set_acl")
 
 Reading = Mapping[str, float]
 
@@ -37,18 +43,52 @@ def server_seconds(pid: int) -> float:
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
-def measure(server: QueueTroupe | Redis, count: int) -> Reading:
-    """Takes an empty server through all three roles."""
-    program: Sequence[object]
-    worker: Sequence[object]
+def programs_for(server: QueueTroupe | Redis) -> tuple[Sequence[object], Sequence[object]]:
+    """Returns the program that takes a role, and the worker, once the server is ready for them."""
     if isinstance(server, QueueTroupe):
         wait_until(Api(server.http_port).serves, "the HTTP API")
-        program = [*python_command(), PROGRAMS / "troupe_bulk.py", f"127.0.0.1:{server.http_port}"]
-        worker = [binary("task_pool_bench"), f"127.0.0.1:{server.native_port}"]
-    else:
-        program = ["env", f"NODE_PATH={NODE_MODULES}", "node", PROGRAMS / "bullmq_bulk.js",
-                   f"127.0.0.1:{server.port}"]
-        worker = [*program, "work"]
+        return ([*python_command(), PROGRAMS / "troupe_bulk.py", f"127.0.0.1:{server.http_port}"],
+                [binary("task_pool_bench"), f"127.0.0.1:{server.native_port}"])
+    program = ["env", f"NODE_PATH={NODE_MODULES}", "node", PROGRAMS / "bullmq_bulk.js",
+               f"127.0.0.1:{server.port}"]
+    return program, [*program, "work"]
+
+
+def submit_and_work(server: QueueTroupe, count: int) -> None:
+    program, worker = programs_for(server)
+    output_of([*program, "submit", count])
+    output_of([*worker, count])
+
+
+def time_with_archiving(folder: pathlib.Path, count: int) -> float:
+    """Returns the server's microseconds for a run that moves to the history when it has ended."""
+    server = QueueTroupe(folder)
+    server.set_option("tasks.keep_runs", "0s")
+    with server:
+        idle = server_seconds(server.pid)
+        submit_and_work(server, count)
+        await_archive(Api(server.http_port), "bench", f"k-p{max(count - 1000, 1)}")
+        return (server_seconds(server.pid) - idle) / count * 1e6
+
+
+def znode_changes(folder: pathlib.Path, count: int) -> float:
+    """Returns the changes for each run, as the server's whole log has them."""
+    with QueueTroupe(folder) as server:
+        submit_and_work(server, count)
+        server.stop()
+        command = [server.program, "inspect", str(server.data_dir), "--transactions", "--json"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as log:
+            changes = sum(change["op"] in ZNODE_CHANGES
+                          for line in log.stdout or () for change in json.loads(line)["changes"])
+        if log.returncode != 0 or changes < count:
+            raise BenchError(f"`troupe inspect` has listed {changes} changes for {count} runs, and "
+                             f"exited with {log.returncode}")
+    return changes / count
+
+
+def measure(server: QueueTroupe | Redis, count: int) -> Reading:
+    """Takes an empty server through all three roles."""
+    program, worker = programs_for(server)
     idle, empty = server_seconds(server.pid), server.resident_kib()
     reading = {"submitting": float(output_of([*program, "submit", count])),
                "server time to start a run": (server_seconds(server.pid) - idle) / count * 1e6}
@@ -70,19 +110,25 @@ def bullmq(folder: pathlib.Path, timing: Timing, kinds: list[str], count: int = 
         raise BenchError("BullMQ is not installed; `./dev bench bullmq` installs it with npm, and "
                          "--only troupe leaves it out")
     readings: dict[str, list[Reading]] = {name: [] for name in names}
+    archiving = []
     for _ in range(timing.rounds):
         for name in names:
             with (QueueTroupe if name == "troupe" else Redis)(folder / name) as server:
                 readings[name].append(measure(server, count))
+        archiving.append(time_with_archiving(folder / "archiving", count))
     figures = [at_most(sampled("log bytes to start a run",
                                (each["log bytes"] for each in readings["troupe"]), "B"),
-                       MAX_LOG_BYTES)]
+                       MAX_LOG_BYTES),
+               figure("znode changes per run", znode_changes(folder / "changes", count // 5),
+                      "changes", MAX_CHANGES),
+               sampled("server time per run with archiving, troupe", archiving, "µs")]
     for subject, unit in UNITS.items():
         ours, *others = (sampled(f"{subject}, {name}", (each[subject] for each in rounds), unit)
                          for name, rounds in readings.items())
         figures += [ours, *others]
-        if subject in COMPARED:
-            figures += [ratio_at_most(f"{subject} beside BullMQ", ours, theirs, MAX_RATIO)
+        if subject in TARGETS:
+            ratio, target = TARGETS[subject]
+            figures += [ratio(f"{subject} beside BullMQ", ours, theirs, target)
                         for theirs in others]
     return figures
 

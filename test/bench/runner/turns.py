@@ -2,6 +2,7 @@
 
 import contextlib
 import datetime
+import functools
 import os
 import pathlib
 import shutil
@@ -13,6 +14,7 @@ from typing import Any
 from support.api import Api
 from support.ports import free_port
 from support.servers import wait_until
+from support.task_worker import TaskWorker, calls_of
 
 from .backlog import PARAMETERS, call_all
 from .http_api import Figures
@@ -32,8 +34,6 @@ MIN_RECORDED_MS = 1.0  # The meter omits shorter turns.
 SLOTS = 256
 FILL_BATCH = 20_000
 DEADLINE_S = 1800
-POLL_MS = 20_000
-RUNS_PATH = "/troupe/tasks/runs/j"
 
 
 def http_options(api: Api) -> dict[str, str]:
@@ -43,38 +43,29 @@ def http_options(api: Api) -> dict[str, str]:
 
 def await_scheduler(api: Api) -> None:
     wait_until(lambda: api.serves() and api.call("tasks", "list_jobs").status == 200,
-               "the scheduler", DEADLINE_S, 0.05)
+               "the scheduler", DEADLINE_S)
 
 
-def define_job(api: Api, name: str) -> None:
-    api.call("tasks", "define_job",
-             job={"name": name, "backlog": 1_000_000, "tasks": [{"name": "t"}]}).ok()
+def define_job(api: Api, name: str, max_active: int = 100) -> None:
+    api.call("tasks", "define_job", job={"name": name, "max_active": max_active,
+                                         "backlog": 1_000_000, "tasks": [{"name": "t"}]}).ok()
 
 
-class Worker:
-    """Completes tasks over HTTP, and takes the next ones from the replies to its reports."""
+def make_worker(api: Api, slots: int, *labels: str) -> TaskWorker:
+    return TaskWorker(calls_of(api.session(TIMEOUT_MS)), uuid.uuid4().hex, jobs=["*"], slots=slots,
+                      labels=labels)
 
-    def __init__(self, api: Api, slots: int) -> None:
-        self._session, self._name = api.session(TIMEOUT_MS), uuid.uuid4().hex
-        self._call("register", jobs=["*"], slots=slots, features=["next-task"])
-        self._tasks: list[dict[str, Any]] = []
 
-    def _call(self, method: str, **parameters: Any) -> Any:
-        return self._session.call("tasks", method, worker=self._name, **parameters).ok().json
+def is_archived(api: Api, job: str, run: str) -> bool:
+    return bool(calls_of(api)("describe_run", job=job, run=run)["summary"]["archived"])
 
-    def complete(self, count: int) -> None:
-        while count > 0:
-            tasks = self._tasks or self._call("poll", wait_ms=POLL_MS)["assignments"]
-            if not tasks:
-                raise BenchError(f"the worker gets no task, although {count} runs wait")
-            reports = [{"name": task["name"], "attempt": task["attempt"], "fence": task["fence"],
-                        "state": "succeeded", "output": "1"} for task in tasks]
-            reply = self._call("report", reports=reports, start_next=len(reports))
-            self._tasks = [entry["assignment"] for entry in reply.get("next", ())]
-            count -= len(reports)
 
-    def leave(self) -> None:
-        self._call("register", jobs=["*"], draining=True)
+def await_archive(api: Api, job: str, late_run: str) -> None:
+    """A job's newest run is not archived. A list of many runs would add to the server's work, so
+    this first waits for `late_run`, which has finished shortly before the newest."""
+    wait_until(lambda: is_archived(api, job, late_run), "a late run's archiving", DEADLINE_S, 0.2)
+    wait_until(lambda: len(calls_of(api)("list_runs", job=job, skip_history=True, limit=2)["runs"])
+               <= 1, "the archiving of all runs", DEADLINE_S, 0.2)
 
 
 class MeteredTroupe(Troupe):
@@ -97,25 +88,18 @@ class MeteredTroupe(Troupe):
         line = [line for line in self.log_path.read_text().splitlines() if " leading " in line][-1]
         return datetime.datetime.fromisoformat(line.split()[0]).timestamp()
 
-    def finish_runs(self, count: int) -> None:
-        """The keys are random, as those of the libraries."""
-        worker = Worker(self.api, SLOTS)
+    def finish_runs(self, count: int) -> tuple[str, str]:
+        """Returns the first run and a late one. The keys are random, as those of the libraries."""
+        worker, first_runs, completed = make_worker(self.api, SLOTS), [], []
         for first in range(0, count, FILL_BATCH):
             size = min(FILL_BATCH, count - first)
             call_all(self.api.port, "start_run", (
                 {"job": "j", "key": uuid.uuid4().hex, "parameters": PARAMETERS}
                 for _ in range(size)))
-            worker.complete(size)
+            completed = worker.complete(size)
+            first_runs.append(completed[0]["run"])
         worker.leave()
-
-    def recent_runs(self) -> int:
-        """Counts the runs outside the history."""
-        response = self.api.get(f"/tree{RUNS_PATH}?stat")
-        return 0 if response.status == 404 else int(response.ok().json["num_children"])
-
-    def await_removal(self) -> None:
-        """A job's newest run is not archived."""
-        wait_until(lambda: self.recent_runs() <= 1, "the removal of the runs", DEADLINE_S, 0.2)
+        return first_runs[0], completed[-3 * SLOTS:][0]["run"]
 
 
 @contextlib.contextmanager
@@ -135,9 +119,9 @@ def turn_figure(name: str, server: MeteredTroupe, since: float) -> dict[str, Any
     return dict(figure(f"longest turn, {name}", server.longest_turn_ms(since), "ms", MAX_TURN_MS))
 
 
-def archive_runs(folder: pathlib.Path, runs: int) -> Figures:
+def archive_runs(folder: pathlib.Path, runs: int, late_run: str) -> Figures:
     with serving(folder, keep_runs="0s") as server, QuietClient(server.port) as client:
-        server.await_removal()
+        await_archive(server.api, "j", late_run)
         during = client.collect()
         turn = turn_figure(f"{runs:,} runs archived", server, server.leading_since())
         alone = client.collect(after_s=min(5, runs / 10_000))
@@ -152,30 +136,19 @@ def delete_runs(folder: pathlib.Path, runs: int) -> Figures:
     with serving(folder) as server:
         since = time.time()
         server.api.call("tasks", "control", action="delete_job", job="j").ok()
-        server.await_removal()
+        wait_until(lambda: not calls_of(server.api)("list_jobs", with_deleted=True)["jobs"],
+                   "the removal of the runs", DEADLINE_S, 0.2)
         return [turn_figure(f"{runs:,} runs deleted", server, since)]
 
 
-def delete_backlog(folder: pathlib.Path, runs: int) -> Figures:
-    with serving(folder) as server:
-        define_job(server.api, "j")
-        call_all(server.api.port, "start_run", (
-            {"job": "j", "key": uuid.uuid4().hex, "parameters": PARAMETERS} for _ in range(runs)))
-        since = time.time()
-        server.api.call("tasks", "delete_backlog", job="j", all_tenants=True).ok()
-        wait_until(lambda: "backlog" not in server.api.call("tasks", "describe_job", job="j")
-                   .ok().json["summary"], "the clean-up", DEADLINE_S, 0.2)
-        return [turn_figure(f"a backlog of {runs:,} runs deleted", server, since)]
-
-
-def lead_anew(folder: pathlib.Path, results: int) -> Figures:
+def lead_anew(folder: pathlib.Path, results: int, first_run: str) -> Figures:
     """The leader also completes runs, and lists some, for which it must sort them all."""
     with serving(folder) as server:
         server.finish_runs(SLOTS)
         server.api.call("tasks", "list_runs", job="j").ok()
         server.finish_runs(SLOTS)
-        if server.recent_runs() < results:
-            raise BenchError(f"the tree has room for only {server.recent_runs():,} results")
+        if is_archived(server.api, "j", first_run):
+            raise BenchError(f"the tree has no room for {results:,} results")
         return [turn_figure(f"a new leader with {results:,} results", server,
                             server.leading_since())]
 
@@ -183,16 +156,16 @@ def lead_anew(folder: pathlib.Path, results: int) -> Figures:
 def run_turns(folder: pathlib.Path, removed_runs: int, results: int) -> Figures:
     with serving(folder / "results") as server:
         define_job(server.api, "j")
-        server.finish_runs(removed_runs)
-    figures = delete_backlog(folder / "backlog", removed_runs)
-    for remove in (archive_runs, delete_runs):
+        first_run, late_run = server.finish_runs(removed_runs)
+    figures = []
+    for remove in (functools.partial(archive_runs, late_run=late_run), delete_runs):
         shutil.copytree(folder / "results", folder / "copy")
         os.sync()  # Otherwise the server's syncs wait for the copy.
         figures += remove(folder / "copy", removed_runs)
         shutil.rmtree(folder / "copy")
     with serving(folder / "results") as server:
         server.finish_runs(results - removed_runs)
-    return [*figures, *lead_anew(folder / "results", results)]
+    return [*figures, *lead_anew(folder / "results", results, first_run)]
 
 
 def list_entities(folder: pathlib.Path, entities: int) -> Figures:
@@ -232,7 +205,7 @@ def count_beside(folder: pathlib.Path, jobs: int, runs: int, tasks: int) -> int:
         call_all(api.port, "start_run", (
             {"job": f"j{number % jobs}", "key": str(number), "parameters": PARAMETERS}
             for number in range(runs)))
-        Worker(api, slots=1).complete(tasks)
+        make_worker(api, slots=1).complete(tasks)
         return int(server.stop_and_count())
 
 
