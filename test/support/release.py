@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 import time
 import tomllib
+import unittest
 from collections.abc import Iterable
 
 from kazoo.client import KazooClient
@@ -33,6 +34,7 @@ STORAGE_KEY = bytes(range(32)).hex()  # The key of the frozen encrypted director
 OWNER = "ann:secret"  # The digest identity that may read every stored znode.
 DEADLINE_S = 60
 PREVIOUS_RELEASE, PREVIOUS_LEVEL = "0.8.0", 8
+PREVIOUS_COMMIT = "611a61af1"
 PREVIOUS_PROGRAM = os.environ.get("TROUPE_PREVIOUS_PROGRAM")  # `./dev check upgrade` sets it.
 HOLD_PREVIOUS_LEVEL = f"broadcast.max_level={PREVIOUS_LEVEL}"
 MIN_LEVEL = 8  # A server records at least this feature level.
@@ -47,6 +49,17 @@ def upgrades_from(*releases):
         test.upgrades_from = releases
         return test
     return mark
+
+
+def previous_files(case: unittest.TestCase, folder: str) -> pathlib.Path:
+    """Returns a copy of a folder of the previous release, which lasts until the case ends."""
+    copy = pathlib.Path(case.enterContext(tempfile.TemporaryDirectory()))
+    archive = subprocess.run(["git", "-C", servers.ROOT, "archive", f"{PREVIOUS_COMMIT}:{folder}"],
+                             capture_output=True, check=False)
+    if archive.returncode != 0:
+        case.skipTest(f"the git history lacks release {PREVIOUS_RELEASE}")
+    subprocess.run(["tar", "-xC", copy], input=archive.stdout, check=True)
+    return copy
 
 
 def make_leader(ensemble, number):

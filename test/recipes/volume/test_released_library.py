@@ -4,29 +4,19 @@
 import pathlib
 import subprocess
 import sys
-import tempfile
 import unittest
 
 from support.case import main
 from support.ensemble import Ensemble
 from support.python_package import troupe
-from support.release import PREVIOUS_RELEASE
+from support.release import PREVIOUS_RELEASE, previous_files
 from support.secure import environment
-from support.servers import ROOT
-
-PREVIOUS_COMMIT = "611a61af1"
 
 
 class ReleasedLibrary(unittest.TestCase):
 
     def test_it_defines_starts_awaits_cancels_and_serves_waiting_runs(self) -> None:
-        library = self.enterContext(tempfile.TemporaryDirectory())
-        archive = subprocess.run(
-            ["git", "-C", ROOT, "archive", f"{PREVIOUS_COMMIT}:runtime/client/python"],
-            capture_output=True, check=False)
-        if archive.returncode != 0:
-            self.skipTest(f"the git history lacks release {PREVIOUS_RELEASE}")
-        subprocess.run(["tar", "-xC", library], input=archive.stdout, check=True)
+        library = previous_files(self, "runtime/client/python")
         ensemble = Ensemble("single.yaml")
         self.addCleanup(ensemble.remove)
         server = f"127.0.0.1:{ensemble.members[ensemble.start_all()].http_port}"
