@@ -113,7 +113,7 @@ if(TARGET plugin_scheduler)
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
-                            HandlerErrors BulkStarts OlderServers LateAttempts
+                            HandlerErrors BulkStarts OlderServers LateAttempts PlacedRuns
                             LockCycles NestedLocks CallsInHandlers LostEphemerals ThinLinks
                             test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)

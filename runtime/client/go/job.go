@@ -56,6 +56,13 @@ type RunOptions struct {
 	Delay  time.Duration // The run starts no earlier than after this time.
 	At     time.Time     // The run starts no earlier than at this time. Set only Delay or At.
 
+	Labels []string // Only a worker that has all of them gets the run.
+	// Costs has 0 to 10,000 for each label of a worker, and replaces the costs of the run's tasks. Other
+	// workers cost 10,000.
+	Costs map[string]int64
+	// For this time after it is due, the run waits for a worker of the lowest cost. Then it takes any.
+	Patience time.Duration
+
 	_ struct{} // A literal must name its fields, so that a release can add some.
 }
 
@@ -88,7 +95,11 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 	}
 	run := j.Run(options.keyOrRandom())
 	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
-	reply, err := tasks.StartRun(ctx, options.request(run, parameters))
+	var reply api.TasksStartRunResult
+	err := j.sendChecked(ctx, options.hasPlacement(), func() (err error) {
+		reply, err = tasks.StartRun(ctx, options.request(run, parameters))
+		return err
+	})
 	if isResultGone(err) { // The run has started.
 		reply, err = api.TasksStartRunResult{}, nil
 	}
@@ -128,20 +139,34 @@ func (o RunOptions) keyOrRandom() string {
 	return o.Key
 }
 
+func checkPriority(priority int) *Error {
+	if priority < 0 || priority > 9 {
+		return newError(ErrBadRequest, "the priority %d is invalid; pass 0 (lowest) to 9 (highest)", priority)
+	}
+	return nil
+}
+
 func (o RunOptions) check() *Error {
+	if o.Priority != nil {
+		if err := checkPriority(*o.Priority); err != nil {
+			return err
+		}
+	}
 	switch {
-	case o.Priority != nil && (*o.Priority < 0 || *o.Priority > 9):
-		return newError(ErrBadRequest, "the priority %d is invalid; pass 0 (lowest) to 9 (highest)", *o.Priority)
 	case o.Delay != 0 && !o.At.IsZero():
 		return newError(ErrBadRequest, "a run has a delay or a start time; set only one of Delay and At")
 	case !utf8.ValidString(o.Key): // JSON would give different keys the same text.
 		return newError(ErrBadRequest, "%q is not a valid key, because it is not UTF-8", o.Key)
 	}
-	return nil
+	return o.checkPlacement()
 }
 
 func (o RunOptions) request(run *Run, parameters []byte) api.TasksStartRunParams {
-	request := api.TasksStartRunParams{Job: run.job.Name, Key: run.key, Parameters: parameters, Tenant: o.Tenant}
+	request := api.TasksStartRunParams{Job: run.job.Name, Key: run.key, Parameters: parameters, Tenant: o.Tenant,
+		Labels: o.Labels, Costs: o.sortedCosts()}
+	if o.Patience > 0 {
+		request.PatienceMs = api.Ptr(millisecondsUp(o.Patience))
+	}
 	if o.Priority != nil {
 		request.Priority = api.Ptr(int64(*o.Priority))
 	}

@@ -28,6 +28,10 @@ type JobOptions struct {
 	UniqueKeys bool                   // A key starts no second run for 30 days.
 	OnFailure  api.TasksFailureAction // Where a failed run is announced. Set at most one field.
 
+	// TenantLimit is the number of runs that each tenant can have active; by default unlimited. Its other
+	// runs wait, and delay no other tenant.
+	TenantLimit int
+
 	// Customize sets any other key of the job, or of its task in Tasks[0].
 	Customize func(*api.TasksJob)
 
@@ -38,7 +42,8 @@ type JobOptions struct {
 // ErrBadVersion if a file or an operator has defined the job differently.
 func (j *Job) Define(ctx context.Context, options JobOptions) error {
 	if options.Timeout < 0 || options.TotalTimeout < 0 || options.Backoff < 0 || options.MaxAttempts < 0 ||
-		options.MaxBackoff < 0 || options.MaxActive < 0 || options.Backlog != nil && *options.Backlog < 0 {
+		options.MaxBackoff < 0 || options.MaxActive < 0 || options.TenantLimit < 0 ||
+		options.Backlog != nil && *options.Backlog < 0 {
 		return newError(ErrBadRequest, "the options of job %s must not be negative", j.Name)
 	}
 	job := options.definition(j.Name)
@@ -52,8 +57,10 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 				"raise TotalTimeout, or omit Timeout", j.Name, *task.TimeoutMs, *task.TotalTimeoutMs)
 		}
 	}
-	_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
-	return err
+	return j.sendChecked(ctx, job.TenantLimit != nil && *job.TenantLimit != 0, func() error {
+		_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
+		return err
+	})
 }
 
 // exceeds is false if either value is omitted.
@@ -74,6 +81,9 @@ func (o JobOptions) definition(name string) *api.TasksJob {
 	job := &api.TasksJob{Name: name, Tasks: []api.TasksTask{task},
 		MaxActive: api.Ptr(int64(orDefault(o.MaxActive, definedMaxActive))),
 		Backlog:   api.Ptr(int64(*orDefault(o.Backlog, api.Ptr(definedBacklog))))}
+	if o.TenantLimit != 0 {
+		job.TenantLimit = api.Ptr(int64(o.TenantLimit))
+	}
 	if o.UniqueKeys {
 		job.UniqueKeys = api.Ptr(true)
 	}

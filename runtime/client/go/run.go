@@ -146,6 +146,17 @@ func (r *Run) Cancel(ctx context.Context) error {
 	return err
 }
 
+// SetPriority gives a run that waits or executes another priority, from 0 to 9, highest first. A waiting
+// run keeps its age. ErrNoNode means that the run has ended, or does not exist.
+func (r *Run) SetPriority(ctx context.Context, priority int) error {
+	if err := checkPriority(priority); err != nil {
+		return err
+	}
+	_, err := r.job.tasks().Control(ctx, api.TasksControlParams{Action: api.TasksControlParamsActionSetPriority,
+		Job: r.job.Name, Run: r.Name(), Priority: api.Ptr(int64(priority))})
+	return err
+}
+
 // Delete deletes the run with its results, and stops its tasks. Its key can then start a run.
 func (r *Run) Delete(ctx context.Context) error {
 	_, err := r.job.tasks().Control(ctx, api.TasksControlParams{

@@ -85,7 +85,7 @@ func (b *bulkStart) prepare() error {
 		b.runs = append(b.runs, run)
 		b.requests = append(b.requests, api.TasksRunInputs{Key: one.Key, Parameters: one.Parameters,
 			Priority: one.Priority, AllowEmpty: one.AllowEmpty, Tenant: one.Tenant, DelayMs: one.DelayMs,
-			StartAtMs: one.StartAtMs})
+			StartAtMs: one.StartAtMs, Labels: one.Labels, Costs: one.Costs, PatienceMs: one.PatienceMs})
 	}
 	return nil
 }
@@ -106,10 +106,14 @@ func (r RunInput) check() *Error {
 // endOfCall returns the index of the first run that the next bulk call does not carry, and that
 // call's size.
 func (b *bulkStart) endOfCall() (end, size int) {
-	const fieldBytes, escapedBytes = 160, 6 // At most, for a run and for a byte of text.
+	const fieldBytes, escapedBytes = 160, 6   // At most, for a run and for a byte of text.
+	const placementBytes, labelBytes = 60, 92 // At most, for a placement and for a label or a cost.
 	for end = b.started; end < len(b.requests) && end-b.started < b.callRuns; end++ {
 		request := b.requests[end]
 		bytes := fieldBytes + escapedBytes*(len(request.Key)+len(request.Tenant)) + len(request.Parameters)*4/3
+		if b.inputs[end].Options.hasPlacement() {
+			bytes += placementBytes + labelBytes*(len(request.Labels)+len(request.Costs))
+		}
 		if end > b.started && size+bytes > b.callBytes.count {
 			break
 		}
@@ -122,8 +126,16 @@ func (b *bulkStart) endOfCall() (end, size int) {
 func (b *bulkStart) step(ctx context.Context) error {
 	end, size := b.endOfCall()
 	tasks := api.Tasks{Caller: sessionless{b.job.client}, Component: b.job.Component}
+	isPlaced := false
+	for _, input := range b.inputs[b.started:end] {
+		isPlaced = isPlaced || input.Options.hasPlacement()
+	}
 	sentAt := time.Now()
-	reply, err := tasks.StartRuns(ctx, api.TasksStartRunsParams{Job: b.job.Name, Runs: b.requests[b.started:end]})
+	var reply api.TasksStartRunsResult
+	err := b.job.sendChecked(ctx, isPlaced, func() (err error) {
+		reply, err = tasks.StartRuns(ctx, api.TasksStartRunsParams{Job: b.job.Name, Runs: b.requests[b.started:end]})
+		return err
+	})
 	var refusal *Error
 	switch sent := end - b.started; {
 	case err == nil:

@@ -51,6 +51,19 @@ class StartMany(PythonCase):
                          [(at.timestamp() * 1000, "7")] * 2)
         self.assertEqual(self.job.start_many([]), [])
 
+    def test_each_option_can_be_a_function_of_the_item(self) -> None:
+        at = datetime.datetime(2033, 1, 1, tzinfo=datetime.timezone.utc)
+        for job in (self.job, self.client.job("defined-by-a-single-start").define(lazy=True)):
+            runs = job.start_many(
+                [1, 2], priority=int, at=lambda n: at + datetime.timedelta(seconds=n),
+                labels=lambda n: [f"van-{n}"], costs=lambda n: {"north": n}, patience=float)
+            for n, run in enumerate(runs, 1):
+                found = self.describe(run)["summary"]
+                self.assertEqual((found["priority"], found["due_ms"], found["placement"]), (
+                    n, (at.timestamp() + n) * 1000,
+                    {"labels": [f"van-{n}"], "costs": [{"name": "north", "amount": n}],
+                     "patience_ms": n * 1000}))
+
     def test_mistakes_start_no_run(self) -> None:
         for items in ({"id": 1}, "parcel", b"parcel"):
             self.assertRaisesRegex(TypeError, "one item for each run", self.job.start_many, items)
@@ -63,8 +76,12 @@ class StartMany(PythonCase):
                                self.job.start_many, [1, 2, {3}])
         self.assertRaisesRegex(ValueError, "item 1 is invalid", self.job.start_many, ["", "\ud800"])
         self.assertRaisesRegex(troupe.Error, "priority", self.job.start_many, [1], priority=10)
-        self.assertRaisesRegex(TypeError, "delay must be seconds or a timedelta, not function",
-                               self.job.start_many, [1], delay=lambda item: item)
+        self.assertRaisesRegex(TypeError, "item 1 is invalid: delay must be seconds or a timedelta",
+                               self.job.start_many, [1, "2"], delay=lambda item: item)
+        self.assertRaisesRegex(TypeError, "labels must be a list", self.job.start_many, [1],
+                               labels="van")
+        self.assertRaisesRegex(TypeError, "costs must be a dict", self.job.start_many, [1],
+                               costs=["north"])
         self.assertRaisesRegex(troupe.Error, "item 1 is invalid: the tenant has a NUL",
                                self.job.start_many, ["a", "b\0"], tenant=str)
         self.assertEqual(self.client.recipe("tasks").list_runs(job=self.job.name)["runs"], [])

@@ -260,6 +260,7 @@ ARGUMENTS = {
     "Job.start_many": {
         POSITIONAL: "pass one iterable, which has the parameters of each run",
         "keys ids job_ids": "pass `key`, a function that returns an item's key",
+        "priorities": "pass `priority`, a function that returns an item's priority",
         "tenants": "pass `tenant`, a function that returns an item's tenant",
         "batch_size chunk_size chunksize": "the library divides the items among its calls",
     },

@@ -6,8 +6,8 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from ._core import jobs, runs
-from ._core.bulk_start import BulkStart, Item, KeyOf, TenantOf
-from ._core.job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key
+from ._core.bulk_start import BulkStart, Item, KeyOf, PerItem
+from ._core.job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Costs, Duration, Key, Labels
 from ._errors import KeyTaken
 from ._hints import hinted
 from ._threads import blocking, run
@@ -35,6 +35,7 @@ class Run:
     results = blocking(runs.Run.results)
     json = blocking(runs.Run.json)
     cancel = blocking(runs.Run.cancel)
+    set_priority = blocking(runs.Run.set_priority)
     delete = blocking(runs.Run.delete)
 
 
@@ -54,13 +55,14 @@ class Job:
                max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
                max_backoff: Duration | None = None, pool: str | None = None,
                unique_keys: bool = False, on_failure: Mapping[str, str] | None = None,
-               lazy: bool = False) -> "Job":
+               tenant_limit: int | None = None, lazy: bool = False) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
         before the first retry. The bound doubles up to `max_backoff`, by default a minute or a
-        longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait.
+        longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait. Each tenant can
+        have `tenant_limit` active runs; its other runs wait, and delay no other tenant.
 
         The task counts against the limit of `pool`, which `troupe tasks pool` sets. With
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
@@ -74,7 +76,7 @@ class Job:
         run(self._core.define(timeout=timeout, max_attempts=max_attempts, backoff=backoff,
                               total_timeout=total_timeout, max_active=max_active, backlog=backlog,
                               max_backoff=max_backoff, pool=pool, unique_keys=unique_keys,
-                              on_failure=on_failure, lazy=lazy))
+                              on_failure=on_failure, tenant_limit=tenant_limit, lazy=lazy))
         return self
 
     def worker(self, *, slots: int = 1, processes: bool = False, labels: Sequence[str] = (),
@@ -100,7 +102,9 @@ class Job:
 
     def start(self, parameters: object = None, *, key: Key | None = None,
               priority: int | None = None, tenant: Key | None = None,
-              delay: Duration | None = None, at: datetime.datetime | None = None) -> Run:
+              delay: Duration | None = None, at: datetime.datetime | None = None,
+              labels: Labels | None = None, costs: Costs | None = None,
+              patience: Duration | None = None) -> Run:
         """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
 
         If `key` has a run already, that run is returned unchanged, and `is_new` is false. If that
@@ -110,24 +114,33 @@ class Job:
 
         The run starts no earlier than after `delay`, which is seconds or a timedelta, or than `at`,
         a datetime with a time zone. JobFull means that the job has no room for another run.
+
+        Only a worker that has all `labels` gets the run. `costs` maps workers' labels to 0 to
+        10,000, and replaces the costs of the run's tasks; other workers cost 10,000. For `patience`
+        after it is due, the run waits for a worker of the lowest cost, and then takes any.
         """
         try:
             return Run(run(self._core.start(parameters, key=key, priority=priority, tenant=tenant,
-                                            delay=delay, at=at)))
+                                            delay=delay, at=at, labels=labels, costs=costs,
+                                            patience=patience)))
         except KeyTaken as error:
             error.run = Run(error.run)
             raise
 
     def start_many(self, parameters: Iterable[Item], *, key: KeyOf[Item] | None = None,
-                   priority: int | None = None, tenant: TenantOf[Item] | None = None,
-                   delay: Duration | None = None,
-                   at: datetime.datetime | None = None) -> list[Run]:
+                   priority: PerItem[Item, int] = None, tenant: PerItem[Item, Key] = None,
+                   delay: PerItem[Item, Duration] = None,
+                   at: PerItem[Item, datetime.datetime] = None,
+                   labels: PerItem[Item, Labels] = None, costs: PerItem[Item, Costs] = None,
+                   patience: PerItem[Item, Duration] = None) -> list[Run]:
         """Starts a run for each item as `start` does, but in few calls. It keeps their order.
 
-        `key` is a function of the item, and `tenant` can be one. All items are checked first. After
-        that, an error or an interruption has the runs that have `started`, and those `in_doubt`.
+        `key` is a function of the item. Every other option is such a function, or one value for all
+        items. All items are checked first. After that, an error or an interruption has the runs
+        that have `started`, and those `in_doubt`.
         """
-        bulk = BulkStart(self._core, Run, priority, delay, at)
+        bulk = BulkStart(self._core, Run, priority=priority, delay=delay, at=at, labels=labels,
+                         costs=costs, patience=patience)
         return run(bulk.start(parameters, key, tenant))
 
     def run(self, key: Key) -> Run:

@@ -1,5 +1,7 @@
 #include <troupe/client/jobs.hpp>
 
+#include <algorithm>
+
 #include <troupe/base/text.hpp>
 
 #include "client/pool/jobs/start_calls.hpp"
@@ -21,7 +23,65 @@ call_error explained(const detail::start_outcome<start_run>& outcome, const run_
   return error;
 }
 
+std::optional<std::string> invalid_run_priority(std::int32_t priority) {
+  if (priority >= 0 && priority <= 9) return std::nullopt;
+  return formatted("the priority {} is invalid; pass 0 (lowest) to 9 (highest)", priority);
+}
+
+bool is_run_label(std::string_view text) {
+  const auto is_allowed = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+           c == '_';
+  };
+  return !text.empty() && text.size() <= 64 && std::ranges::all_of(text, is_allowed);
+}
+
+/// The limits are the server's.
+std::optional<std::string> invalid_run_placement(const start_options& options) {
+  constexpr std::size_t label_limit = 16, cost_label_limit = 64;
+  constexpr std::int64_t cost_limit = 10'000;
+  if (options.labels.size() > label_limit)
+    return formatted("the run has {} labels; pass at most {}", options.labels.size(), label_limit);
+  if (const auto count = options.costs.size(); count > cost_label_limit)
+    return formatted("the run has {} costs; pass at most {}", count, cost_label_limit);
+  if (options.patience.count() < 0 || options.patience > std::chrono::days{3653})
+    return "the patience is invalid; pass zero to ten years";
+  auto labels = options.labels;
+  for (const auto& [label, cost] : options.costs) {
+    if (cost < 0 || cost > cost_limit)
+      return formatted("the cost {} of {} is invalid; pass 0 to {}", cost, label, cost_limit);
+    labels.push_back(label);
+  }
+  for (const auto& label : labels) {
+    if (!is_run_label(label))
+      return formatted("the label \"{}\" is invalid; use 1 to 64 letters, digits, - and _", label);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+std::optional<std::string> detail::invalid_option(const start_options& options) {
+  if (auto reason = invalid_run_priority(options.priority.value_or(0))) return reason;
+  if (options.delay.count() > 0 && options.start_at)
+    return "a run has one start time; pass `delay` or `start_at`";
+  return invalid_run_placement(options);
+}
+
+std::optional<call_error> detail::check_leader(job_client_state& state, call_deadline deadline) {
+  if (state.is_level_proven) return std::nullopt;
+  const auto pools = state.session.call(list_pools{}, deadline);
+  // Only a leader that has the method checks its grant.
+  if (pools || pools.error().is(fault::no_auth)) return std::nullopt;
+  auto error = pools.error();
+  if (error.is(fault::unimplemented)) {
+    error.message = "labels, costs, patience and tenant_limit need feature level 9, but the server "
+                    "is older than this client; upgrade all members";
+  } else if (is_in_doubt(error)) {
+    error.message = formatted("the request was not sent ({})", error.message);
+  }
+  return error;
+}
 
 detail::single_start detail::start_one(job_client_state& state, const run_handle& run,
                                        const start_options& options) {
@@ -60,9 +120,14 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
   definition.backlog = options.backlog;
   definition.unique_keys = options.unique_keys;
   definition.on_failure = options.on_failure;
+  definition.tenant_limit = options.tenant_limit;
+  const bool has_limit = options.tenant_limit != 0;
+  if (auto error = has_limit ? detail::check_leader(*client_, {}) : std::nullopt)
+    return *std::move(error);
   const auto defined = client_->session.call(define_job{.job = definition, .by_program = true});
-  if (defined) return *this;
-  return defined.error();
+  if (!defined) return defined.error();
+  if (has_limit) client_->is_level_proven = true;
+  return *this;
 }
 
 call_result<run_handle> job_handle::start(const start_options& options) const {
@@ -73,6 +138,15 @@ call_result<run_handle> job_handle::start(const start_options& options) const {
   if (!outcome.is_new) return outcome.is_new.error();
   started.is_new_ = *outcome.is_new;
   return started;
+}
+
+std::optional<call_error> run_handle::set_priority(std::int32_t priority) const {
+  if (auto reason = invalid_run_priority(priority))
+    return error_of(fault::bad_arguments, *std::move(reason));
+  const auto done = client_->session.call(
+      control{.action = action::set_priority, .job = job_, .run = name(), .priority = priority});
+  if (done) return std::nullopt;
+  return done.error();
 }
 
 job_client::job_client(client::settings settings, std::string mount)

@@ -52,11 +52,13 @@ private:
   static constexpr std::size_t max_call_runs = 1000, max_call_bytes = 1'000'000;
   static constexpr std::size_t unit_bytes = 2000;     ///< The unit in which `call_size_` counts.
   static constexpr std::size_t max_field_bytes = 96;  ///< The numbers and pointers of one run.
+  static constexpr std::size_t max_label_bytes = 88;  ///< One label or cost.
 
   [[nodiscard]] std::size_t next() const noexcept { return are_new_.size(); }
 
   static std::size_t bytes_of(const run_inputs& run) {
-    return max_field_bytes + run.key.size() + run.tenant.size() + run.parameters.size();
+    return max_field_bytes + run.key.size() + run.tenant.size() + run.parameters.size() +
+           max_label_bytes * (run.labels.size() + run.costs.size());
   }
 
   [[nodiscard]] start_runs next_request() const {

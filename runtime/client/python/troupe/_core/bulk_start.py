@@ -1,20 +1,19 @@
 """Starts many runs of a job in few calls (docs/recipes/submitting-work.md)."""
 
 import binascii
-import datetime
 import functools
 import json
 import os
 import time
-from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar
 
 from .._errors import Closed, Error, KeyTaken, OlderServer, OutcomeUnknown, Unavailable
 from .._log import log
-from .._values import encode_value
+from .._values import Json, encode_value
 from .batch_limit import SMALL_BATCH_BYTES, TARGET_S, BatchLimit
 from .components import name_of
-from .job_requests import Duration, Key, key_text, start_fields
+from .job_requests import Key, has_placement, input_fields, key_text, option_fields
 from .runs import Run
 from .transport import MEMBERS_PER_TIMEOUT
 
@@ -23,8 +22,9 @@ if TYPE_CHECKING:
 
 Item = TypeVar("Item")
 Handle = TypeVar("Handle")
+Value = TypeVar("Value")
 KeyOf = Callable[[Item], Key]
-TenantOf = Key | Callable[[Item], Key | None]
+PerItem: TypeAlias = Callable[[Item], Value | None] | Value | None
 
 # The server's limits.
 MAX_CALL_RUNS = 1000
@@ -34,7 +34,7 @@ MAX_PARAMETERS_BYTES = 64 << 10
 # This limits a call's JSON, so the call also passes a proxy that accepts bodies of up to 1 MiB.
 MAX_CALL_BYTES = 1_000_000
 
-_quoted = json.JSONEncoder().encode
+_quoted = json.JSONEncoder(separators=(",", ":")).encode
 
 
 def _checked_text(value: Key, what: str, min_bytes: int, max_bytes: int) -> str:
@@ -55,6 +55,10 @@ def _checked_tenant(tenant: Key | None) -> str:
 @functools.lru_cache
 def _tenant_json(tenant: str) -> str:
     return f',"tenant":{_quoted(tenant)}' if tenant else ""
+
+
+def _options_json(fields: Json) -> str:
+    return f",{_quoted(fields)[1:-1]}" if fields else ""
 
 
 def _checked_parameters(item: object) -> bytes | None:
@@ -79,18 +83,22 @@ def _check_arguments(items: object, key: object) -> None:
 class BulkStart(Generic[Handle]):
     """One call of `start_many`. `wrap` makes the handles that the caller gets.
 
+    `options` are the arguments of `option_fields`, or functions of the item that return them.
     The first `len(_started)` runs have started. The others before `_doubt_end` may have.
     """
 
-    def __init__(self, job: "Job", wrap: Callable[[Run], Handle], priority: int | None,
-                 delay: Duration | None, at: datetime.datetime | None) -> None:
+    def __init__(self, job: "Job", wrap: Callable[[Run], Handle], **options: Any) -> None:
         self._job = job
         self._wrap = wrap
-        self._options: dict[str, Any] = {"priority": priority, "delay": delay, "at": at}
-        shared = start_fields(None, priority, None, delay, at)
-        self._shared_json = "".join(f',"{name}":{int(value)}' for name, value in shared.items())
+        if isinstance(options["labels"], Iterator):  # Each item may read them again.
+            options["labels"] = list(options["labels"])
+        self._functions = {name: value for name, value in options.items() if callable(value)}
+        self._constants = options | dict.fromkeys(self._functions)
+        self._shared = option_fields(**self._constants)
+        self._shared_json = _options_json(self._shared)
         self._are_keys_random = False
-        self._inputs: list[tuple[str, bytes | None, str]] = []  # The key, parameters and tenant.
+        # The key, parameters, tenant and option fields of each run.
+        self._inputs: list[tuple[str, bytes | None, str, Json]] = []
         self._encoded: list[str] = []  # The same as elements of a call's `runs`.
         self._started: list[Handle] = []
         self._doubt_end = 0
@@ -100,7 +108,7 @@ class BulkStart(Generic[Handle]):
         self._call_bytes = BatchLimit(SMALL_BATCH_BYTES, MAX_CALL_BYTES, min(TARGET_S, share / 2))
 
     async def start(self, items: Iterable[Item], key: KeyOf[Item] | None,
-                    tenant: TenantOf[Item] | None) -> list[Handle]:
+                    tenant: PerItem[Item, Key]) -> list[Handle]:
         await self._prepare(items, key, tenant)
         try:
             while len(self._started) < len(self._inputs):
@@ -112,7 +120,7 @@ class BulkStart(Generic[Handle]):
         return self._started
 
     async def _prepare(self, items: Iterable[Item], key_of: KeyOf[Item] | None,
-                       tenant_of: TenantOf[Item] | None) -> None:
+                       tenant_of: PerItem[Item, Key]) -> None:
         """Checks and encodes all runs, so that an invalid item starts none."""
         _check_arguments(items, key_of)
         self._are_keys_random = key_of is None
@@ -120,9 +128,10 @@ class BulkStart(Generic[Handle]):
         for index, item in enumerate(items):
             key = os.urandom(16).hex() if key_of is None else key_of(item)
             tenant = tenant_of(item) if callable(tenant_of) else tenant_of
+            own = self._functions and {name: of(item) for name, of in self._functions.items()}
             try:
                 self._add(_checked_text(key, "key", 1, MAX_KEY_BYTES), _checked_parameters(item),
-                          _checked_tenant(tenant))
+                          _checked_tenant(tenant), own)
             except (Error, TypeError, ValueError) as error:
                 text = f"no run of {self._job} has started; item {index} is invalid: {error}"
                 if isinstance(error, Error):
@@ -131,15 +140,19 @@ class BulkStart(Generic[Handle]):
             if (index + 1) % MAX_CALL_RUNS == 0:
                 await port.wait(port.event(), 0)  # An event loop runs its other tasks.
 
-    def _add(self, key: str, parameters: bytes | None, tenant: str) -> None:
+    def _add(self, key: str, parameters: bytes | None, tenant: str, own: dict[str, Any]) -> None:
         fields = _tenant_json(tenant)
         if parameters:
             data = binascii.b2a_base64(parameters, newline=False).decode()
             fields += f',"parameters_base64":"{data}"'
         elif parameters is not None:
             fields += ',"allow_empty":true'
-        self._inputs.append((key, parameters, tenant))
-        self._encoded.append(f'{{"key":{_quoted(key)}{fields}{self._shared_json}}}')
+        options, options_json = self._shared, self._shared_json
+        if own:
+            options = option_fields(**self._constants | own)
+            options_json = _options_json(options)
+        self._inputs.append((key, parameters, tenant, options))
+        self._encoded.append(f'{{"key":{_quoted(key)}{fields}{options_json}}}')
 
     def _end_of_call(self) -> int:
         """Returns the index of the first run that the next bulk call does not carry."""
@@ -155,11 +168,14 @@ class BulkStart(Generic[Handle]):
         first, scheduler = len(self._started), self._job._scheduler
         runs = ",".join(self._encoded[first:end])
         body = f'{{"job":{_quoted(self._job.name)},"runs":[{runs}]}}'.encode()
+        is_placed = any(run[3] and has_placement(run[3]) for run in self._inputs[first:end])
         component = await name_of(scheduler.component)
         earlier_doubt, self._doubt_end = self._doubt_end, max(self._doubt_end, end)
         sent_at = time.monotonic()
         try:
-            reply = await scheduler.sessions.call_encoded(component, "start_runs", body)
+            reply = await scheduler.leader_check.send(
+                is_placed,
+                lambda: scheduler.sessions.call_encoded(component, "start_runs", body))
         except Error as error:
             if error.problem.get("result_gone"):  # The keys make another call safe.
                 return True
@@ -184,10 +200,10 @@ class BulkStart(Generic[Handle]):
     async def _start_next(self) -> None:
         """Uses `start`, which defines a missing lazy job, and explains an error."""
         index = len(self._started)
-        key, parameters, tenant = self._inputs[index]
+        key, parameters, tenant, options = self._inputs[index]
         earlier_doubt, self._doubt_end = self._doubt_end, max(self._doubt_end, index + 1)
         try:
-            run = await self._job.start(parameters, key=key, tenant=tenant, **self._options)
+            run = await self._job._start(key, input_fields(parameters, tenant) | options)
         except Error as error:
             if not _is_in_doubt(error):
                 self._doubt_end = earlier_doubt
@@ -200,7 +216,7 @@ class BulkStart(Generic[Handle]):
 
     def _add_progress(self, error: BaseException) -> None:
         in_doubt = [self._wrap(self._job.run(key))
-                    for key, _, _ in self._inputs[len(self._started):self._doubt_end]]
+                    for key, *_ in self._inputs[len(self._started):self._doubt_end]]
         vars(error).update(started=self._started, in_doubt=in_doubt)
         if isinstance(error, KeyTaken):
             error.run = self._wrap(error.run)

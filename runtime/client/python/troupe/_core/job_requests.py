@@ -5,20 +5,25 @@ import hashlib
 import math
 import re
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from .._errors import Error
 from .._values import Json, encode_value
 
 Key = str | int | uuid.UUID
 Duration = float | datetime.timedelta
+Labels = Iterable[str]
+Costs = Mapping[str, int]
 
 MAX_ACTIVE = 3000  # The server's limit.
 MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
+MAX_LABELS = 16  # The server's limits on a run's placement.
+MAX_COST_LABELS = 64
+MAX_COST = 10_000
 DEFAULT_BACKLOG = 100_000
 
 _FAILURE_TARGETS = ("receiver", "webhook", "queue", "topic", "job")
-_PLAIN_KEY = re.compile(r"[a-zA-Z0-9_-]{1,64}")
+_NAME = re.compile(r"[a-zA-Z0-9_-]{1,64}")
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MILLISECOND = datetime.timedelta(milliseconds=1)
 
@@ -39,7 +44,7 @@ def key_text(key: Key, what: str = "key") -> str:
 
 
 def run_name(key: str) -> str:
-    if _PLAIN_KEY.fullmatch(key):
+    if _NAME.fullmatch(key):
         return f"k-{key}"
     return f"h-{hashlib.sha256(key.encode()).hexdigest()[:32]}"
 
@@ -69,20 +74,61 @@ def _time_ms(at: datetime.datetime) -> int:
     return max(-((_EPOCH - at) // _MILLISECOND), 1)
 
 
-def start_fields(parameters: object, priority: int | None, tenant: Key | None,
-                 delay: Duration | None, at: datetime.datetime | None) -> Json:
+def checked_priority(priority: int) -> int:
+    if priority not in range(10):
+        raise _invalid(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)")
+    return int(priority)
+
+
+def _checked_label(label: str) -> str:
+    if not isinstance(label, str) or not _NAME.fullmatch(label):
+        raise _invalid(f"the label {label!r} is invalid; use 1 to 64 letters, digits, - and _")
+    return str.__str__(label)
+
+
+def _label_list(labels: Labels) -> list[str]:
+    if isinstance(labels, (str, bytes, Mapping)):
+        raise TypeError(f'labels must be a list such as ["gpu"], not {type(labels).__name__}')
+    if len(names := sorted(set(map(_checked_label, labels)))) > MAX_LABELS:
+        raise _invalid(f"the run has {len(names)} labels; pass at most {MAX_LABELS}")
+    return names
+
+
+def _cost_list(costs: Costs) -> list[Json]:
+    if not isinstance(costs, Mapping):
+        raise TypeError('costs must be a dict such as {"north": 0, "east": 5}, not '
+                        f"{type(costs).__name__}")
+    if len(costs) > MAX_COST_LABELS:
+        raise _invalid(f"the run has {len(costs)} costs; pass at most {MAX_COST_LABELS}")
+    for label, cost in costs.items():
+        if cost not in range(MAX_COST + 1):
+            raise _invalid(f"the cost {cost!r} of {label} is invalid; pass a whole number from 0 "
+                           f"to {MAX_COST}")
+    return [{"name": _checked_label(label), "amount": int(cost)} for label, cost in costs.items()]
+
+
+def has_placement(fields: Json) -> bool:
+    return "labels" in fields or "costs" in fields or "patience_ms" in fields
+
+
+def input_fields(parameters: object, tenant: Key | None) -> Json:
     """Omits every field that has its default."""
     fields: Json = {}
     if parameters is not None:
         fields["parameters"] = encode_value(parameters)
         if not fields["parameters"]:  # The job's parameters would otherwise replace these.
             fields["allow_empty"] = True
-    if priority is not None:
-        if priority not in range(10):
-            raise _invalid(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)")
-        fields["priority"] = priority
     if tenant is not None and (name := key_text(tenant, "tenant")):
         fields["tenant"] = name
+    return fields
+
+
+def option_fields(*, priority: int | None, delay: Duration | None, at: datetime.datetime | None,
+                  labels: Labels | None, costs: Costs | None, patience: Duration | None) -> Json:
+    """Returns the fields that say when and where a run executes, except those with defaults."""
+    fields: Json = {}
+    if priority is not None:
+        fields["priority"] = checked_priority(priority)
     if delay is not None and at is not None:
         raise _invalid("a run can have a delay or a start time, but not both")
     # A negative delay is the rest of a time that has passed.
@@ -93,6 +139,15 @@ def start_fields(parameters: object, priority: int | None, tenant: Key | None,
         fields["delay_ms"] = delay_ms
     if at is not None:
         fields["start_at_ms"] = _time_ms(at)
+    if labels is not None and (names := _label_list(labels)):
+        fields["labels"] = names
+    if costs is not None and (amounts := _cost_list(costs)):
+        fields["costs"] = amounts
+    if patience is not None and (patience_ms := duration_ms(patience, "patience")):
+        if patience_ms > MAX_DELAY_MS:
+            raise _invalid(f"a patience of {patience_ms // 1000} seconds is over ten years; to "
+                           "require certain workers, pass `labels`")
+        fields["patience_ms"] = patience_ms
     return fields
 
 
@@ -109,7 +164,7 @@ def _failure_action(on_failure: Mapping[str, str]) -> Json:
 
 def definition(name: str, max_active: int, backlog: int, max_attempts: int | None,
                durations: dict[str, Duration | None], *, pool: str | None, unique_keys: bool,
-               on_failure: Mapping[str, str] | None) -> Json:
+               on_failure: Mapping[str, str] | None, tenant_limit: int | None) -> Json:
     """Every library must build the same job, or their programs would replace each other's."""
     task: Json = {f"{key}_ms": duration_ms(value, key)
                   for key, value in durations.items() if value is not None}
@@ -132,4 +187,9 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
         job["unique_keys"] = True
     if on_failure is not None:
         job["on_failure"] = _failure_action(on_failure)
+    if tenant_limit is not None:
+        if tenant_limit not in range(1, MAX_ACTIVE + 1):  # The server reads zero as `no limit`.
+            raise _invalid(f"the tenant_limit of job {name} must be 1 to {MAX_ACTIVE}; pass None "
+                           "for no limit")
+        job["tenant_limit"] = int(tenant_limit)
     return job

@@ -9,9 +9,10 @@ from typing import Any
 from .._errors import Error, JobFull, KeyTaken, OutcomeUnknown, Unavailable
 from .._hints import hinted
 from .._values import Json, unique_key
-from .bulk_start import BulkStart, Item, KeyOf, TenantOf
+from .bulk_start import BulkStart, Item, KeyOf, PerItem
 from .components import name_of
-from .job_requests import DEFAULT_BACKLOG, MAX_ACTIVE, Duration, Key, definition, start_fields
+from .job_requests import (DEFAULT_BACKLOG, MAX_ACTIVE, Costs, Duration, Key, Labels, definition,
+                           has_placement, input_fields, option_fields)
 from .runs import Run
 from .scheduler import Scheduler
 from .task_function import Around
@@ -37,13 +38,14 @@ class Job:
                      max_active: int = MAX_ACTIVE, backlog: int = DEFAULT_BACKLOG,
                      max_backoff: Duration | None = None, pool: str | None = None,
                      unique_keys: bool = False, on_failure: Mapping[str, str] | None = None,
-                     lazy: bool = False) -> "Job":
+                     tenant_limit: int | None = None, lazy: bool = False) -> "Job":
         """Creates or updates a job with one task, and returns this handle. It is safe to repeat.
 
         `timeout` limits one attempt, and `total_timeout` all of them with their pauses; neither has
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
         before the first retry. The bound doubles up to `max_backoff`, by default a minute or a
-        longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait.
+        longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait. Each tenant can
+        have `tenant_limit` active runs; its other runs wait, and delay no other tenant.
 
         The task counts against the limit of `pool`, which `troupe tasks pool` sets. With
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
@@ -57,7 +59,8 @@ class Job:
         job = definition(self.name, max_active, backlog, max_attempts,
                          {"timeout": timeout, "backoff": backoff, "total_timeout": total_timeout,
                           "max_backoff": max_backoff},
-                         pool=pool, unique_keys=unique_keys, on_failure=on_failure)
+                         pool=pool, unique_keys=unique_keys, on_failure=on_failure,
+                         tenant_limit=tenant_limit)
         await self._scheduler.definitions.define(job, lazy)
         return self
 
@@ -84,7 +87,9 @@ class Job:
 
     async def start(self, parameters: object = None, *, key: Key | None = None,
                     priority: int | None = None, tenant: Key | None = None,
-                    delay: Duration | None = None, at: datetime.datetime | None = None) -> Run:
+                    delay: Duration | None = None, at: datetime.datetime | None = None,
+                    labels: Labels | None = None, costs: Costs | None = None,
+                    patience: Duration | None = None) -> Run:
         """Starts a run. Parameters other than bytes and str become JSON; None means the job's.
 
         If `key` has a run already, that run is returned unchanged, and `is_new` is false. If that
@@ -94,39 +99,51 @@ class Job:
 
         The run starts no earlier than after `delay`, which is seconds or a timedelta, or than `at`,
         a datetime with a time zone. JobFull means that the job has no room for another run.
+
+        Only a worker that has all `labels` gets the run. `costs` maps workers' labels to 0 to
+        10,000, and replaces the costs of the run's tasks; other workers cost 10,000. For `patience`
+        after it is due, the run waits for a worker of the lowest cost, and then takes any.
         """
-        run = self.run(unique_key() if key is None else key)
-        fields = start_fields(parameters, priority, tenant, delay, at)
-        reply = await self._scheduler.definitions.start_run(self.name, lambda: self._request_start(
-            run, {"job": self.name, "key": run.key, **fields}, is_key_random=key is None))
-        run.is_new = key is None or reply["started"]
-        return run
+        options = option_fields(priority=priority, delay=delay, at=at, labels=labels, costs=costs,
+                                patience=patience)
+        return await self._start(key, input_fields(parameters, tenant) | options)
 
     async def start_many(self, parameters: Iterable[Item], *, key: KeyOf[Item] | None = None,
-                         priority: int | None = None, tenant: TenantOf[Item] | None = None,
-                         delay: Duration | None = None,
-                         at: datetime.datetime | None = None) -> list[Run]:
+                         priority: PerItem[Item, int] = None, tenant: PerItem[Item, Key] = None,
+                         delay: PerItem[Item, Duration] = None,
+                         at: PerItem[Item, datetime.datetime] = None,
+                         labels: PerItem[Item, Labels] = None, costs: PerItem[Item, Costs] = None,
+                         patience: PerItem[Item, Duration] = None) -> list[Run]:
         """Starts a run for each item as `start` does, but in few calls. It keeps their order.
 
-        `key` is a function of the item, and `tenant` can be one. All items are checked first. After
-        that, an error or an interruption has the runs that have `started`, and those `in_doubt`.
+        `key` is a function of the item. Every other option is such a function, or one value for all
+        items. All items are checked first. After that, an error or an interruption has the runs
+        that have `started`, and those `in_doubt`.
         """
-        bulk = BulkStart(self, lambda run: run, priority, delay, at)
+        bulk = BulkStart(self, lambda run: run, priority=priority, delay=delay, at=at,
+                         labels=labels, costs=costs, patience=patience)
         return await bulk.start(parameters, key, tenant)
 
     def run(self, key: Key) -> Run:
         """Returns the handle of the run that was started with this key. It sends no request."""
         return Run(self._scheduler, self.name, key)
 
+    async def _start(self, key: Key | None, fields: Json) -> Run:
+        run = self.run(unique_key() if key is None else key)
+        reply = await self._scheduler.definitions.start_run(self.name, lambda: self._request_start(
+            run, {"job": self.name, "key": run.key, **fields}, is_key_random=key is None))
+        run.is_new = key is None or reply["started"]
+        return run
+
     async def _request_start(self, run: Run, fields: Json, *, is_key_random: bool) -> Json:
         # The server tells a retry from another start of the key by its Idempotency-Key, which would
         # end with a session. A random key has no other start.
         sessions = self._scheduler.sessions
+        call = sessions.call_repeatable if is_key_random else sessions.call_sessionless
         try:
             component = await name_of(self._scheduler.component)
-            if is_key_random:
-                return await sessions.call_repeatable(component, "start_run", fields)
-            return await sessions.call_sessionless(component, "start_run", fields)
+            return await self._scheduler.leader_check.send(
+                has_placement(fields), lambda: call(component, "start_run", fields))
         except OutcomeUnknown as error:
             if error.problem.get("result_gone"):  # The start has taken effect.
                 return {"started": False}

@@ -14,7 +14,7 @@ from .._hints import hinted
 from .._lifecycle import INTERRUPTIONS, Intent, Outage
 from .._log import log
 from .._values import Json, bytes_in
-from .job_requests import Key, key_text, run_name
+from .job_requests import Key, checked_priority, key_text, run_name
 from .own_job import current_task
 from .run_polling import describe_run
 from .scheduler import Scheduler
@@ -127,6 +127,14 @@ class Run:
                 await self._scheduler.reads("describe_run", {"job": self.job, "run": self.name})
             except NoNode as error:
                 raise self._missing(error) from None
+
+    async def set_priority(self, priority: int) -> None:
+        """Gives a run that waits or executes another priority, from 0 to 9, highest first.
+
+        A waiting run keeps its age. NoNode means that the run has ended, or does not exist.
+        """
+        await self._scheduler.call("control", job=self.job, action="set_priority", run=self.name,
+                                   priority=checked_priority(priority))
 
     async def delete(self) -> None:
         """Deletes the run with its results, and stops its tasks. Its key can then start a run."""

@@ -29,7 +29,9 @@ def outcome(data, fail, marks):
     return data
 
 
-def start_options(delay_ms=None, start_at_ms=None, **options):
+def start_options(delay_ms=None, start_at_ms=None, patience_ms=None, **options):
+    if patience_ms is not None:
+        options["patience"] = patience_ms / 1000
     if delay_ms is not None:
         options["delay"] = delay_ms / 1000
     if start_at_ms is not None:
@@ -109,6 +111,9 @@ class Command:
         keys, tenants = (run["key"] for run in runs), (run.get("tenant") for run in runs)
         if any(run["key"] for run in runs):
             options["key"] = lambda _: next(keys)
+        if any("costs" in run for run in runs):
+            costs = (run.get("costs") for run in runs)
+            options["costs"] = lambda _: next(costs)
         started = await self.client.job(job).start_many(
             (run["data"] for run in runs), tenant=lambda _: next(tenants),
             **start_options(**options))
@@ -144,6 +149,12 @@ class Command:
 
     async def json(self, job, key):
         return await self.client.job(job).run(key).json()
+
+    async def set_priority(self, job, key, priority):
+        await self.client.job(job).run(key).set_priority(priority)
+
+    async def drain_worker(self, worker):
+        await self.client.recipe("tasks").drain_worker(worker=worker)
 
     async def cancel(self, job, key):
         await self.client.job(job).run(key).cancel()

@@ -137,6 +137,9 @@ private:
       return std::to_string(server.call(troupe::sync::add{.name = text("counter")}).value);
     if (op == "purge")
       return std::to_string(server.call(troupe::queues::purge{.queue = text("queue")}).messages);
+    if (op == "drain_worker")
+      return std::to_string(
+          server.call(troupe::tasks::drain_worker{.worker = text("worker")}).tasks);
     if (op == "check")
       return server.client.state() == native::session_state::lost ? "lost" : "held";
     if (op == "take") {
@@ -164,6 +167,7 @@ private:
     options.backlog = fields_.value("backlog", options.backlog);
     if (fields_.contains("max_backoff_ms"))
       options.max_backoff = milliseconds{fields_.value("max_backoff_ms", 0)};
+    options.tenant_limit = fields_.value("tenant_limit", options.tenant_limit);
     options.pool = optional_text("pool");
     options.unique_keys = fields_.value("unique_keys", false);
     if (fields_.contains("failure_queue"))
@@ -184,6 +188,9 @@ private:
     if (fields_.contains("delay_ms")) options.delay = time("delay_ms");
     if (fields_.contains("start_at_ms")) options.start_at.emplace(time("start_at_ms"));
     if (fields_.contains("timeout_ms")) options.timeout = time("timeout_ms");
+    options.labels = fields_.value("labels", options.labels);
+    options.costs = run.value("costs", options.costs);
+    if (fields_.contains("patience_ms")) options.patience = time("patience_ms");
     return options;
   }
 
@@ -225,8 +232,10 @@ private:
     if (op == "wait") return std::string{name_of(value_of(run.wait(timeout)))};
     if (op == "result") return value_of(run.result({optional_text("task"), timeout}));
     if (op == "results") return value_of(run.results({optional_text("task"), timeout}));
-    if (const auto error = op == "delete" ? run.remove() : run.cancel())
-      throw command_error{error->code, error->message};
+    const auto error = op == "set_priority" ? run.set_priority(fields_.at("priority").get<int>())
+                       : op == "delete"     ? run.remove()
+                                            : run.cancel();
+    if (error) throw command_error{error->code, error->message};
     return nullptr;
   }
 

@@ -12,7 +12,10 @@ import (
 	"troupe.example/troupe/api"
 )
 
-type runFields struct{ Key, Data, Tenant string }
+type runFields struct {
+	Key, Data, Tenant string
+	Costs             map[string]int64
+}
 
 // jobFields are the optional fields of the commands for jobs and workers.
 type jobFields struct {
@@ -21,6 +24,12 @@ type jobFields struct {
 	DelayMs    time.Duration `json:"delay_ms"`
 	StartAtMs  int64         `json:"start_at_ms"`
 	Runs       []runFields
+
+	Labels      []string
+	Costs       map[string]int64
+	PatienceMs  time.Duration `json:"patience_ms"`
+	TenantLimit int           `json:"tenant_limit"`
+	Worker      string
 
 	MaxBackoffMs time.Duration `json:"max_backoff_ms"`
 	Pool         string
@@ -40,7 +49,7 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		return nil, job.Define(ctx, troupe.JobOptions{Timeout: c.TimeoutMs * time.Millisecond,
 			MaxAttempts: c.MaxAttempts, MaxActive: c.MaxActive, Backlog: c.Backlog,
 			MaxBackoff: c.MaxBackoffMs * time.Millisecond, Pool: c.Pool, UniqueKeys: c.UniqueKeys,
-			OnFailure: api.TasksFailureAction{Queue: c.FailureQueue}})
+			OnFailure: api.TasksFailureAction{Queue: c.FailureQueue}, TenantLimit: c.TenantLimit})
 	}
 	if c.TimeoutMs > 0 {
 		var cancel context.CancelFunc
@@ -53,7 +62,7 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		if !c.UseDefault {
 			parameters = []byte(c.Data)
 		}
-		run, err := job.StartWith(ctx, parameters, c.runOptions(c.Key, c.Tenant))
+		run, err := job.StartWith(ctx, parameters, c.runOptions(c.Key, c.Tenant, c.Costs))
 		if err != nil {
 			return nil, err
 		} else if c.Op == "is_new" {
@@ -62,6 +71,8 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		return run.Key(), nil
 	case "start_many":
 		return c.startMany(ctx, job, c.Runs)
+	case "set_priority":
+		return nil, job.Run(c.Key).SetPriority(ctx, *c.Priority)
 	case "delete":
 		return nil, job.Run(c.Key).Delete(ctx)
 	case "status":
@@ -89,9 +100,10 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 	return nil, job.Run(c.Key).Cancel(ctx)
 }
 
-func (c *command) runOptions(key, tenant string) troupe.RunOptions {
+func (c *command) runOptions(key, tenant string, costs map[string]int64) troupe.RunOptions {
 	options := troupe.RunOptions{Key: key, Priority: c.Priority,
-		Tenant: tenant, Delay: c.DelayMs * time.Millisecond}
+		Tenant: tenant, Delay: c.DelayMs * time.Millisecond,
+		Labels: c.Labels, Costs: costs, Patience: c.PatienceMs * time.Millisecond}
 	if c.StartAtMs != 0 {
 		options.At = time.UnixMilli(c.StartAtMs)
 	}
@@ -101,7 +113,8 @@ func (c *command) runOptions(key, tenant string) troupe.RunOptions {
 func (c *command) startMany(ctx context.Context, job *troupe.Job, runs []runFields) ([][]any, error) {
 	var inputs []troupe.RunInput
 	for _, run := range runs {
-		inputs = append(inputs, troupe.RunInput{Parameters: []byte(run.Data), Options: c.runOptions(run.Key, run.Tenant)})
+		inputs = append(inputs, troupe.RunInput{Parameters: []byte(run.Data),
+			Options: c.runOptions(run.Key, run.Tenant, run.Costs)})
 	}
 	started, err := job.StartMany(ctx, inputs)
 	pairs := [][]any{}

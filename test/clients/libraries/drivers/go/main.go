@@ -122,8 +122,11 @@ func (c *command) run(ctx context.Context) (any, error) {
 		}
 		return string(value), err
 	case "define", "start", "is_new", "start_many", "name", "status", "wait", "result", "results",
-		"json", "cancel", "delete":
+		"json", "cancel", "delete", "set_priority":
 		return c.useJob(ctx, client.Job(c.Job))
+	case "drain_worker":
+		_, err := api.Tasks{Caller: client}.DrainWorker(ctx, api.TasksDrainWorkerParams{Worker: c.Worker})
+		return nil, err
 	case "check":
 		if c.target.lock.Load().Context().Err() != nil {
 			return "lost", nil

@@ -157,6 +157,8 @@ public final class Driver {
             + " " + each.state().name().toLowerCase(Locale.ROOT)).toList();
       }
       case "define" -> new Submitting(client, command).define();
+      case "set_priority" -> new Submitting(client, command).setPriority();
+      case "drain_worker" -> new Submitting(client, command).drainWorker();
       case "progress" -> target().task.progress(text("data"));
       case "subscribe" -> subscribe();
       case "balance" -> balance();

@@ -2,6 +2,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.stream.Stream;
 import troupe.Client;
@@ -20,6 +21,7 @@ record Submitting(Client client, JsonNode command) {
     if (command.has("max_attempts")) options.maxAttempts(command.get("max_attempts").asInt());
     if (command.has("max_active")) options.maxActive(command.get("max_active").asInt());
     if (command.has("backlog")) options.backlog(command.get("backlog").asInt());
+    if (command.has("tenant_limit")) options.tenantLimit(command.get("tenant_limit").asInt());
     if (command.has("max_backoff_ms")) options.maxBackoff(duration("max_backoff_ms"));
     if (command.has("pool")) options.pool(command.get("pool").asText());
     if (command.has("failure_queue")) {
@@ -40,6 +42,15 @@ record Submitting(Client client, JsonNode command) {
     }
     return job().startMany(inputs).stream()
         .map(run -> List.<Object>of(run.key(), run.isNew())).toList();
+  }
+
+  void setPriority() {
+    job().run(command.get("key").asText()).setPriority(command.get("priority").asInt());
+  }
+
+  void drainWorker() {
+    var request = new Tasks.DrainWorkerParams().worker(command.get("worker").asText());
+    new Tasks(client).drainWorker(request);
   }
 
   /** Does nothing unless the data of a `finish` asks for the runs. */
@@ -63,7 +74,13 @@ record Submitting(Client client, JsonNode command) {
     if (command.has("start_at_ms")) {
       options.at(Instant.ofEpochMilli(command.get("start_at_ms").asLong()));
     }
-    return options;
+    var labels = new ArrayList<String>();
+    command.path("labels").forEach(label -> labels.add(label.asText()));
+    var costs = new HashMap<String, Integer>();
+    run.path("costs").fieldNames()
+        .forEachRemaining(label -> costs.put(label, run.get("costs").get(label).asInt()));
+    if (command.has("patience_ms")) options.patience(duration("patience_ms"));
+    return options.labels(labels.toArray(String[]::new)).costs(costs);
   }
 
   private JobHandle job() {

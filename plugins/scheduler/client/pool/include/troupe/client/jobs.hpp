@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -48,6 +49,8 @@ struct define_options {
   std::string pool = {};     ///< The task counts against the limit that `troupe tasks pool` sets.
   bool unique_keys = false;  ///< A key starts no second run for 30 days.
   std::optional<failure_action> on_failure = {};  ///< Where a failed run is announced.
+  /// How many runs each tenant can have active. Its other runs wait in the backlog. Zero: no limit.
+  std::uint32_t tenant_limit = 0;
 };
 
 struct start_options {
@@ -68,6 +71,12 @@ struct start_options {
   /// Limits the call itself. Default: `start` waits for a connection for the session timeout, and
   /// repeats an unanswered request once.
   std::optional<milliseconds> timeout = {};
+  std::vector<std::string> labels = {};  ///< Only a worker that has all of them gets the run.
+  /// From 0 to 10,000 for each label of a worker. They replace the costs of the run's tasks, and
+  /// other workers cost 10,000.
+  std::map<std::string, std::int64_t> costs = {};
+  /// For this time after it is due, the run waits for a worker of the lowest cost.
+  milliseconds patience{0};
 };
 
 struct result_options {
@@ -109,6 +118,9 @@ public:
   results(const result_options& options = {}) const;
   /// Cancels the run, unless it has ended. `wait` returns once its tasks have stopped.
   [[nodiscard]] std::optional<call_error> cancel() const;
+  /// Gives a run that waits or executes another priority, from 0 to 9, highest first. A waiting run
+  /// keeps its age. A run that has ended gives `fault::no_node`.
+  [[nodiscard]] std::optional<call_error> set_priority(std::int32_t priority) const;
   /// Deletes the run with its results, and stops its tasks. Its key can then start a run.
   [[nodiscard]] std::optional<call_error> remove() const;
 

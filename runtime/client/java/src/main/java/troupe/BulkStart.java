@@ -77,7 +77,8 @@ final class BulkStart {
     boolean isEmpty = input.parameters != null && size == 0;
     var request = options.toInputs(isEmpty).key(run.key()).parameters(input.parameters);
     entries.add(new Entry(input, run, request,
-        MAX_FIELD_BYTES + MAX_ESCAPED_BYTES * (keyBytes + tenantBytes) + size * 4 / 3));
+        MAX_FIELD_BYTES + MAX_ESCAPED_BYTES * (keyBytes + tenantBytes) + size * 4 / 3
+            + options.placement.maxJsonBytes()));
   }
 
   private TroupeException invalid(String reason) {
@@ -99,11 +100,13 @@ final class BulkStart {
   private boolean startUntil(int end) {
     var requests = entries.subList(started, end).stream().map(Entry::request).toList();
     int size = entries.subList(started, end).stream().mapToInt(Entry::maxBytes).sum();
+    boolean isPlaced = entries.subList(started, end).stream()
+        .anyMatch(entry -> !entry.input().options.placement.isEmpty());
+    var request = new Tasks.StartRunsParams().job(job.id.name()).runs(requests);
     var sentAt = Deadline.now();
     List<Boolean> areNew;
     try {
-      areNew = job.sessionless()
-          .startRuns(new Tasks.StartRunsParams().job(job.id.name()).runs(requests)).started();
+      areNew = job.sendChecked(isPlaced, () -> job.sessionless().startRuns(request)).started();
     } catch (TroupeException error) {
       if (isInDoubt(error)) doubtEnd = Math.max(doubtEnd, end);
       if (error.isResultGone()) return true; // The keys make another call safe.

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Supplier;
 import troupe.api.Tasks;
 
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
@@ -27,6 +28,7 @@ public final class JobHandle {
   public static final class StartOptions {
     String key;
     String tenant = "";
+    RunPlacement placement = RunPlacement.NONE;
     private Integer priority;
     private long delayMs;
     private Instant at;
@@ -45,10 +47,7 @@ public final class JobHandle {
 
     /** From 0 to 9, highest first. It replaces the priorities of the run's tasks. */
     public StartOptions priority(int value) {
-      if (value < 0 || value > 9) {
-        throw badRequest("the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
-      }
-      priority = value;
+      priority = checkedPriority(value);
       return this;
     }
 
@@ -70,6 +69,27 @@ public final class JobHandle {
       return this;
     }
 
+    /** Only a worker that has all of these labels gets the run. */
+    public StartOptions labels(String... values) {
+      placement = placement.withLabels(List.of(values));
+      return this;
+    }
+
+    /**
+     * Has 0 to 10,000 for each label of a worker, and replaces the costs of the run's tasks. Other
+     * workers cost 10,000.
+     */
+    public StartOptions costs(Map<String, Integer> values) {
+      placement = placement.withCosts(values);
+      return this;
+    }
+
+    /** For this time after it is due, the run waits for a worker of the lowest cost. */
+    public StartOptions patience(Duration value) {
+      placement = placement.withPatience(value);
+      return this;
+    }
+
     StartOptions copy() {
       var copy = new StartOptions();
       copy.key = key;
@@ -77,6 +97,7 @@ public final class JobHandle {
       copy.priority = priority;
       copy.delayMs = delayMs;
       copy.at = at;
+      copy.placement = placement;
       return copy;
     }
 
@@ -102,6 +123,7 @@ public final class JobHandle {
       if (!tenant.isEmpty()) inputs.tenant(tenant);
       if (delayMs != 0) inputs.delayMs(delayMs);
       if (startAtMs() != 0) inputs.startAtMs(startAtMs());
+      placement.applyTo(inputs);
       return inputs;
     }
 
@@ -112,7 +134,13 @@ public final class JobHandle {
       if (!tenant.isEmpty()) request.tenant(tenant);
       if (delayMs != 0) request.delayMs(delayMs);
       if (startAtMs() != 0) request.startAtMs(startAtMs());
+      placement.applyTo(request);
     }
+  }
+
+  static int checkedPriority(int value) {
+    if (value >= 0 && value <= 9) return value;
+    throw badRequest("the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
   }
 
   private static TroupeException badRequest(String detail) {
@@ -136,7 +164,9 @@ public final class JobHandle {
    * to repeat. Throws BadVersion if a file or an operator has defined the job differently.
    */
   public JobHandle define(JobOptions options) {
-    tasks.defineJob(new Tasks.DefineJobParams().job(options.toJob(id.name())).byProgram(true));
+    Tasks.Job job = options.toJob(id.name());
+    sendChecked(job.tenantLimit() != null && job.tenantLimit() != 0,
+        () -> tasks.defineJob(new Tasks.DefineJobParams().job(job).byProgram(true)));
     return this;
   }
 
@@ -175,7 +205,7 @@ public final class JobHandle {
     options.applyTo(request, parameters != null && parameters.length == 0);
     Tasks.StartRunResult reply;
     try {
-      reply = sessionless().startRun(request);
+      reply = sendChecked(!options.placement.isEmpty(), () -> sessionless().startRun(request));
     } catch (TroupeException error) {
       if (!error.isResultGone()) throw explained(error, run);
       reply = new Tasks.StartRunResult(false, run.name(), false, false, ""); // It has started.
@@ -196,6 +226,10 @@ public final class JobHandle {
   /** Its calls have their whole timeout, also if the session is lost. */
   Tasks sessionless() {
     return new Tasks(monitor.transport::invoke, id.component());
+  }
+
+  <T> T sendChecked(boolean hasNewFields, Supplier<T> request) {
+    return monitor.leaderCheck.send(sessionless(), hasNewFields, request);
   }
 
   private static TroupeException explained(TroupeException error, RunHandle run) {

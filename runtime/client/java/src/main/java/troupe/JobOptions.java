@@ -11,6 +11,7 @@ public final class JobOptions {
   private static final String TASK_NAME = "main";
   private int maxActive = 3000; // The scheduler's limit.
   private int backlog = 100_000;
+  private Integer tenantLimit;
   private Integer maxAttempts;
   private Duration backoff;
   private Duration maxBackoff;
@@ -84,6 +85,16 @@ public final class JobOptions {
     return this;
   }
 
+  /** Sets how many runs each tenant can have active. Its other runs wait in the backlog. */
+  public JobOptions tenantLimit(int value) {
+    if (value <= 0) { // The server would take zero for no limit.
+      throw new TroupeException("bad_request", "the job's tenantLimit is " + value
+          + "; pass a positive number, or omit it for no limit");
+    }
+    tenantLimit = value;
+    return this;
+  }
+
   /** Lets a function set any other key of the job or of its task. */
   public JobOptions customize(BiConsumer<Tasks.Job, Tasks.Task> function) {
     customizer = function;
@@ -110,6 +121,7 @@ public final class JobOptions {
     if (maxBackoff != null) task.maxBackoffMs(Deadline.millisUp(maxBackoff));
     if (pool != null) task.pool(pool);
     var job = new Tasks.Job().name(name).tasks(List.of(task)).maxActive(maxActive).backlog(backlog);
+    if (tenantLimit != null) job.tenantLimit(tenantLimit);
     if (uniqueKeys) job.uniqueKeys(true);
     if (onFailure != null) job.onFailure(onFailure);
     customizer.accept(job, task);

@@ -140,6 +140,15 @@ public final class RunHandle {
     }
   }
 
+  /**
+   * Gives a run that waits or executes another priority, from 0 to 9, highest first. A waiting run
+   * keeps its age. NoNode means that the run has ended, or does not exist.
+   */
+  public void setPriority(int priority) {
+    job.tasks.control(new Tasks.ControlParams().action(Tasks.ControlParamsAction.SET_PRIORITY)
+        .job(job.id.name()).run(name()).priority(JobHandle.checkedPriority(priority)));
+  }
+
   /** Deletes the run with its results, and stops its tasks. Its key can then start a run. */
   public void delete() {
     job.tasks.control(new Tasks.ControlParams().action(Tasks.ControlParamsAction.DELETE_RUN)

@@ -1,0 +1,86 @@
+package troupe
+
+import (
+	"context"
+	"errors"
+	"sort"
+	"time"
+
+	"troupe.example/troupe/api"
+)
+
+// The server's limits on a run's placement.
+const (
+	maxRunLabels  = 16
+	maxCostLabels = 64
+	maxCost       = 10_000
+	maxPatience   = 3653 * 24 * time.Hour
+)
+
+func (o RunOptions) hasPlacement() bool {
+	return len(o.Labels) > 0 || len(o.Costs) > 0 || o.Patience != 0
+}
+
+func (o RunOptions) checkPlacement() *Error {
+	switch {
+	case len(o.Labels) > maxRunLabels:
+		return newError(ErrBadRequest, "the run has %d labels; pass at most %d", len(o.Labels), maxRunLabels)
+	case len(o.Costs) > maxCostLabels:
+		return newError(ErrBadRequest, "the run has %d costs; pass at most %d", len(o.Costs), maxCostLabels)
+	case o.Patience < 0 || o.Patience > maxPatience:
+		return newError(ErrBadRequest, "the patience %v is invalid; pass zero to ten years", o.Patience)
+	}
+	for _, label := range o.Labels {
+		if err := checkLabel(label); err != nil {
+			return err
+		}
+	}
+	for label, cost := range o.Costs {
+		if err := checkLabel(label); err != nil {
+			return err
+		}
+		if cost < 0 || cost > maxCost {
+			return newError(ErrBadRequest, "the cost %d of %s is invalid; pass 0 to %d", cost, label, maxCost)
+		}
+	}
+	return nil
+}
+
+func checkLabel(label string) *Error {
+	if plainKey.MatchString(label) {
+		return nil
+	}
+	return newError(ErrBadRequest, "the label %q is invalid; use 1 to 64 letters, digits, - and _", label)
+}
+
+func (o RunOptions) sortedCosts() []api.TasksAmount {
+	var costs []api.TasksAmount
+	for label, cost := range o.Costs {
+		costs = append(costs, api.TasksAmount{Name: label, Amount: api.Ptr(cost)})
+	}
+	sort.Slice(costs, func(i, j int) bool { return costs[i].Name < costs[j].Name })
+	return costs
+}
+
+// sendChecked keeps a leader of an older release from dropping a placement or a tenant limit, which an
+// upgraded member would pass on. A leader that has list_pools knows those fields, and refuses them below
+// feature level 9. So one accepted request proves that level, which never falls.
+func (j *Job) sendChecked(ctx context.Context, hasNewFields bool, send func() error) error {
+	if !hasNewFields || j.client.hasLevel9.Load() {
+		return send()
+	}
+	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
+	_, err := tasks.ListPools(ctx, api.TasksListPoolsParams{})
+	var problem *Error
+	if isOlderServer(err) && errors.As(err, &problem) {
+		problem.Detail = "Labels, Costs, Patience and TenantLimit need feature level 9, but the server is " +
+			"older than this client; upgrade all members"
+	}
+	if err != nil && !errors.Is(err, ErrNoAuth) { // Only a leader that has the method checks its grant.
+		return err
+	}
+	if err = send(); err == nil {
+		j.client.hasLevel9.Store(true)
+	}
+	return err
+}
