@@ -50,12 +50,13 @@ class JobUpgrade(unittest.TestCase):
         self.variables = environment({
             "PYTHONPATH": previous_files(self, "runtime/client/python"),
             "TROUPE_SERVER": ",".join(f"127.0.0.1:{member.native_port}" for member in members)})
+        self.callers = []
         self.call = self.session()
         self.keys, self.started = itertools.count(), []
         self.kazoo_worker = None
 
     def session(self):
-        caller = Caller(self.ensemble)
+        self.callers.append(caller := Caller(self.ensemble))
         return lambda method, **fields: caller.call(f"tasks/{method}", **fields)
 
     def spawn(self, *command):
@@ -102,8 +103,12 @@ class JobUpgrade(unittest.TestCase):
         return key
 
     def submit(self, stopping):
+        """This thread also keeps the test's sessions alive."""
         call = self.session()
-        while not stopping.wait(PAUSE_S):
+        for turn in itertools.count():
+            if stopping.wait(PAUSE_S):
+                return
+            self.callers[turn % len(self.callers)].post("/sessions/keepalive", {})
             for job in TASKS:
                 self.start(call, job)
 
