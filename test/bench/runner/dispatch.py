@@ -41,8 +41,8 @@ def start_runs(api: Api, job: str, runs: Iterable[dict[str, Any]]) -> None:
 
 def submit_parcels(api: Api, count: int, job_per_region: bool) -> None:
     for region in REGIONS:
-        costs = {"costs": [{"name": name, "amount": 0 if name == region else 5}
-                           for name in REGIONS]}
+        costs: dict[str, Any] = {"costs": [{"name": name, "amount": 0 if name == region else 5}
+                                           for name in REGIONS]}
         job, of_task, of_run = (region, costs, {}) if job_per_region else ("deliver", {}, costs)
         calls_of(api)("define_job", job={"name": job, "max_active": MAX_ACTIVE, "backlog": count,
                                          "tasks": [{"name": "t", **of_task}]})

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from support.api import Api
@@ -158,7 +158,9 @@ def run_turns(folder: pathlib.Path, removed_runs: int, results: int) -> Figures:
         define_job(server.api, "j")
         first_run, late_run = server.finish_runs(removed_runs)
     figures = []
-    for remove in (functools.partial(archive_runs, late_run=late_run), delete_runs):
+    removals: list[Callable[[pathlib.Path, int], Figures]] = [
+        functools.partial(archive_runs, late_run=late_run), delete_runs]
+    for remove in removals:
         shutil.copytree(folder / "results", folder / "copy")
         os.sync()  # Otherwise the server's syncs wait for the copy.
         figures += remove(folder / "copy", removed_runs)
