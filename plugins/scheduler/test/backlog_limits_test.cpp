@@ -243,6 +243,7 @@ TEST_CASE("a corrupt backlog quarantines its job, which can be deleted", "[backl
   std::optional<std::string> scope;
   try {
     f.finish(name);
+    f.take();
   } catch (const troupe::decision_refused& error) {
     scope = scope_of(f.common.paths, error.about().path);
   }

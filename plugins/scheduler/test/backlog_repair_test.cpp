@@ -29,7 +29,7 @@ struct failed_backlog : backlog_desk {
 
 TEST_CASE("an urgent run or another tenant's run passes the repairs", "[backlog]") {
   failed_backlog f;
-  CHECK(f.trigger().active_count() == 4);
+  CHECK(f.trigger().active_count() == 1);
   f.start("new", "other", GENERATE(0, 9));
   CHECK(std::ranges::count(f.execute(5), "new") == 1);
   CHECK(f.execute(99).size() == 36);
@@ -40,7 +40,7 @@ TEST_CASE("repairs and the backlog take turns", "[backlog]") {
   failed_backlog f;
   f.start_many("new", 40);
   const auto keys = f.execute(24);
-  CHECK(std::ranges::count_if(keys, [](auto& key) { return key.starts_with("new"); }) == 10);
+  CHECK(std::ranges::count_if(keys, [](auto& key) { return key.starts_with("new"); }) == 12);
   CHECK(f.execute(99).size() == 56);
 }
 

@@ -6,7 +6,6 @@
 
 #include "backlog_desk.hpp"
 #include "decisions/nodes/ready_index.hpp"
-#include "decisions/runs/admitting.hpp"
 #include "decisions/sources/backlog_source.hpp"
 #include "decisions/workers/restoring.hpp"
 #include "decisions/workers/unmatched.hpp"
@@ -21,7 +20,7 @@ constexpr duration one_minute = 60'000, one_hour = 60 * one_minute;
 TEST_CASE("a job accepts max_active runs and its backlog, and names both", "[backlog]") {
   backlog_desk f{10, 5};
   f.start_many("r", 15);
-  CHECK(f.trigger().active_count() == ready_tasks_ahead);
+  CHECK(f.trigger().active_count() == 1);
   CHECK_THROWS_WITH(f.start("more", "", 9), Contains("max_active 10 and backlog 5"));
   CHECK_FALSE(f.start("r14").begun);
   f.start_later("tomorrow", one_day);
@@ -33,7 +32,7 @@ TEST_CASE("a job accepts max_active runs and its backlog, and names both", "[bac
   CHECK(f.execute(20).size() == 15);
 }
 
-TEST_CASE("an urgent run or another tenant's run is among the next five", "[backlog]") {
+TEST_CASE("an urgent run or another tenant's run is among the next three", "[backlog]") {
   backlog_desk f;
   f.common.growth.period = GENERATE(0, one_minute);
   const bool is_urgent = GENERATE(true, false);
@@ -43,7 +42,7 @@ TEST_CASE("an urgent run or another tenant's run is among the next five", "[back
   f.pass(one_hour);
   f.start("small", is_urgent ? "acme" : "bakery", is_urgent ? 9 : no_priority);
   if (!executing.job.empty()) f.finish(executing);
-  CHECK(std::ranges::count(f.execute(5), "small") == 1);
+  CHECK(std::ranges::count(f.execute(3), "small") == 1);
 }
 
 TEST_CASE("tenants take turns, and a cancellation costs no turn", "[backlog]") {
@@ -51,9 +50,9 @@ TEST_CASE("tenants take turns, and a cancellation costs no turn", "[backlog]") {
   for (const auto* key : {"a1", "a2", "a3", "a4", "b1", "b2", "b3", "c1"})
     f.start(key, {key, 1});
   f.decide([](book& with) { cancel_all(with, "j", "k-b1"); });
-  CHECK(f.execute(3) == run_keys{"a1", "b2", "a2"});
+  CHECK(f.execute(3) == run_keys{"a1", "a2", "b2"});
   f.start("d1", "d");
-  CHECK(f.execute(9) == run_keys{"c1", "b3", "a3", "d1", "a4"});
+  CHECK(f.execute(9) == run_keys{"c1", "a3", "b3", "d1", "a4"});
   CHECK(f.node_names("/tasks/eu/.sdk/data/backlog/j/index").empty());
   CHECK(f.trigger().backlog.bytes == 0);
 }
@@ -66,7 +65,7 @@ TEST_CASE("a tenant that submits one run at a time starves no other", "[backlog]
     f.start(key, key);
     std::ranges::copy(f.execute(2), std::back_inserter(order));
   }
-  CHECK(order == run_keys{"a0", "b0", "a1", "b1", "a2", "b2"});
+  CHECK(order == run_keys{"a0", "a1", "b0", "a2", "b1", "a3"});
 }
 
 TEST_CASE("runs that are ahead only through waiting get every second turn", "[backlog]") {
@@ -76,10 +75,10 @@ TEST_CASE("runs that are ahead only through waiting get every second turn", "[ba
   CHECK(f.execute(1) == run_keys{"old0"});
   f.pass(one_hour);
   f.start_many("urgent", 3, {"j", {.priority = 9}});
-  CHECK(f.execute(9) == run_keys{"early", "old1", "urgent0", "old2", "urgent1", "old3", "urgent2"});
+  CHECK(f.execute(9) == run_keys{"early", "urgent0", "old1", "urgent1", "old2", "urgent2", "old3"});
 }
 
-TEST_CASE("one batch fills the free slots that fit, and keeps four tasks ready", "[backlog]") {
+TEST_CASE("one batch fills the free slots that fit, and creates no other run", "[backlog]") {
   backlog_desk f{max_active_limit};
   f.definition.tasks[0].needs.labels = {"van"};
   f.define();
@@ -87,7 +86,7 @@ TEST_CASE("one batch fills the free slots that fit, and keeps four tasks ready",
   f.worker("other", 2, "slots: 50");
   f.worker("w", 1, "slots: 30\nlabels: van");
   CHECK(f.assign().given_out == 30);
-  CHECK(f.trigger().active_count() == 34);
+  CHECK(f.trigger().active_count() == 30);
 }
 
 TEST_CASE("a final report's decision can assign the next run", "[backlog]") {
@@ -312,13 +311,13 @@ TEST_CASE("the tasks of a mistyped label do not hold back the corrected runs", "
   f.define();
   f.start_many("r", 20);
   CHECK(f.execute(1).empty());
-  REQUIRE(f.status().in_line == 16);
+  REQUIRE(f.status().in_line == 19);
   f.definition.tasks[0].needs.labels = {};
   f.define();
   f.ring();
-  CHECK(f.status().in_line == 12);
+  CHECK(f.status().in_line == 19);
   CHECK_THAT(f.explain(), Contains("wait for a busy worker"));
-  CHECK(f.execute(20).size() == 16);
+  CHECK(f.execute(20).size() == 19);
   const auto unmatched = f.decide(
       [](book& with) { return find_unmatched_jobs(with, classes_after(with, {}, most_classes)); });
   CHECK_THAT(unmatched.at("j"), Contains("earlier definition, so cancel them"));

@@ -10,7 +10,6 @@
 
 #include "backlog_desk.hpp"
 #include "decisions/nodes/list_buffer.hpp"
-#include "decisions/runs/admitting.hpp"
 
 namespace scheduler_tests::buffered_lists {
 namespace {
@@ -75,8 +74,8 @@ TEST_CASE_METHOD(backlog_desk, "a backlog's runs go straight into the free slots
     const auto& [is_deleted, path] = change;
     return !is_deleted && path.starts_with("/tasks/eu/ready/") && path.ends_with(".a");
   };
-  CHECK(std::ranges::count_if(tree.changes(), is_new_entry) == int{ready_tasks_ahead});
-  CHECK(trigger().active_count() == 50 + ready_tasks_ahead);
+  CHECK(std::ranges::count_if(tree.changes(), is_new_entry) == 0);
+  CHECK(trigger().active_count() == 50);
 }
 
 }  // namespace

@@ -79,12 +79,14 @@ TEST_CASE("a postponed run that is due goes ahead of its tenant's backlog", "[po
   CHECK(f.execute(2) == run_keys{"r1", "r2"});
   CHECK_THAT(f.explain(), Catch::Contains("1 active run waiting for RetryLater") &&
                               Catch::Contains("the next is due at"));
+  const auto executing = f.take();
   f.pass(5'000);
   f.ring();
   CHECK_THAT(f.why_waiting("r0"), Catch::Contains("its turn") && Catch::Contains("max_active"));
   CHECK_THAT(f.explain(), Catch::Contains("has been due since"));
   CHECK_FALSE(f.summary("r0").in_backlog);
-  CHECK(f.execute(3) == run_keys{"r3", "r0", "r4"});
+  f.finish(executing);
+  CHECK(f.execute(2) == run_keys{"r0", "r4"});
   CHECK(f.record({"j", "k-r0", "a"}).attempts.size() == 3);
 }
 
@@ -96,8 +98,8 @@ TEST_CASE("postponed runs lock no start out of a job without a backlog", "[postp
   f.start("x", "beta");
   f.start("y", "beta");
   CHECK_THROWS_WITH(f.start("z", "beta"), Catch::Contains("max_active"));
-  CHECK(f.execute(5) == run_keys{"acme0", "acme1", "x", "acme2", "y"});
-  CHECK(f.execute(99).size() == 7);
+  CHECK(f.execute(6) == run_keys{"acme0", "acme1", "acme2", "x", "acme3", "y"});
+  CHECK(f.execute(99).size() == 6);
   f.check_nothing_is_left();
 }
 

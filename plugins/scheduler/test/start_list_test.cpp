@@ -83,7 +83,7 @@ TEST_CASE("a list of many tenants changes a bounded part of the index", "[start_
       rest = rest.subspan(accepted);
     }
   }
-  CHECK(desk.trigger().backlog.in_line == 12'000 - 4);
+  CHECK(desk.trigger().backlog.in_line == 12'000 - 1);
   CHECK(fewest < 300);
   CHECK(fewest > 30);
 }

@@ -73,7 +73,7 @@ struct waiting_class {
   std::vector<one> first;
   std::size_t listed = 0;  ///< names of the tree that `list_first` has looked at, about
   std::vector<std::string> offers = {};  ///< Their paths; set by `list_first`.
-  std::size_t places = 0;  ///< How many runs may leave the job's backlog, if there are placeholders.
+  std::size_t places = 0;  ///< With placeholders: how many runs may leave the backlog.
 };
 
 /// Classes in the order of their names, from the one after `after` on and around, at most `most`.

@@ -233,7 +233,8 @@ void check_definition(book& with, const job_definition& job,
   if (const auto checked = check_new_job(job); !checked) {
     refuse(error_code::bad_arguments, checked.error().message);
   }
-  if (job.overlap.tenant_limit > 0) with.tree().require_level(troupe::feature_level::v0_9, "tenant_limit");
+  if (job.overlap.tenant_limit > 0)
+    with.tree().require_level(troupe::feature_level::v0_9, "tenant_limit");
   schedule_of(with, job);
   const auto* record = with.job(job.name);
   if (record == nullptr) {
@@ -268,7 +269,8 @@ std::uint32_t define_job(book& with, const job_definition& job, const troupe::id
   record.by_program = false;
   record.is_upgraded = true;
   create_node(with.tree(), with.paths().definition(job.name, record.revision), encode(job));
-  if (job.overlap.tenant_limit != previous_limit) apply_tenant_limit(with, job.name, previous_limit);
+  if (job.overlap.tenant_limit != previous_limit)
+    apply_tenant_limit(with, job.name, previous_limit);
   arm_trigger(with, job.name);
   return record.revision;
 }

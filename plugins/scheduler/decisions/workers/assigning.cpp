@@ -207,8 +207,8 @@ private:
     std::set<std::string_view> names;
     for (const auto& [slot, cost] : costs)
       if (cost > 0)
-        names.merge(
-            cheaper_kinds(unread_, plan.workers[slot.first], slot.second, cost, plan.chosen.size()));
+        names.merge(cheaper_kinds(unread_, plan.workers[slot.first], slot.second, cost,
+                                  plan.chosen.size()));
     return names;
   }
 

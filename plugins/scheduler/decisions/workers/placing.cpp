@@ -188,7 +188,8 @@ assignment place(book& with, const std::vector<candidate>& chosen,
   failed_workers failed;
   failed.reserve(chosen.size());
   for (const auto& task : chosen)
-    failed.push_back(workers_that_failed(task.which->lanes ? nullptr : with.task(task.which->name)));
+    failed.push_back(
+        workers_that_failed(task.which->lanes ? nullptr : with.task(task.which->name)));
   leave_worse_workers(tasks, workers, cost, failed, given);
   return given;
 }

@@ -60,7 +60,8 @@ std::vector<candidate> those_in_need(book& with, const batch_limits& limits) {
     auto of = look_into(with, path);
     if (!lacks_room(of.what) || with.aside().has_job(with.paths(), of.what.job)) continue;
     list_first(with, of, most_of_class);
-    on_behalf_of(with.paths().job(of.what.job), [&] { list_offered_runs(with, of, most_of_class); });
+    on_behalf_of(with.paths().job(of.what.job),
+                 [&] { list_offered_runs(with, of, most_of_class); });
     listed += of.listed;
     ++kinds;
     for (auto& one : of.first) {

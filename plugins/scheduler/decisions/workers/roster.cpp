@@ -108,7 +108,8 @@ void inbox_reader::read(const task_name& name, std::vector<held_task>& into) {
   }
   const auto& needs = placed ? *placed : known.demands[task->definition];
   const bool is_suspect = suspect_units(*task, definition) > 0;
-  into.push_back({name, task, {matters, definition.weight, &needs, known.job.name}, is_suspect, placed});
+  into.push_back(
+      {name, task, {matters, definition.weight, &needs, known.job.name}, is_suspect, placed});
 }
 
 roster workers_after(book& with, std::string_view after, std::size_t most) {
