@@ -1,7 +1,8 @@
-// The buttons that control jobs, runs and tasks.
+// The buttons that control jobs, runs, tasks and workers.
 
 import type { Child, Context, Field } from "troupe/console";
 import { Job, JobDetails, Run, Task, runHref, runLabel } from "./model";
+import { PLACEMENT_FIELDS, checkLeader, placementOf } from "./placement";
 
 const ENDED = ["succeeded", "skipped", "cancelled", "dead"];
 /** The states in which an operator may decide a task's outcome. */
@@ -14,9 +15,12 @@ async function start(context: Context, job: string): Promise<void> {
     { name: "key", label: "Key", value: `manual-${Date.now().toString(36)}`, required: true,
       help: "Any text that names this piece of work. A repeated key starts no second run." },
     { name: "parameters", label: "Parameters", kind: "multiline" },
-  ], async ({ key, parameters }) => {
+    ...PLACEMENT_FIELDS,
+  ], async ({ key, parameters, ...values }) => {
+    const placement = placementOf(values);
+    if (placement) await checkLeader(context);
     const reply = await context.call<{ run: string; started: boolean; reused_key: boolean }>(
-      "start_run", { job, key: key.trim(), parameters });
+      "start_run", { job, key: key.trim(), parameters, ...placement });
     if (!reply.started) throw new Error(`The run ${reply.run} exists already. Choose another key.`);
     [run, reused] = [reply.run, reply.reused_key];
   });
@@ -31,6 +35,29 @@ export function jobButtons(context: Context, { job, paused }: Job): Child {
     !paused && [ui.button("Run", () => start(context, job)), " "],
     ui.button(paused ? "Resume" : "Pause", () => context.call("control", { action, job })),
   ];
+}
+
+export function tenantLimitButton(context: Context, { summary, definition }: JobDetails): Child {
+  const { ui } = context;
+  const { job } = summary;
+  const source = summary.by_program ? "its program defines it again"
+    : definition.job_set && "its files are applied again";
+  return definition.backlog > 0 && ui.button("Tenant limit", () => ui.form({
+    title: `Limit the tenants of ${job}`, action: "Set limit",
+    body: "A tenant's further runs wait in the backlog. Active runs continue." +
+      (source ? ` The job keeps this limit until ${source}.` : ""),
+  }, [{ name: "limit", label: "Active runs for each tenant", kind: "number", required: true,
+        value: `${definition.tenant_limit}`, help: "0 means no limit." }], async ({ limit }) => {
+    await checkLeader(context);
+    // The page's copy can be old, and has the URL of a webhook masked.
+    const current = await context.call<JobDetails>("describe_job",
+      { job, without_runs: true, whole_url: true });
+    // Without `by_program`, the job's workers would fail to define it at their next start.
+    await context.call("define_job", {
+      job: { ...current.definition, tenant_limit: Number(limit) },
+      by_program: current.summary.by_program,
+    });
+  }));
 }
 
 interface Repair {
@@ -100,6 +127,27 @@ export function runButton(context: Context, job: string, summary: Run): Child {
     title: `Cancel run: ${job} ${runLabel(summary)}?`, action: "Cancel run", danger: true,
     body: "Waiting tasks are cancelled, and workers stop the running ones.",
   }, [], () => context.call("control", { action: "cancel_run", job, run })), "danger");
+}
+
+export function priorityButton(context: Context, job: string, summary: Run): Child {
+  const { ui } = context;
+  const { run, state } = summary;
+  return state === "active" && ui.button("Change priority", () => ui.form({
+    title: `Change the priority of ${job} ${runLabel(summary)}`, action: "Set priority",
+    body: "A waiting run keeps its age, and a running task continues.",
+  }, [{ name: "priority", label: "Priority", choices: [..."9876543210"],
+        value: `${summary.priority}`, help: "9 is the most urgent." }], ({ priority }) =>
+    context.call("control", { action: "set_priority", job, run, priority: Number(priority) })));
+}
+
+export function drainButton(context: Context, worker: string, isDrained: boolean): Child {
+  const { ui } = context;
+  if (isDrained)
+    return ui.button("End drain", () => context.call("drain_worker", { worker, draining: false }));
+  return ui.button("Drain", () => ui.form({
+    title: `Drain ${worker}?`, action: "Drain worker",
+    body: "The worker finishes what it runs and gets no new tasks, also after a restart.",
+  }, [], () => context.call("drain_worker", { worker })));
 }
 
 export function deleteRunButton(context: Context, job: string, summary: Run): Child {

@@ -1,9 +1,10 @@
 // The runs in a job's backlog, of all tenants or of one.
 
 import type { Child, Column, Context } from "troupe/console";
-import { deleteBacklogButton, runButton } from "./actions";
+import { deleteBacklogButton, priorityButton, runButton } from "./actions";
 import { backlogHref, tenantCard, tenantLink, volumeFigures } from "./job_volume";
 import { JobDetails, Run, runLink } from "./model";
+import { placementEntries } from "./placement";
 
 const PAGE_SIZE = 100;
 /** The server searches about 2,000 held or booked runs for a tenant in each call. */
@@ -63,8 +64,10 @@ export function backlogList(context: Context, job: string, query: BacklogQuery):
     ["Run", run => runLink(context, job, run)],
     ["Tenant", run => tenantLink(context, job, run.tenant)],
     ["Priority", ({ priority }) => (priority >= 0 ? priority : "–")],
+    ["Placement", ({ placement }) => placementEntries(context, placement)
+      .map(([name, text]) => `${name.toLowerCase()} ${text}`).join("; ") || "–"],
     ["Due", run => ui.time(run.due_ms)],
-    ["", run => runButton(context, job, run), "right"],
+    ["", run => [priorityButton(context, job, run), " ", runButton(context, job, run)], "right"],
   ];
   const title = tenant === undefined ? null
     : tenant ? `Runs of “${tenant}”` : "Runs without a tenant";

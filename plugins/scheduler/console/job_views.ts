@@ -1,7 +1,7 @@
 // One job with its definition and its runs.
 
 import type { Child, Context } from "troupe/console";
-import { jobButtons, runButton } from "./actions";
+import { jobButtons, runButton, tenantLimitButton } from "./actions";
 import { backfill } from "./backfill";
 import { BacklogQuery, backlogList, tenantFilter } from "./backlog_list";
 import { jobGraph } from "./dag";
@@ -54,6 +54,7 @@ function jobProperties(context: Context, { summary, definition }: JobDetails): C
     ["Last success", ui.time(summary.last_success_ms)],
     ["Next run", ui.time(summary.paused ? 0 : summary.next_ms)],
     ["Overlap", definition.overlap],
+    ["Tenant limit", definition.tenant_limit > 0 && ui.format.count(definition.tenant_limit)],
     ...definition.follows.map(other =>
       ["Follows", ui.link(context.href("job", other), other)] as const),
     ["On failure", failureAction(context, definition)],
@@ -182,6 +183,7 @@ export function jobView(context: Context, job: string): Child {
       tenantCard(context, summary),
       ui.card("Overview", jobProperties(context, { summary, definition }), [
         jobButtons(context, summary),
+        tenantLimitButton(context, { summary, definition }),
         (summary.schedule || summary.held_fire_times > 0) &&
           ui.button("Backfill", () => backfill(context, summary)),
       ]),

@@ -2,6 +2,12 @@
 
 import type { Child, Context, Tone } from "troupe/console";
 
+export interface Placement {
+  labels: string[];
+  costs: { name: string; amount: number }[];
+  patience_ms: number;
+}
+
 export interface Run {
   run: string;
   state: string;
@@ -19,6 +25,7 @@ export interface Run {
   tenant: string;
   priority: number;
   in_backlog: boolean;
+  placement?: Placement;
 }
 
 export interface Backlog {
@@ -71,6 +78,8 @@ export interface TaskDefinition extends Environment {
 export interface JobDefinition extends Environment {
   tasks: TaskDefinition[];
   overlap: string;
+  backlog: number;
+  tenant_limit: number;
   follows: string[];
   parameters?: string;
   parameters_base64?: string;

@@ -1,10 +1,11 @@
 // One run: its graph, timeline and tasks.
 
 import type { Child, Context } from "troupe/console";
-import { runButton, taskButtons } from "./actions";
+import { priorityButton, runButton, taskButtons } from "./actions";
 import { runGraph } from "./dag";
 import { Attempt, JobDetails, Run, Task, TaskDefinition, elapsed, runHref, runLabel, shownState,
   stateBadge, toneOf, words } from "./model";
+import { placementEntries } from "./placement";
 import { loadTask, taskCard } from "./task_card";
 import { LogReader, loadTail, logHref } from "./task_log";
 import { timeline } from "./timeline";
@@ -16,23 +17,33 @@ interface Outcome {
   summary?: Run;
   tasks?: Task[];
   waiting?: string;
+  runs_ahead?: number;
   parameters?: string;
   parameters_base64?: string;
 }
 
 /** Shows what the run was started with. The server omits parameters that the user may not read. */
-function requestCard({ ui }: Context, { run, key, tenant, priority }: Run,
+function requestCard(context: Context, { run, key, tenant, priority, placement }: Run,
                      { parameters, parameters_base64 }: Partial<Outcome>): Child {
+  const { ui } = context;
   const entries: (readonly [string, Child])[] = [
     ["Key", key && ui.h("span", { class: "mono" }, key)],
     ["Name", key && !run.startsWith("k-") && ui.h("span", { class: "mono" }, run)],
     ["Tenant", tenant],
     ["Priority", priority >= 0 && `${priority}`],
+    ...placementEntries(context, placement),
     ["Parameters", parameters && ui.code(parameters)],
     ["Parameters (base64)", parameters_base64 && ui.code(parameters_base64)],
   ];
   const given = entries.filter(([, value]) => value);
   return given.length > 0 && ui.card("Request", ui.properties(given));
+}
+
+/** The server gives -1 unless the run is in line. */
+function positionText({ ui }: Context, ahead = -1): string {
+  if (ahead < 0) return "";
+  if (ahead === 0) return "It is next in its job. ";
+  return `About ${ui.format.count(ahead)} ${ahead === 1 ? "run is" : "runs are"} ahead of it. `;
 }
 
 /** Returns null if the revision is no longer kept, or the caller may not read it. */
@@ -110,9 +121,12 @@ export function runView(context: Context, job: string, run: string, selected?: s
     heading,
     context.live(load, ({ summary, status, tasks, task, explanation, details, tail, nowMs }) => {
       if (!summary) return ui.card(null, ui.empty("There is no such run", explanation));
+      const runButtons =
+        [priorityButton(context, job, summary), " ", runButton(context, job, summary)];
       if (summary.in_backlog) {
         return [ui.notice("info", `This run has not started: ${summary.waiting}. `,
-          runButton(context, job, summary)), requestCard(context, summary, status)];
+          positionText(context, status.runs_ahead), runButtons),
+        requestCard(context, summary, status)];
       }
       const succeeded = tasks.filter(one => one.state === "succeeded").length;
       const buttons = (subject: Task) => taskButtons(context, job, summary, subject);
@@ -139,7 +153,7 @@ export function runView(context: Context, job: string, run: string, selected?: s
           `This run is large, so the page covers only its first ${tasks.length} tasks.`),
         ui.card("Graph", definition ? runGraph(context, definition, tasks, href, selected)
           : ui.empty(`Revision ${summary.revision} of the job is not available`),
-        runButton(context, job, summary)),
+        runButtons),
         task && details ? taskCard(context, task, details, tail,
           attempt => logHref(context, job, run, task.task, attempt), buttons(task))
           : selected && ui.notice("warn", `This run has no task ${selected}.`),

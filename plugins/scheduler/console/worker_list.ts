@@ -1,7 +1,7 @@
 // The registered workers, their tasks, and the tasks that wait for a worker.
 
 import type { Child, Column, Context } from "troupe/console";
-import { cancelTaskButton } from "./actions";
+import { cancelTaskButton, drainButton } from "./actions";
 import { runHref } from "./model";
 
 interface Worker {
@@ -11,6 +11,7 @@ interface Worker {
   labels: string[];
   resources: { name: string; amount: number }[];
   draining: boolean;
+  drained: boolean;
   session: string;
   since_ms: number;
   tasks: number;
@@ -34,6 +35,7 @@ function partsOf(name: string): [string, string, string] {
 }
 
 function stateOf({ ui }: Context, worker: Worker): Child {
+  if (worker.drained) return ui.badge(worker.tasks > 0 ? "draining" : "drained", "warn");
   if (worker.hung_slots) return ui.badge(`${worker.hung_slots} hung`, "warn");
   if (worker.stalled) return ui.badge("stalled", "warn");
   if (worker.draining) return ui.badge("draining", "warn");
@@ -73,6 +75,7 @@ export function workerList(context: Context, after: string): Child {
       [...labels, ...resources.map(({ name, amount }) => `${name}=${amount}`)].join(", ") || "–"],
     ["Tasks", worker => assignments(context, worker)],
     ["Registered", worker => ui.time(worker.since_ms)],
+    ["", ({ worker, drained }) => drainButton(context, worker, drained), "right"],
   ];
   const load = () => context.call<{ workers: Worker[]; next: string }>("list_workers", { after });
   return context.live(load, ({ workers, next }) => [

@@ -58,7 +58,7 @@ class SubmittedWork(BrowserCase):
         for state in ("succeeded", "succeeded", "failed"):
             self.finish(state)
         browser.click("deliver")
-        self.see_figures(successes_a_minute="2", failures_a_minute="1", in_the_backlog="106")
+        self.see_figures(successes_a_minute="2", failures_a_minute="1", in_the_backlog="107")
         browser.see("Largest tenants", "acme", HOSTILE, "k-order:0", "a program")
         browser.fill(**{"run-key": "order:999"})
         browser.click("Find")
@@ -179,6 +179,37 @@ class SubmittedWork(BrowserCase):
         for _ in range(4):
             self.finish("succeeded")
         browser.see("No failed runs")
+
+    def test_placement_priority_tenant_limit_and_drain(self) -> None:
+        browser = self.browser
+        self.define("deliver", backlog=10, on_failure={"webhook": "https://example.com/secret"})
+        self.call("start_run", job="deliver", key="first", labels=["van"], priority=5)
+        self.open("job/deliver")
+        browser.click("Tenant limit")
+        browser.fill(limit="2")
+        browser.confirm("Set limit")
+        browser.see("Tenant limit\n2", "a program", within=".properties")
+
+        browser.click("Run")
+        browser.fill(key="second", labels="van", costs="north", patience="600")
+        browser.click("Start")
+        browser.see("The cost “north” is invalid", within="dialog")
+        browser.fill(costs="north=0, east=5")
+        browser.confirm("Start")
+        browser.see("Labels\nvan", "north=0", "east=5", "Patience", within=".properties")
+        browser.see("About 1 run is ahead of it", within=".notice")
+        browser.click("Change priority")
+        browser.fill(priority="9")
+        browser.confirm("Set priority")
+        browser.see("It is next in its job", within=".notice")
+        browser.screenshot("run-with-placement")
+
+        self.open("workers")
+        browser.click("Drain")
+        browser.confirm("Drain worker")
+        browser.see("drained", within="table")
+        browser.click("End drain")
+        browser.see("busy", within="table")
 
     def test_a_worker_with_load_and_a_run_without_a_worker(self) -> None:
         self.open("workers")
