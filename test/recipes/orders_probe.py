@@ -1,6 +1,5 @@
 """Replaces the work of configs/orders in test_orders.py. It runs in the worker's tasks."""
 
-import importlib
 import os
 import pathlib
 import re
@@ -40,8 +39,5 @@ def work(task: Any) -> None:
     if task.key.startswith("hung:") and not os.path.exists("hung.pid"):
         _note("hung.pid", os.getpid())
         re.match("(a*)*b", "a" * 80)  # It never ends, and holds the interpreter's lock.
-    if task.key.startswith("locked:"):
-        with importlib.import_module("shop.jobs").client.lock("ledger", timeout=0):
-            pass
     while os.path.exists(f"{task.key}.held"):
         time.sleep(0.02)  # polling

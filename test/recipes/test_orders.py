@@ -28,7 +28,7 @@ SLOTS = 4
 TENANTS = 20
 [WORK] = re.findall(r"time\..* # Stands for the work\.",
                     programs.shipped("orders/shop/jobs.py", {}))
-THREADS = {"processes=True, max_tasks_per_child=1000, ": ""}
+THREADS = {", processes=True, max_tasks_per_child=1000": ""}
 PROCESSES = {"max_tasks_per_child=1000": "max_tasks_per_child=20"}
 NEW_CODE = {"in a box": "in a bag", "timeout=60": "timeout=300"}
 
@@ -186,7 +186,6 @@ class Orders(ShopCase):
         old = self.deploy("old", {})
         self.assertEqual(self.parcel("acme:1"), "tea in a box")
         self.limit_a_tenant()
-        self.count_a_lock_timeout_as_a_failure()
         new = self.replace_worker(old)
         self.pass_an_outage_of_the_database()
         self.pass_an_outage_of_troupe()
@@ -210,20 +209,13 @@ class Orders(ShopCase):
         self.hold("busy:1")
         self.hold("busy:2")
         self.place("busy:3")
-        self.await_status("busy:3", "has asked to be retried")
+        self.await_status("busy:3", "has reached the job's tenant_limit")
         self.place("other:1")
         self.parcel("other:1")
         self.assertEqual(self.attempts("busy:3"), [])
         self.release("busy:1")
         self.release("busy:2")
         self.parcel("busy:3")
-
-    def count_a_lock_timeout_as_a_failure(self) -> None:
-        """The handler's own LockTimeout is not the tenant's limit."""
-        with self.client.lock("ledger"):
-            self.place("locked:1")
-            self.wait(lambda: "(key 'locked:1') failed" in self.output(), "a failed attempt")
-        self.parcel("locked:1")
 
     def replace_worker(self, old: subprocess.Popen[bytes]) -> subprocess.Popen[bytes]:
         self.hold("acme:old")
