@@ -69,7 +69,8 @@ class SubmittedWork(HandleCase):
             for key in keys:
                 job.result(key)
             runs = sorted(map(job.summary, keys), key=lambda run: run["ended_ms"])
-            self.assertEqual([run["tenant"] for run in runs].index("small ü"), 1)
+            # The first run has not waited, so it was no turn of its tenant.
+            self.assertEqual([run["tenant"] for run in runs].index("small ü"), 2)
         self.play(scenario)
 
     def test_start_times(self) -> None:
