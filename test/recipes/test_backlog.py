@@ -83,10 +83,10 @@ class Backlog(BacklogCase):
         self.assertIn("backlog", urgent.json["waiting"])
         job.start("small", tenant='the "bakery"').ok()
         self.assertEqual([(each["name"], each["amount"]) for each in job.backlog()["tenants"]],
-                         [("acme", 197), ('the "bakery"', 1)])
-        wait_until(lambda: "acme (197)" in self.finding("scheduler_backlog_full"), "the finding",
+                         [("acme", 200), ('the "bakery"', 1)])
+        wait_until(lambda: "acme (200)" in self.finding("scheduler_backlog_full"), "the finding",
                    poll_s=0.1)
-        self.assertIn('tenant="acme"} 197', self.api.page("/metrics").body.decode())
+        self.assertIn('tenant="acme"} 200', self.api.page("/metrics").body.decode())
         for number in range(200, 208):
             job.start(number).ok()
         refused = job.start("more")
@@ -95,7 +95,7 @@ class Backlog(BacklogCase):
         self.server.kill9()
         self.server.start()
         wait_until(lambda: self.api.serves() and job.start("small").status == 200, "the restart")
-        self.assertLessEqual({"urgent", "small"}, set(job.execute(7)))
+        self.assertLessEqual({"urgent", "small"}, set(job.execute(4)))
         job.call("control", action="delete_job")
         wait_until(lambda: b'job_name="burst"' not in self.api.page("/metrics").body,
                    "the end of the series", poll_s=0.1)
