@@ -7,7 +7,7 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "decisions/archive/outcome.hpp"
+#include "decisions/archive/run_facts.hpp"
 
 namespace scheduler {
 
