@@ -14,8 +14,8 @@
 #include <troupe/base/prng.hpp>
 
 #include "backlog_desk.hpp"
+#include "codec/history_codec.hpp"
 #include "decisions/archive/archive.hpp"
-#include "decisions/archive/history_record.hpp"
 #include "decisions/archive/level8_history.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/sources/start_list.hpp"

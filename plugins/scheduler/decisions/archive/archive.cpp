@@ -9,7 +9,7 @@
 #include <troupe/base/znode_path.hpp>
 #include <troupe/sdk/txn.hpp>
 
-#include "decisions/archive/history_record.hpp"
+#include "codec/history_codec.hpp"
 #include "decisions/archive/key_index.hpp"
 #include "decisions/archive/level8_history.hpp"
 #include "decisions/nodes/backlog_store.hpp"

@@ -5,9 +5,9 @@
 
 #include <troupe/base/text.hpp>
 
+#include "codec/history_codec.hpp"
 #include "core/znodes/explanation_lines.hpp"
 #include "decisions/archive/hang_notes.hpp"
-#include "decisions/archive/history_record.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 

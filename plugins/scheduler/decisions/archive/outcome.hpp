@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "decisions/archive/run_facts.hpp"
+#include "core/znodes/run_facts.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {

@@ -1,9 +1,10 @@
-#include "decisions/archive/history_record.hpp"
+#include "codec/history_codec.hpp"
 
 #include <schemas/scheduler.capnp.h>
 
 #include "codec/attempt_codec.hpp"
 #include "codec/capnp_bytes.hpp"
+#include "core/runs/names.hpp"
 
 namespace scheduler {
 namespace {

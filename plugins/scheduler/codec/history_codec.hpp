@@ -7,7 +7,7 @@
 
 #include <troupe/base/blob.hpp>
 
-#include "decisions/archive/run_facts.hpp"
+#include "core/znodes/run_facts.hpp"
 
 namespace scheduler {
 
