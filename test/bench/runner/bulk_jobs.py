@@ -23,7 +23,7 @@ from .python_jobs import PROGRAMS
 from .queues import QueueTroupe, Redis
 from .servers import BenchError, binary
 from .single import figure
-from .turns import await_archive
+from .turns import await_archive, await_scheduler
 
 NODE_MODULES = ROOT / "build/bullmq/node_modules"
 MAX_CHANGES = 6.5
@@ -54,27 +54,23 @@ def programs_for(server: QueueTroupe | Redis) -> tuple[Sequence[object], Sequenc
     return program, [*program, "work"]
 
 
-def submit_and_work(server: QueueTroupe, count: int) -> None:
-    program, worker = programs_for(server)
-    output_of([*program, "submit", count])
-    output_of([*worker, count])
-
-
-def time_with_archiving(folder: pathlib.Path, count: int) -> float:
-    """Returns the server's microseconds for a run that moves to the history when it has ended."""
-    server = QueueTroupe(folder)
+def archiving_time(server: QueueTroupe, count: int) -> float:
+    """Returns the microseconds for each finished run. A new leader archives at once."""
+    server.stop()
     server.set_option("tasks.keep_runs", "0s")
-    with server:
-        idle = server_seconds(server.pid)
-        submit_and_work(server, count)
-        await_archive(Api(server.http_port), "bench", f"k-p{max(count - 1000, 1)}")
-        return (server_seconds(server.pid) - idle) / count * 1e6
+    server.start()
+    loaded = server_seconds(server.pid)
+    await_scheduler(api := Api(server.http_port))
+    await_archive(api, "bench", f"k-p{max(count - 1000, 1)}")
+    return (server_seconds(server.pid) - loaded) / count * 1e6
 
 
 def znode_changes(folder: pathlib.Path, count: int) -> float:
     """Returns the changes for each run, as the server's whole log has them."""
     with QueueTroupe(folder) as server:
-        submit_and_work(server, count)
+        program, worker = programs_for(server)
+        output_of([*program, "submit", count])
+        output_of([*worker, count])
         server.stop()
         command = [server.program, "inspect", str(server.data_dir), "--transactions", "--json"]
         with subprocess.Popen(command, stdout=subprocess.PIPE) as log:
@@ -100,6 +96,8 @@ def measure(server: QueueTroupe | Redis, count: int) -> Reading:
                 "server time per run": (server_seconds(server.pid) - idle) / count * 1e6,
                 "memory per finished run": (server.resident_kib() - empty) * 1024 / count}
     output_of([*program, "check", count])
+    if isinstance(server, QueueTroupe):
+        reading["with archiving"] = reading["server time per run"] + archiving_time(server, count)
     return reading
 
 
@@ -110,18 +108,17 @@ def bullmq(folder: pathlib.Path, timing: Timing, kinds: list[str], count: int = 
         raise BenchError("BullMQ is not installed; `./dev bench bullmq` installs it with npm, and "
                          "--only troupe leaves it out")
     readings: dict[str, list[Reading]] = {name: [] for name in names}
-    archiving = []
     for _ in range(timing.rounds):
         for name in names:
             with (QueueTroupe if name == "troupe" else Redis)(folder / name) as server:
                 readings[name].append(measure(server, count))
-        archiving.append(time_with_archiving(folder / "archiving", count))
     figures = [at_most(sampled("log bytes to start a run",
                                (each["log bytes"] for each in readings["troupe"]), "B"),
                        MAX_LOG_BYTES),
                figure("znode changes per run", znode_changes(folder / "changes", count // 5),
                       "changes", MAX_CHANGES),
-               sampled("server time per run with archiving, troupe", archiving, "µs")]
+               sampled("server time per run with archiving, troupe",
+                       (each["with archiving"] for each in readings["troupe"]), "µs")]
     for subject, unit in UNITS.items():
         ours, *others = (sampled(f"{subject}, {name}", (each[subject] for each in rounds), unit)
                          for name, rounds in readings.items())

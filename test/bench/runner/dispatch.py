@@ -12,7 +12,7 @@ from typing import Any
 from support.api import Api
 from support.ports import free_port
 from support.servers import wait_until
-from support.task_worker import TaskWorker, calls_of
+from support.task_worker import POLL_MS, TaskWorker, calls_of
 
 from .backlog import PARAMETERS
 from .http_api import Figures
@@ -99,7 +99,8 @@ def backlog_turns(folder: pathlib.Path, timing: Timing, _kinds: list[str],
         figures = [turn_figure(f"{subject} started in bulk", server, since)]
     with serving(folder / "backlog") as server:
         worker = make_worker(server.api, SLOTS)
-        worker.complete(1)
+        if not worker.poll(POLL_MS):
+            raise BenchError(f"a new leader has assigned none of {subject}")
         since = time.time()
         figures += [figure(f"a new leader serves, {subject}", since - server.leading_since(), "s",
                            MAX_TAKEOVER_S),
