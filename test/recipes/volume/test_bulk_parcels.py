@@ -73,19 +73,23 @@ class BulkParcels(unittest.TestCase):
         self.leader_is_dead = threading.Event()
         self.addCleanup(self.leader_is_dead.set)
 
+    def start(self, parcels: list[Parcel]) -> None:
+        runs = self.deliver.start_many(
+            [{"id": each.key, "parcel": each.number, "region": each.region,
+              "priority": each.priority} for each in parcels],
+            key=lambda item: item["id"], tenant=parcels[0].tenant,
+            priority=lambda item: item["priority"],
+            costs=lambda item: dict.fromkeys(REGIONS, 5) | {item["region"]: 0},
+            patience=lambda item: PATIENCE_S[item["priority"]])
+        for parcel, run in zip(parcels, runs, strict=True):
+            parcel.run = run
+
     def submit(self, parcels: list[Parcel]) -> None:
-        """The last group waits for the leader's death, so no machine is too fast for this test."""
-        groups = list(itertools.product(PATIENCE_S, REGIONS))
-        for priority, region in groups:
-            if (priority, region) == groups[-1]:
-                self.leader_is_dead.wait()
-            group = [each for each in parcels if (each.priority, each.region) == (priority, region)]
-            runs = self.deliver.start_many(
-                [{"id": parcel.key, "parcel": parcel.number} for parcel in group],
-                key=lambda item: item["id"], tenant=parcels[0].tenant, priority=priority,
-                costs=dict.fromkeys(REGIONS, 5) | {region: 0}, patience=PATIENCE_S[priority])
-            for parcel, run in zip(group, runs, strict=True):
-                parcel.run = run
+        """The last tenth waits for the leader's death, so no machine is too fast for this test."""
+        split = len(parcels) * 9 // 10
+        self.start(parcels[:split])
+        self.leader_is_dead.wait()
+        self.start(parcels[split:])
 
     def unfinished(self) -> int:
         [job] = self.tasks.list_jobs()["jobs"]
