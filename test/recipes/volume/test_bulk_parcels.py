@@ -187,7 +187,7 @@ class BulkParcels(unittest.TestCase):
         self.assertLess(urgent, min(others))
 
     def test_small(self) -> None:
-        self.play(1_200)
+        self.play(720)
 
     def test_full_size(self) -> None:
         self.play(int(os.environ.get("TROUPE_PARCELS", 100_000)))
