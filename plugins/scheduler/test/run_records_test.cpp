@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <memory>
 #include <set>
 #include <span>
 #include <sstream>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/base/text.hpp>
 
 #include "backlog_desk.hpp"
 #include "codec/history_codec.hpp"
@@ -27,9 +29,9 @@ using name_set = std::set<std::string>;
 
 constexpr const char* calling_worker = "slots: 128\nfeatures: next-task";
 
-std::string frozen_bytes(const std::string& name) {
+std::string frozen_bytes(const std::string& name, const char* suffix = ".bin") {
   const auto folder = std::filesystem::path{__FILE__}.parent_path() / "frozen";
-  const std::ifstream file{folder / (name + ".bin"), std::ios::binary};
+  const std::ifstream file{folder / (name + suffix), std::ios::binary};
   std::ostringstream bytes;
   bytes << file.rdbuf();
   return bytes.str();
@@ -168,6 +170,40 @@ TEST_CASE("records: runs that wait keep their order while the level rises", "[re
     mount.ring();
   }
   CHECK(mount.trigger().active_count() == 0);
+}
+
+TEST_CASE("records: a mount that release 0.8.0 has written continues at level 9", "[records]") {
+  backlog_desk mount;
+  mount.common.definitions = std::make_shared<definition_cache>();
+  std::istringstream sample{frozen_bytes("mount-1", ".txt")};
+  instant written = 0;
+  sample >> written;
+  mount.tree.set_time({written});
+  std::uint64_t created = 0;
+  for (std::string path, hex; sample >> path >> created >> hex;) {
+    mount.put_node(path, hex == "-" ? std::string{} : troupe::from_hex(hex).value());
+    auto contents = mount.tree.contents();
+    contents.nodes.at(path).stat.czxid = troupe::zxid{created};
+    contents.last_zxid = std::max(contents.last_zxid, created);
+    mount.tree.restore(std::move(contents));
+  }
+  const auto text = mount.node_data("/tasks/eu/history/j/20270110/" + run_of_key("order:17"));
+  CHECK(level8_history_text(decode_history(text)) == text);
+  CHECK(mount.summary("order:17").tenant == "ac \"me\"");
+  CHECK_FALSE(mount.start("order:17").begun);
+  mount.start({"j", {"w", "for w"}});
+  for (const std::string key : {"z", "y", "x", "w"}) {
+    CHECK(mount.execute(1) == backlog_desk::run_keys{key});
+    CHECK(mount.parameters_of("j", "k-" + key) == "for " + key);
+    mount.ring();
+  }
+  CHECK(mount.trigger().active_count() == 0);
+  mount.decide([](book& with) {
+    auto order = with.order_of("j");
+    CHECK((order.size(run_list::started) == 5 && order.size(run_list::failed) == 1));
+    archive_run(with, "j", "k-failed");
+    CHECK((order.size(run_list::started) == 4 && order.size(run_list::failed) == 0));
+  });
 }
 
 TEST_CASE("records: a run in bulk takes at most 6.5 znode changes", "[records]") {
