@@ -64,10 +64,12 @@ func (c Tasks) CheckJob(ctx context.Context, p TasksCheckJobParams) error {
 
 // Control: Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if
 // the action does not need them. Returns the number of affected tasks, after the last batch of a
-// large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For an
-// action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`. `dismiss_held`
-// without a `run` also cancels the held runs that waited for their start time, and with `all_held`
-// all other held runs too. It returns the number of runs, as `release_held` does.
+// large run. `set_priority` without a `task` changes a whole run, whether it waits or has started.
+// For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For an action
+// that repairs a run, `now`, `waiting` and `followers` are those of `rerun`. `dismiss_held` without
+// a `run` drops the held fire times, and cancels the held runs whose start time was in the lost
+// interval. `all_held` also cancels those that were in line or are booked for later. With a `run`,
+// it drops only that one. It returns the number of runs, as `release_held` does.
 func (c Tasks) Control(ctx context.Context, p TasksControlParams) (TasksControlResult, error) {
 	return Send[TasksControlResult](ctx, c.Caller, c.route("control", false), p)
 }
@@ -94,7 +96,8 @@ func (c Tasks) DeletePool(ctx context.Context, p TasksDeletePoolParams) error {
 }
 
 // DescribeJob: Returns a job with its 100 newest runs, and the current definition or that of
-// `revision`.
+// `revision`. `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is
+// set.
 func (c Tasks) DescribeJob(ctx context.Context, p TasksDescribeJobParams) (TasksDescribeJobResult, error) {
 	return Send[TasksDescribeJobResult](ctx, c.Caller, c.route("describe_job", false), p)
 }
@@ -103,7 +106,9 @@ func (c Tasks) DescribeJob(ctx context.Context, p TasksDescribeJobParams) (Tasks
 // `run`, or a fire time without a run, there is only the text, which explains the job's state.
 // `waiting` says why an active run executes no task. `progress` is the last one of its first
 // executing task that has reported any. Only a caller that may read them gets `progress` and the
-// run's `parameters`.
+// run's `parameters`. `obstacles` names the pauses, full pools and missing workers that hold back
+// its ready tasks. For a run in line, `runs_ahead` estimates how many runs of the job's backlog
+// start before it.
 func (c Tasks) DescribeRun(ctx context.Context, p TasksDescribeRunParams) (TasksDescribeRunResult, error) {
 	return Send[TasksDescribeRunResult](ctx, c.Caller, c.route("describe_run", false), p)
 }
@@ -115,12 +120,27 @@ func (c Tasks) DescribeTask(ctx context.Context, p TasksDescribeTaskParams) (Tas
 	return Send[TasksDescribeTaskResult](ctx, c.Caller, c.route("describe_task", false), p)
 }
 
+// DrainWorker: Gives a worker no new tasks, and moves those that it has not started. Returns the
+// number of tasks that it still has; it is idle once `list_workers` shows none. The drain survives
+// a restart under the same name, and lasts for a week after the worker has gone. With `draining`
+// false, the call ends the drain, also meanwhile. It needs the grant `admin`.
+func (c Tasks) DrainWorker(ctx context.Context, p TasksDrainWorkerParams) (TasksDrainWorkerResult, error) {
+	return Send[TasksDrainWorkerResult](ctx, c.Caller, c.route("drain_worker", false), p)
+}
+
 // ListJobs: Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass
 // `next` as `after` for the next page; `next` is empty on the last one. `search` selects the names
 // that contain it, in any case; a page can then be empty although it is not the last. Likewise,
-// `failing` selects the jobs whose newest finished run has failed.
+// `failing` selects the jobs whose newest finished run has failed. `with_deleted` adds the jobs
+// whose deletion is in progress.
 func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJobsResult, error) {
 	return Send[TasksListJobsResult](ctx, c.Caller, c.route("list_jobs", false), p)
+}
+
+// ListPools: Lists up to 100 pools that the caller may read. Pass a non-empty `next` as `after` for
+// more.
+func (c Tasks) ListPools(ctx context.Context, p TasksListPoolsParams) (TasksListPoolsResult, error) {
+	return Send[TasksListPoolsResult](ctx, c.Caller, c.route("list_pools", false), p)
 }
 
 // ListRuns: Lists the runs whose fire time is in a range: first the recent ones, then the history
@@ -133,6 +153,13 @@ func (c Tasks) ListRuns(ctx context.Context, p TasksListRunsParams) (TasksListRu
 	return Send[TasksListRunsResult](ctx, c.Caller, c.route("list_runs", false), p)
 }
 
+// ListTasks: Lists a run's tasks by name. Unlike `describe_run`, it reaches all tasks of a large
+// run, and cuts no error message. Pass a non-empty `next` as `after` for more. Fails once the run
+// has moved to the history.
+func (c Tasks) ListTasks(ctx context.Context, p TasksListTasksParams) (TasksListTasksResult, error) {
+	return Send[TasksListTasksResult](ctx, c.Caller, c.route("list_tasks", false), p)
+}
+
 // ListWaiting: Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller
 // may read. Pass a non-empty `next` as `after` for more.
 func (c Tasks) ListWaiting(ctx context.Context, p TasksListWaitingParams) (TasksListWaitingResult, error) {
@@ -140,7 +167,8 @@ func (c Tasks) ListWaiting(ctx context.Context, p TasksListWaitingParams) (Tasks
 }
 
 // ListWorkers: Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after`
-// for more.
+// for more. `with_invalid` adds those whose name or record is invalid. `complete` reports that the
+// caller may read all workers, so that the page hides none.
 func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (TasksListWorkersResult, error) {
 	return Send[TasksListWorkersResult](ctx, c.Caller, c.route("list_workers", false), p)
 }
@@ -216,6 +244,9 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 // ones, and `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set,
 // so set it whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
 // `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
+// `labels` are added to those of the run's tasks, and `costs` replace theirs. For `patience_ms`
+// after the run is due, only the workers with its lowest stated cost get its tasks. The call fails
+// with `job_full` if the job's waiting runs have 32 other such placements.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -343,6 +374,8 @@ type TasksRunFacts struct {
 	Key string `json:"key"`
 	// The run has missed its SLA.
 	Overdue bool `json:"overdue"`
+	// Absent if the run was started without one.
+	Placement *TasksPlacement `json:"placement"`
 	// The priority that the run was started with. Default: -1.
 	Priority int64 `json:"priority"`
 	// The user who last repaired the run, if any.
@@ -358,6 +391,21 @@ type TasksRunFacts struct {
 	Tenant    string             `json:"tenant"`
 	// Why an active run has to wait its turn, if it does.
 	Waiting string `json:"waiting"`
+}
+
+// TasksPlacement: Where the tasks of one run may go.
+type TasksPlacement struct {
+	// They replace those of the run's tasks.
+	Costs []TasksAmount `json:"costs"`
+	// They are added to those of the run's tasks.
+	Labels []string `json:"labels"`
+	// For so long after the run is due, only the lowest cost will do.
+	PatienceMs int64 `json:"patience_ms"`
+}
+
+type TasksAmount struct {
+	Amount *int64 `json:"amount,omitempty"`
+	Name   string `json:"name,omitempty"`
 }
 
 type TasksBackfillParams struct {
@@ -439,6 +487,8 @@ type TasksJob struct {
 	// Retired: that rule always applies.
 	StrictSecrets *bool       `json:"strict_secrets,omitempty"`
 	Tasks         []TasksTask `json:"tasks,omitempty"`
+	// The limit on each tenant's active runs; 0: none.
+	TenantLimit *int64 `json:"tenant_limit,omitempty"`
 	// An IANA time zone. Empty: UTC.
 	Timezone string `json:"timezone,omitempty"`
 	// A key starts no second run for `history_days`.
@@ -532,11 +582,6 @@ type TasksTask struct {
 	Weight *int64 `json:"weight,omitempty"`
 }
 
-type TasksAmount struct {
-	Amount *int64 `json:"amount,omitempty"`
-	Name   string `json:"name,omitempty"`
-}
-
 type TasksErrorRule struct {
 	// Replaces the task's backoff.
 	BackoffMs  *int64 `json:"backoff_ms,omitempty"`
@@ -594,8 +639,10 @@ type TasksDeletePoolParams struct {
 }
 
 type TasksDescribeJobParams struct {
-	Job      string `json:"job"`
-	Revision *int64 `json:"revision,omitempty"`
+	Job         string `json:"job"`
+	Revision    *int64 `json:"revision,omitempty"`
+	WholeURL    *bool  `json:"whole_url,omitempty"`
+	WithoutRuns *bool  `json:"without_runs,omitempty"`
 }
 
 type TasksDescribeJobResult struct {
@@ -609,13 +656,21 @@ type TasksJobFacts struct {
 	Backlog *TasksBacklogFacts `json:"backlog"`
 	// `define_job` with `by_program` may replace the job.
 	ByProgram bool `json:"by_program"`
+	// The job is being deleted. Only name and revision are set.
+	Deleted bool `json:"deleted"`
 	// The newest finished run has failed.
 	Failing bool `json:"failing"`
 	// They may have run before a restore.
-	HeldFireTimes int64  `json:"held_fire_times"`
-	Job           string `json:"job"`
+	HeldFireTimes int64 `json:"held_fire_times"`
+	// The part of `held_fire_times` that has no run.
+	HeldWithoutRun int64 `json:"held_without_run"`
+	// The followers that the caller may not read.
+	HiddenFollowers int64  `json:"hidden_followers"`
+	Job             string `json:"job"`
 	// The set of files that `troupe tasks apply` took the job from.
 	JobSet string `json:"job_set"`
+	// The time up to which the schedule has been followed.
+	LastMs int64 `json:"last_ms"`
 	// The end of the newest successful run.
 	LastSuccessMs int64 `json:"last_success_ms"`
 	// The next fire time.
@@ -623,6 +678,8 @@ type TasksJobFacts struct {
 	Paused bool  `json:"paused"`
 	// A znode of the job is corrupt. Only the name is set.
 	Quarantined bool `json:"quarantined"`
+	// The fire times that wait for a run to end.
+	Queued int64 `json:"queued"`
 	// Likewise, the runs that have failed.
 	RecentlyFailed int64 `json:"recently_failed"`
 	// The runs that have succeeded in the last 50 to 60 seconds. A new leader counts from zero.
@@ -641,6 +698,8 @@ type TasksJobFacts struct {
 type TasksBacklogFacts struct {
 	// Deleted runs that still take memory.
 	Deleting int64 `json:"deleting"`
+	// Those of `runs` that a restore has held.
+	Held int64 `json:"held"`
 	// Since when the oldest of the others has waited.
 	OldestMs int64 `json:"oldest_ms"`
 	// The active runs that RetryLater has postponed.
@@ -659,17 +718,22 @@ type TasksDescribeRunParams struct {
 }
 
 type TasksDescribeRunResult struct {
-	Parameters []byte           `json:"parameters"`
-	Progress   []byte           `json:"progress"`
-	Summary    *TasksRunFacts   `json:"summary"`
-	Tasks      []TasksTaskFacts `json:"tasks"`
-	Text       string           `json:"text"`
-	Waiting    string           `json:"waiting"`
+	Obstacles  []string `json:"obstacles"`
+	Parameters []byte   `json:"parameters"`
+	Progress   []byte   `json:"progress"`
+	// Default: -1.
+	RunsAhead int64            `json:"runs_ahead"`
+	Summary   *TasksRunFacts   `json:"summary"`
+	Tasks     []TasksTaskFacts `json:"tasks"`
+	Text      string           `json:"text"`
+	Waiting   string           `json:"waiting"`
 }
 
 type TasksTaskFacts struct {
 	// The last ten attempts, oldest first.
 	Attempts []TasksAttemptFacts `json:"attempts"`
+	// Why no worker can take the ready task, if so.
+	MissingWorker string `json:"missing_worker"`
 	// The task has missed its SLA.
 	Overdue bool  `json:"overdue"`
 	ReadyMs int64 `json:"ready_ms"`
@@ -684,7 +748,7 @@ type TasksAttemptFacts struct {
 	AssignedMs int64 `json:"assigned_ms"`
 	Attempt    int64 `json:"attempt"`
 	EndedMs    int64 `json:"ended_ms"`
-	// The first 200 bytes of the error message.
+	// The error message; `describe_run` has its first 200 bytes.
 	Error string `json:"error"`
 	Fence uint64 `json:"fence"`
 	// Where the worker keeps its log.
@@ -748,16 +812,50 @@ type TasksDescribeTaskResult struct {
 	WorkerKind string `json:"worker_kind"`
 }
 
+type TasksDrainWorkerParams struct {
+	// Default: true.
+	Draining *bool `json:"draining,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64  `json:"wait_ms,omitempty"`
+	Worker string `json:"worker"`
+}
+
+type TasksDrainWorkerResult struct {
+	Tasks int64 `json:"tasks"`
+}
+
 type TasksListJobsParams struct {
-	After   string `json:"after,omitempty"`
-	Failing *bool  `json:"failing,omitempty"`
-	Search  string `json:"search,omitempty"`
+	After       string `json:"after,omitempty"`
+	Failing     *bool  `json:"failing,omitempty"`
+	Search      string `json:"search,omitempty"`
+	WithDeleted *bool  `json:"with_deleted,omitempty"`
 }
 
 type TasksListJobsResult struct {
 	AllPaused bool            `json:"all_paused"`
 	Jobs      []TasksJobFacts `json:"jobs"`
 	Next      string          `json:"next"`
+}
+
+type TasksListPoolsParams struct {
+	After string `json:"after,omitempty"`
+}
+
+type TasksListPoolsResult struct {
+	Next  string           `json:"next"`
+	Pools []TasksPoolFacts `json:"pools"`
+}
+
+type TasksPoolFacts struct {
+	// The maximum number of assigned tasks, if the pool has one. Default: -1.
+	Limit  int64 `json:"limit"`
+	Paused bool  `json:"paused"`
+	// The pool of all tasks is named `~all`.
+	Pool string `json:"pool"`
+	// The pool's znode is corrupt. Only the name is set.
+	Quarantined bool `json:"quarantined"`
+	// The number of assigned tasks.
+	Used int64 `json:"used"`
 }
 
 type TasksListRunsParams struct {
@@ -779,6 +877,17 @@ type TasksListRunsParams struct {
 type TasksListRunsResult struct {
 	Next string          `json:"next"`
 	Runs []TasksRunFacts `json:"runs"`
+}
+
+type TasksListTasksParams struct {
+	After string `json:"after,omitempty"`
+	Job   string `json:"job"`
+	Run   string `json:"run"`
+}
+
+type TasksListTasksResult struct {
+	Next  string           `json:"next"`
+	Tasks []TasksTaskFacts `json:"tasks"`
 }
 
 type TasksListWaitingParams struct {
@@ -803,19 +912,25 @@ type TasksWaitingKind struct {
 }
 
 type TasksListWorkersParams struct {
-	After string `json:"after,omitempty"`
+	After       string `json:"after,omitempty"`
+	WithInvalid *bool  `json:"with_invalid,omitempty"`
 }
 
 type TasksListWorkersResult struct {
-	Next    string             `json:"next"`
-	Workers []TasksWorkerFacts `json:"workers"`
+	Complete bool               `json:"complete"`
+	Next     string             `json:"next"`
+	Workers  []TasksWorkerFacts `json:"workers"`
 }
 
 type TasksWorkerFacts struct {
 	// The first 20 assigned tasks, as JOB.RUN.TASK.
 	Assignments []string `json:"assignments"`
+	// `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its own setting.
+	Drained bool `json:"drained"`
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
+	// Why the worker gets no tasks, if its znode is invalid.
+	Error string `json:"error"`
 	// What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets only the
 	// tasks that have a command, and without it only the others. With `next-task`, `report` may return
 	// further tasks.
@@ -824,6 +939,8 @@ type TasksWorkerFacts struct {
 	Hung []string `json:"hung"`
 	// Hung handlers take these slots; `slots` omits them.
 	HungSlots int64 `json:"hung_slots"`
+	// The unknown keys in its record.
+	IgnoredKeys []string `json:"ignored_keys"`
 	// The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with the
 	// feature `only-commands` may omit them.
 	Jobs   []string `json:"jobs"`
@@ -838,9 +955,13 @@ type TasksWorkerFacts struct {
 	Slots int64 `json:"slots"`
 	// The worker has not started a task in time.
 	Stalled bool `json:"stalled"`
+	// The weights of the assigned tasks; `load` omits them.
+	TaskLoad int64 `json:"task_load"`
 	// The number of assigned tasks.
-	Tasks  int64  `json:"tasks"`
-	Worker string `json:"worker"`
+	Tasks int64 `json:"tasks"`
+	// The resources that those tasks occupy.
+	Used   []TasksAmount `json:"used"`
+	Worker string        `json:"worker"`
 }
 
 type TasksPollParams struct {
@@ -1034,13 +1155,16 @@ type TasksSetPoolParams struct {
 }
 
 type TasksStartRunParams struct {
-	AllowEmpty *bool  `json:"allow_empty,omitempty"`
-	DelayMs    *int64 `json:"delay_ms,omitempty"`
-	FromTask   *bool  `json:"from_task,omitempty"`
-	Job        string `json:"job"`
-	Key        string `json:"key,omitempty"`
-	Now        *bool  `json:"now,omitempty"`
-	Parameters []byte `json:"parameters,omitempty"`
+	AllowEmpty *bool         `json:"allow_empty,omitempty"`
+	Costs      []TasksAmount `json:"costs,omitempty"`
+	DelayMs    *int64        `json:"delay_ms,omitempty"`
+	FromTask   *bool         `json:"from_task,omitempty"`
+	Job        string        `json:"job"`
+	Key        string        `json:"key,omitempty"`
+	Labels     []string      `json:"labels,omitempty"`
+	Now        *bool         `json:"now,omitempty"`
+	Parameters []byte        `json:"parameters,omitempty"`
+	PatienceMs *int64        `json:"patience_ms,omitempty"`
 	// Default: -1.
 	Priority  *int64 `json:"priority,omitempty"`
 	StartAtMs *int64 `json:"start_at_ms,omitempty"`
@@ -1068,10 +1192,13 @@ type TasksStartRunsParams struct {
 
 // TasksRunInputs: One run of `start_runs`. The fields are those of `start_run`.
 type TasksRunInputs struct {
-	AllowEmpty *bool  `json:"allow_empty,omitempty"`
-	DelayMs    *int64 `json:"delay_ms,omitempty"`
-	Key        string `json:"key"`
-	Parameters []byte `json:"parameters,omitempty"`
+	AllowEmpty *bool         `json:"allow_empty,omitempty"`
+	Costs      []TasksAmount `json:"costs,omitempty"`
+	DelayMs    *int64        `json:"delay_ms,omitempty"`
+	Key        string        `json:"key"`
+	Labels     []string      `json:"labels,omitempty"`
+	Parameters []byte        `json:"parameters,omitempty"`
+	PatienceMs *int64        `json:"patience_ms,omitempty"`
 	// Default: -1.
 	Priority  *int64 `json:"priority,omitempty"`
 	StartAtMs *int64 `json:"start_at_ms,omitempty"`
@@ -1139,24 +1266,25 @@ const (
 type TasksControlParamsAction string
 
 const (
-	TasksControlParamsActionPauseJob     TasksControlParamsAction = "pause_job"
-	TasksControlParamsActionResumeJob    TasksControlParamsAction = "resume_job"
-	TasksControlParamsActionCancelRun    TasksControlParamsAction = "cancel_run"
-	TasksControlParamsActionRerun        TasksControlParamsAction = "rerun"
-	TasksControlParamsActionPauseTask    TasksControlParamsAction = "pause_task"
-	TasksControlParamsActionResumeTask   TasksControlParamsAction = "resume_task"
-	TasksControlParamsActionCancelTask   TasksControlParamsAction = "cancel_task"
-	TasksControlParamsActionSkipTask     TasksControlParamsAction = "skip_task"
-	TasksControlParamsActionMarkSuccess  TasksControlParamsAction = "mark_success"
-	TasksControlParamsActionSetPriority  TasksControlParamsAction = "set_priority"
-	TasksControlParamsActionDeleteJob    TasksControlParamsAction = "delete_job"
-	TasksControlParamsActionDeleteRun    TasksControlParamsAction = "delete_run"
-	TasksControlParamsActionPauseAll     TasksControlParamsAction = "pause_all"
-	TasksControlParamsActionResumeAll    TasksControlParamsAction = "resume_all"
-	TasksControlParamsActionStopBackfill TasksControlParamsAction = "stop_backfill"
-	TasksControlParamsActionDismissHeld  TasksControlParamsAction = "dismiss_held"
-	TasksControlParamsActionHandOver     TasksControlParamsAction = "hand_over"
-	TasksControlParamsActionReleaseHeld  TasksControlParamsAction = "release_held"
+	TasksControlParamsActionPauseJob       TasksControlParamsAction = "pause_job"
+	TasksControlParamsActionResumeJob      TasksControlParamsAction = "resume_job"
+	TasksControlParamsActionCancelRun      TasksControlParamsAction = "cancel_run"
+	TasksControlParamsActionRerun          TasksControlParamsAction = "rerun"
+	TasksControlParamsActionPauseTask      TasksControlParamsAction = "pause_task"
+	TasksControlParamsActionResumeTask     TasksControlParamsAction = "resume_task"
+	TasksControlParamsActionCancelTask     TasksControlParamsAction = "cancel_task"
+	TasksControlParamsActionSkipTask       TasksControlParamsAction = "skip_task"
+	TasksControlParamsActionMarkSuccess    TasksControlParamsAction = "mark_success"
+	TasksControlParamsActionSetPriority    TasksControlParamsAction = "set_priority"
+	TasksControlParamsActionDeleteJob      TasksControlParamsAction = "delete_job"
+	TasksControlParamsActionDeleteRun      TasksControlParamsAction = "delete_run"
+	TasksControlParamsActionPauseAll       TasksControlParamsAction = "pause_all"
+	TasksControlParamsActionResumeAll      TasksControlParamsAction = "resume_all"
+	TasksControlParamsActionStopBackfill   TasksControlParamsAction = "stop_backfill"
+	TasksControlParamsActionDismissHeld    TasksControlParamsAction = "dismiss_held"
+	TasksControlParamsActionHandOver       TasksControlParamsAction = "hand_over"
+	TasksControlParamsActionReleaseHeld    TasksControlParamsAction = "release_held"
+	TasksControlParamsActionEndRestoreWait TasksControlParamsAction = "end_restore_wait"
 )
 
 type TasksListRunsParamsState string

@@ -87,10 +87,12 @@ class Tasks(_api.Calls[_api.CallerT]):
                 wait_ms: int | None = None) -> _api.Request[ControlResult]:
         """Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
         action does not need them. Returns the number of affected tasks, after the last batch of a
-        large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog.
-        For an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
-        `dismiss_held` without a `run` also cancels the held runs that waited for their start time,
-        and with `all_held` all other held runs too. It returns the number of runs, as
+        large run. `set_priority` without a `task` changes a whole run, whether it waits or has
+        started. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For
+        an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
+        `dismiss_held` without a `run` drops the held fire times, and cancels the held runs whose
+        start time was in the lost interval. `all_held` also cancels those that were in line or are
+        booked for later. With a `run`, it drops only that one. It returns the number of runs, as
         `release_held` does.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -136,12 +138,13 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "delete_pool", None, {"pool": pool, "wait_ms": wait_ms})
 
     @_api.method
-    def describe_job(self, *, job: str,
-                     revision: int | None = None) -> _api.Request[DescribeJobResult]:
+    def describe_job(self, *, job: str, revision: int | None = None, whole_url: bool | None = None,
+                     without_runs: bool | None = None) -> _api.Request[DescribeJobResult]:
         """Returns a job with its 100 newest runs, and the current definition or that of `revision`.
+        `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is set.
         """
         return _api.recipe(self, "describe_job", DescribeJobResult, {
-            "job": job, "revision": revision})
+            "job": job, "revision": revision, "whole_url": whole_url, "without_runs": without_runs})
 
     @_api.method
     def describe_run(self, *, job: str, run: str | None = None) -> _api.Request[DescribeRunResult]:
@@ -149,7 +152,9 @@ class Tasks(_api.Calls[_api.CallerT]):
         a fire time without a run, there is only the text, which explains the job's state. `waiting`
         says why an active run executes no task. `progress` is the last one of its first executing
         task that has reported any. Only a caller that may read them gets `progress` and the run's
-        `parameters`.
+        `parameters`. `obstacles` names the pauses, full pools and missing workers that hold back
+        its ready tasks. For a run in line, `runs_ahead` estimates how many runs of the job's
+        backlog start before it.
         """
         return _api.recipe(self, "describe_run", DescribeRunResult, {"job": job, "run": run})
 
@@ -164,15 +169,38 @@ class Tasks(_api.Calls[_api.CallerT]):
             "job": job, "run": run, "task": task, "without_result": without_result})
 
     @_api.method
+    def drain_worker(self, *, draining: bool | None = None, wait_ms: int | None = None,
+                     worker: str) -> _api.Request[DrainWorkerResult]:
+        """Gives a worker no new tasks, and moves those that it has not started. Returns the number
+        of tasks that it still has; it is idle once `list_workers` shows none. The drain survives a
+        restart under the same name, and lasts for a week after the worker has gone. With `draining`
+        false, the call ends the drain, also meanwhile. It needs the grant `admin`.
+
+        draining: Default: true.
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "drain_worker", DrainWorkerResult, {
+            "draining": draining, "wait_ms": wait_ms, "worker": worker})
+
+    @_api.method
     def list_jobs(self, *, after: str | None = None, failing: bool | None = None,
-                  search: str | None = None) -> _api.Request[ListJobsResult]:
+                  search: str | None = None,
+                  with_deleted: bool | None = None) -> _api.Request[ListJobsResult]:
         """Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next`
         as `after` for the next page; `next` is empty on the last one. `search` selects the names
         that contain it, in any case; a page can then be empty although it is not the last.
-        Likewise, `failing` selects the jobs whose newest finished run has failed.
+        Likewise, `failing` selects the jobs whose newest finished run has failed. `with_deleted`
+        adds the jobs whose deletion is in progress.
         """
         return _api.recipe(self, "list_jobs", ListJobsResult, {
-            "after": after, "failing": failing, "search": search})
+            "after": after, "failing": failing, "search": search, "with_deleted": with_deleted})
+
+    @_api.method
+    def list_pools(self, *, after: str | None = None) -> _api.Request[ListPoolsResult]:
+        """Lists up to 100 pools that the caller may read. Pass a non-empty `next` as `after` for
+        more.
+        """
+        return _api.recipe(self, "list_pools", ListPoolsResult, {"after": after})
 
     @_api.method
     def list_runs(self, *, after: str | None = None, backlog: bool | None = None,
@@ -197,6 +225,16 @@ class Tasks(_api.Calls[_api.CallerT]):
             "tenant": tenant, "until_ms": until_ms, "without_tenant": without_tenant})
 
     @_api.method
+    def list_tasks(self, *, after: str | None = None, job: str,
+                   run: str) -> _api.Request[ListTasksResult]:
+        """Lists a run's tasks by name. Unlike `describe_run`, it reaches all tasks of a large run,
+        and cuts no error message. Pass a non-empty `next` as `after` for more. Fails once the run
+        has moved to the history.
+        """
+        return _api.recipe(self, "list_tasks", ListTasksResult, {
+            "after": after, "job": job, "run": run})
+
+    @_api.method
     def list_waiting(self, *, after: str | None = None) -> _api.Request[ListWaitingResult]:
         """Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may
         read. Pass a non-empty `next` as `after` for more.
@@ -204,11 +242,14 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "list_waiting", ListWaitingResult, {"after": after})
 
     @_api.method
-    def list_workers(self, *, after: str | None = None) -> _api.Request[ListWorkersResult]:
+    def list_workers(self, *, after: str | None = None,
+                     with_invalid: bool | None = None) -> _api.Request[ListWorkersResult]:
         """Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for
-        more.
+        more. `with_invalid` adds those whose name or record is invalid. `complete` reports that the
+        caller may read all workers, so that the page hides none.
         """
-        return _api.recipe(self, "list_workers", ListWorkersResult, {"after": after})
+        return _api.recipe(self, "list_workers", ListWorkersResult, {
+            "after": after, "with_invalid": with_invalid})
 
     @_api.method
     def poll(self, *, known: Sequence[str] | None = None, wait_ms: int | None = None,
@@ -325,11 +366,12 @@ class Tasks(_api.Calls[_api.CallerT]):
             "limit": limit, "paused": paused, "pool": pool, "reset": reset, "wait_ms": wait_ms})
 
     @_api.method
-    def start_run(self, *, allow_empty: bool | None = None, delay_ms: int | None = None,
-                  from_task: bool | None = None, job: str, key: str | None = None,
+    def start_run(self, *, allow_empty: bool | None = None, costs: Sequence[Amount] | None = None,
+                  delay_ms: int | None = None, from_task: bool | None = None, job: str,
+                  key: str | None = None, labels: Sequence[str] | None = None,
                   now: bool | None = None, parameters: bytes | None = None,
-                  priority: int | None = None, start_at_ms: int | None = None,
-                  tenant: str | None = None,
+                  patience_ms: int | None = None, priority: int | None = None,
+                  start_at_ms: int | None = None, tenant: str | None = None,
                   wait_ms: int | None = None) -> _api.Request[StartRunResult]:
         """Starts a run. `key` is required: any text of up to 256 bytes. Every method accepts
         `k-KEY` as the run's name. The same key starts no second run until its run is deleted or has
@@ -343,14 +385,18 @@ class Tasks(_api.Calls[_api.CallerT]):
         replace omitted ones, and `used_default` reports that. Empty ones count as omitted unless
         `allow_empty` is set, so set it whenever you pass `parameters`. The run starts no earlier
         than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs
-        of each `tenant` take turns.
+        of each `tenant` take turns. `labels` are added to those of the run's tasks, and `costs`
+        replace theirs. For `patience_ms` after the run is due, only the workers with its lowest
+        stated cost get its tasks. The call fails with `job_full` if the job's waiting runs have 32
+        other such placements.
 
         priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "start_run", StartRunResult, {
-            "allow_empty": allow_empty, "delay_ms": delay_ms, "from_task": from_task, "job": job,
-            "key": key, "now": now, "parameters": parameters, "priority": priority,
+            "allow_empty": allow_empty, "costs": costs, "delay_ms": delay_ms,
+            "from_task": from_task, "job": job, "key": key, "labels": labels, "now": now,
+            "parameters": parameters, "patience_ms": patience_ms, "priority": priority,
             "start_at_ms": start_at_ms, "tenant": tenant, "wait_ms": wait_ms})
 
     @_api.method
@@ -377,7 +423,7 @@ TaskRule = Literal["all_success", "all_done", "one_success", "none_failed"]
 ControlParamsAction = Literal[
     "pause_job", "resume_job", "cancel_run", "rerun", "pause_task", "resume_task", "cancel_task",
     "skip_task", "mark_success", "set_priority", "delete_job", "delete_run", "pause_all",
-    "resume_all", "stop_backfill", "dismiss_held", "hand_over", "release_held"]
+    "resume_all", "stop_backfill", "dismiss_held", "hand_over", "release_held", "end_restore_wait"]
 ListRunsParamsState = Literal["active", "succeeded", "failed", "cancelled"]
 ReportState = Literal["running", "succeeded", "failed", "cancelled"]
 ReportResultReplies = Literal["accepted", "cancel", "stale", "duplicate", "invalid"]
@@ -491,6 +537,7 @@ class RunFacts:
     job: The job's name. It is set only in a list of runs.
     key: The key that the run was started with, if any.
     overdue: The run has missed its SLA.
+    placement: Absent if the run was started without one.
     priority: The priority that the run was started with. Default: -1.
     repaired_by: The user who last repaired the run, if any.
     revision: The revision of the job's definition that the run uses.
@@ -505,6 +552,7 @@ class RunFacts:
     job: str
     key: str
     overdue: bool
+    placement: Placement | None
     priority: int
     repaired_by: str
     revision: int
@@ -515,6 +563,25 @@ class RunFacts:
     tasks: int
     tenant: str
     waiting: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Placement:
+    """Where the tasks of one run may go.
+
+    costs: They replace those of the run's tasks.
+    labels: They are added to those of the run's tasks.
+    patience_ms: For so long after the run is due, only the lowest cost will do.
+    """
+    costs: list[Amount]
+    labels: list[str]
+    patience_ms: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Amount:
+    amount: int | None = None
+    name: str | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -552,6 +619,7 @@ class Job:
     sla_ms: A run is overdue this long after it was due.
     start_deadline_ms: An older fire time never starts a run.
     strict_secrets: Retired: that rule always applies.
+    tenant_limit: The limit on each tenant's active runs; 0: none.
     timezone: An IANA time zone. Empty: UTC.
     unique_keys: A key starts no second run for `history_days`.
     worker_grace_ms: How long a lost worker keeps its tasks. Default: 10000.
@@ -581,6 +649,7 @@ class Job:
     start_deadline_ms: int | None = None
     strict_secrets: bool | None = None
     tasks: Sequence[Task] | None = None
+    tenant_limit: int | None = None
     timezone: str | None = None
     unique_keys: bool | None = None
     worker_grace_ms: int | None = None
@@ -680,12 +749,6 @@ class Task:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Amount:
-    amount: int | None = None
-    name: str | None = None
-
-
-@dataclass(frozen=True, kw_only=True)
 class ErrorRule:
     """
     backoff_ms: Replaces the task's backoff.
@@ -725,12 +788,17 @@ class JobFacts:
     """
     backlog: Absent if no run is in the backlog.
     by_program: `define_job` with `by_program` may replace the job.
+    deleted: The job is being deleted. Only name and revision are set.
     failing: The newest finished run has failed.
     held_fire_times: They may have run before a restore.
+    held_without_run: The part of `held_fire_times` that has no run.
+    hidden_followers: The followers that the caller may not read.
     job_set: The set of files that `troupe tasks apply` took the job from.
+    last_ms: The time up to which the schedule has been followed.
     last_success_ms: The end of the newest successful run.
     next_ms: The next fire time.
     quarantined: A znode of the job is corrupt. Only the name is set.
+    queued: The fire times that wait for a run to end.
     recently_failed: Likewise, the runs that have failed.
     recently_succeeded: The runs that have succeeded in the last 50 to 60 seconds. A new leader
         counts from zero.
@@ -741,14 +809,19 @@ class JobFacts:
     active_runs: int
     backlog: BacklogFacts | None
     by_program: bool
+    deleted: bool
     failing: bool
     held_fire_times: int
+    held_without_run: int
+    hidden_followers: int
     job: str
     job_set: str
+    last_ms: int
     last_success_ms: int
     next_ms: int
     paused: bool
     quarantined: bool
+    queued: int
     recently_failed: int
     recently_succeeded: int
     repairable_runs: int
@@ -763,6 +836,7 @@ class JobFacts:
 class BacklogFacts:
     """
     deleting: Deleted runs that still take memory.
+    held: Those of `runs` that a restore has held.
     oldest_ms: Since when the oldest of the others has waited.
     postponed: The active runs that RetryLater has postponed.
     runs: The runs in the backlog that have not started.
@@ -770,6 +844,7 @@ class BacklogFacts:
     tenants: The largest tenants, with their waiting and postponed runs.
     """
     deleting: int
+    held: int
     oldest_ms: int
     postponed: int
     runs: int
@@ -779,8 +854,13 @@ class BacklogFacts:
 
 @dataclass(frozen=True, kw_only=True)
 class DescribeRunResult:
+    """
+    runs_ahead: Default: -1.
+    """
+    obstacles: list[str]
     parameters: bytes
     progress: bytes
+    runs_ahead: int
     summary: RunFacts | None
     tasks: list[TaskFacts]
     text: str
@@ -791,11 +871,13 @@ class DescribeRunResult:
 class TaskFacts:
     """
     attempts: The last ten attempts, oldest first.
+    missing_worker: Why no worker can take the ready task, if so.
     overdue: The task has missed its SLA.
     reason: Why the task is in that state.
     state: The task's state, such as ready, running, succeeded or dead.
     """
     attempts: list[AttemptFacts]
+    missing_worker: str
     overdue: bool
     ready_ms: int
     reason: str
@@ -806,7 +888,7 @@ class TaskFacts:
 @dataclass(frozen=True, kw_only=True)
 class AttemptFacts:
     """
-    error: The first 200 bytes of the error message.
+    error: The error message; `describe_run` has its first 200 bytes.
     log: Where the worker keeps its log.
     reason: How the attempt ended.
     """
@@ -873,6 +955,11 @@ class DescribeTaskResult:
 
 
 @dataclass(frozen=True, kw_only=True)
+class DrainWorkerResult:
+    tasks: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class ListJobsResult:
     all_paused: bool
     jobs: list[JobFacts]
@@ -880,9 +967,36 @@ class ListJobsResult:
 
 
 @dataclass(frozen=True, kw_only=True)
+class ListPoolsResult:
+    next: str
+    pools: list[PoolFacts]
+
+
+@dataclass(frozen=True, kw_only=True)
+class PoolFacts:
+    """
+    limit: The maximum number of assigned tasks, if the pool has one. Default: -1.
+    pool: The pool of all tasks is named `~all`.
+    quarantined: The pool's znode is corrupt. Only the name is set.
+    used: The number of assigned tasks.
+    """
+    limit: int
+    paused: bool
+    pool: str
+    quarantined: bool
+    used: int
+
+
+@dataclass(frozen=True, kw_only=True)
 class ListRunsResult:
     next: str
     runs: list[RunFacts]
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListTasksResult:
+    next: str
+    tasks: list[TaskFacts]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -908,6 +1022,7 @@ class WaitingKind:
 
 @dataclass(frozen=True, kw_only=True)
 class ListWorkersResult:
+    complete: bool
     next: str
     workers: list[WorkerFacts]
 
@@ -916,25 +1031,34 @@ class ListWorkersResult:
 class WorkerFacts:
     """
     assignments: The first 20 assigned tasks, as JOB.RUN.TASK.
+    drained: `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its own
+        setting.
     draining: The worker takes no new tasks.
+    error: Why the worker gets no tasks, if its znode is invalid.
     features: What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets
         only the tasks that have a command, and without it only the others. With `next-task`,
         `report` may return further tasks.
     hung: The tasks of the first 8 hung handlers.
     hung_slots: Hung handlers take these slots; `slots` omits them.
+    ignored_keys: The unknown keys in its record.
     jobs: The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a worker with
         the feature `only-commands` may omit them.
     load: The worker's load apart from the scheduler's tasks.
     since_ms: The time of the registration.
     slots: How many tasks the worker runs at once. Default: 1.
     stalled: The worker has not started a task in time.
+    task_load: The weights of the assigned tasks; `load` omits them.
     tasks: The number of assigned tasks.
+    used: The resources that those tasks occupy.
     """
     assignments: list[str]
+    drained: bool
     draining: bool
+    error: str
     features: list[str]
     hung: list[str]
     hung_slots: int
+    ignored_keys: list[str]
     jobs: list[str]
     labels: list[str]
     load: int
@@ -943,7 +1067,9 @@ class WorkerFacts:
     since_ms: int
     slots: int
     stalled: bool
+    task_load: int
     tasks: int
+    used: list[Amount]
     worker: str
 
 
@@ -1094,9 +1220,12 @@ class RunInputs:
     priority: Default: -1.
     """
     allow_empty: bool | None = None
+    costs: Sequence[Amount] | None = None
     delay_ms: int | None = None
     key: str
+    labels: Sequence[str] | None = None
     parameters: bytes | None = None
+    patience_ms: int | None = None
     priority: int | None = None
     start_at_ms: int | None = None
     tenant: str | None = None

@@ -74,10 +74,13 @@ public final class Tasks {
   /**
    * Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the
    * action does not need them. Returns the number of affected tasks, after the last batch of a
-   * large run. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For
-   * an action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
-   * `dismiss_held` without a `run` also cancels the held runs that waited for their start time, and
-   * with `all_held` all other held runs too. It returns the number of runs, as `release_held` does.
+   * large run. `set_priority` without a `task` changes a whole run, whether it waits or has
+   * started. For `delete_job`, `tasks` is the number of runs that were in the job's backlog. For an
+   * action that repairs a run, `now`, `waiting` and `followers` are those of `rerun`.
+   * `dismiss_held` without a `run` drops the held fire times, and cancels the held runs whose start
+   * time was in the lost interval. `all_held` also cancels those that were in line or are booked
+   * for later. With a `run`, it drops only that one. It returns the number of runs, as
+   * `release_held` does.
    */
   public ControlResult control(ControlParams params) {
     return route("control", false).send(caller, params, ControlResult.class);
@@ -110,7 +113,10 @@ public final class Tasks {
     route("delete_pool", false).send(caller, params, Empty.class);
   }
 
-  /** Returns a job with its 100 newest runs, and the current definition or that of `revision`. */
+  /**
+   * Returns a job with its 100 newest runs, and the current definition or that of `revision`.
+   * `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is set.
+   */
   public DescribeJobResult describeJob(DescribeJobParams params) {
     return route("describe_job", false).send(caller, params, DescribeJobResult.class);
   }
@@ -120,6 +126,8 @@ public final class Tasks {
    * time without a run, there is only the text, which explains the job's state. `waiting` says why
    * an active run executes no task. `progress` is the last one of its first executing task that has
    * reported any. Only a caller that may read them gets `progress` and the run's `parameters`.
+   * `obstacles` names the pauses, full pools and missing workers that hold back its ready tasks.
+   * For a run in line, `runs_ahead` estimates how many runs of the job's backlog start before it.
    */
   public DescribeRunResult describeRun(DescribeRunParams params) {
     return route("describe_run", false).send(caller, params, DescribeRunResult.class);
@@ -134,13 +142,31 @@ public final class Tasks {
   }
 
   /**
+   * Gives a worker no new tasks, and moves those that it has not started. Returns the number of
+   * tasks that it still has; it is idle once `list_workers` shows none. The drain survives a
+   * restart under the same name, and lasts for a week after the worker has gone. With `draining`
+   * false, the call ends the drain, also meanwhile. It needs the grant `admin`.
+   */
+  public DrainWorkerResult drainWorker(DrainWorkerParams params) {
+    return route("drain_worker", false).send(caller, params, DrainWorkerResult.class);
+  }
+
+  /**
    * Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
    * `after` for the next page; `next` is empty on the last one. `search` selects the names that
    * contain it, in any case; a page can then be empty although it is not the last. Likewise,
-   * `failing` selects the jobs whose newest finished run has failed.
+   * `failing` selects the jobs whose newest finished run has failed. `with_deleted` adds the jobs
+   * whose deletion is in progress.
    */
   public ListJobsResult listJobs(ListJobsParams params) {
     return route("list_jobs", false).send(caller, params, ListJobsResult.class);
+  }
+
+  /**
+   * Lists up to 100 pools that the caller may read. Pass a non-empty `next` as `after` for more.
+   */
+  public ListPoolsResult listPools(ListPoolsParams params) {
+    return route("list_pools", false).send(caller, params, ListPoolsResult.class);
   }
 
   /**
@@ -156,6 +182,15 @@ public final class Tasks {
   }
 
   /**
+   * Lists a run's tasks by name. Unlike `describe_run`, it reaches all tasks of a large run, and
+   * cuts no error message. Pass a non-empty `next` as `after` for more. Fails once the run has
+   * moved to the history.
+   */
+  public ListTasksResult listTasks(ListTasksParams params) {
+    return route("list_tasks", false).send(caller, params, ListTasksResult.class);
+  }
+
+  /**
    * Lists up to 100 kinds of tasks that wait for a worker, of the jobs that the caller may read.
    * Pass a non-empty `next` as `after` for more.
    */
@@ -165,6 +200,8 @@ public final class Tasks {
 
   /**
    * Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
+   * `with_invalid` adds those whose name or record is invalid. `complete` reports that the caller
+   * may read all workers, so that the page hides none.
    */
   public ListWorkersResult listWorkers(ListWorkersParams params) {
     return route("list_workers", false).send(caller, params, ListWorkersResult.class);
@@ -258,6 +295,9 @@ public final class Tasks {
    * `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set, so set it
    * whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
    * `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
+   * `labels` are added to those of the run's tasks, and `costs` replace theirs. For `patience_ms`
+   * after the run is due, only the workers with its lowest stated cost get its tasks. The call
+   * fails with `job_full` if the job's waiting runs have 32 other such placements.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -384,6 +424,7 @@ public final class Tasks {
    * @param job The job's name. It is set only in a list of runs.
    * @param key The key that the run was started with, if any.
    * @param overdue The run has missed its SLA.
+   * @param placement Absent if the run was started without one.
    * @param priority The priority that the run was started with. Default: -1.
    * @param repairedBy The user who last repaired the run, if any.
    * @param revision The revision of the job's definition that the run uses.
@@ -391,9 +432,26 @@ public final class Tasks {
    * @param waiting Why an active run has to wait its turn, if it does.
    */
   public record RunFacts(boolean archived, long dueMs, long endedMs, boolean evicted,
-      boolean inBacklog, String job, String key, boolean overdue, long priority, String repairedBy,
-      long revision, String run, String startedBy, long startedMs, RunFactsState state, long tasks,
-      String tenant, String waiting) {}
+      boolean inBacklog, String job, String key, boolean overdue, Placement placement,
+      long priority, String repairedBy, long revision, String run, String startedBy, long startedMs,
+      RunFactsState state, long tasks, String tenant, String waiting) {}
+
+  /**
+   * Where the tasks of one run may go.
+   * @param costs They replace those of the run's tasks.
+   * @param labels They are added to those of the run's tasks.
+   * @param patienceMs For so long after the run is due, only the lowest cost will do.
+   */
+  public record Placement(List<Amount> costs, List<String> labels, long patienceMs) {}
+
+  public static final class Amount {
+    private Long amount;
+    private String name;
+    public Amount amount(long value) { amount = value; return this; }
+    public Long amount() { return amount; }
+    public Amount name(String value) { name = value; return this; }
+    public String name() { return name; }
+  }
 
   public static final class BackfillParams {
     private Boolean force;
@@ -464,6 +522,7 @@ public final class Tasks {
     private Long startDeadlineMs;
     private Boolean strictSecrets;
     private List<Task> tasks;
+    private Long tenantLimit;
     private String timezone;
     private Boolean uniqueKeys;
     private Long workerGraceMs;
@@ -541,6 +600,9 @@ public final class Tasks {
     public Boolean strictSecrets() { return strictSecrets; }
     public Job tasks(List<Task> value) { tasks = value; return this; }
     public List<Task> tasks() { return tasks; }
+    /** The limit on each tenant's active runs; 0: none. */
+    public Job tenantLimit(long value) { tenantLimit = value; return this; }
+    public Long tenantLimit() { return tenantLimit; }
     /** An IANA time zone. Empty: UTC. */
     public Job timezone(String value) { timezone = value; return this; }
     public String timezone() { return timezone; }
@@ -721,15 +783,6 @@ public final class Tasks {
     public Long weight() { return weight; }
   }
 
-  public static final class Amount {
-    private Long amount;
-    private String name;
-    public Amount amount(long value) { amount = value; return this; }
-    public Long amount() { return amount; }
-    public Amount name(String value) { name = value; return this; }
-    public String name() { return name; }
-  }
-
   public static final class ErrorRule {
     private Long backoffMs;
     private String errorClass;
@@ -805,9 +858,13 @@ public final class Tasks {
   public static final class DescribeJobParams {
     private String job;
     private Long revision;
+    private Boolean wholeUrl;
+    private Boolean withoutRuns;
     /** Required. */
     public DescribeJobParams job(String value) { job = value; return this; }
     public DescribeJobParams revision(long value) { revision = value; return this; }
+    public DescribeJobParams wholeUrl(boolean value) { wholeUrl = value; return this; }
+    public DescribeJobParams withoutRuns(boolean value) { withoutRuns = value; return this; }
   }
 
   public record DescribeJobResult(Job definition, JobFacts summary) {}
@@ -815,12 +872,17 @@ public final class Tasks {
   /**
    * @param backlog Absent if no run is in the backlog.
    * @param byProgram `define_job` with `by_program` may replace the job.
+   * @param deleted The job is being deleted. Only name and revision are set.
    * @param failing The newest finished run has failed.
    * @param heldFireTimes They may have run before a restore.
+   * @param heldWithoutRun The part of `held_fire_times` that has no run.
+   * @param hiddenFollowers The followers that the caller may not read.
    * @param jobSet The set of files that `troupe tasks apply` took the job from.
+   * @param lastMs The time up to which the schedule has been followed.
    * @param lastSuccessMs The end of the newest successful run.
    * @param nextMs The next fire time.
    * @param quarantined A znode of the job is corrupt. Only the name is set.
+   * @param queued The fire times that wait for a run to end.
    * @param recentlyFailed Likewise, the runs that have failed.
    * @param recentlySucceeded The runs that have succeeded in the last 50 to 60 seconds. A new
    *   leader counts from zero.
@@ -828,21 +890,23 @@ public final class Tasks {
    * @param revision The revision of the current definition.
    * @param runs The job's runs, newest first.
    */
-  public record JobFacts(long activeRuns, BacklogFacts backlog, boolean byProgram, boolean failing,
-      long heldFireTimes, String job, String jobSet, long lastSuccessMs, long nextMs,
-      boolean paused, boolean quarantined, long recentlyFailed, long recentlySucceeded,
+  public record JobFacts(long activeRuns, BacklogFacts backlog, boolean byProgram, boolean deleted,
+      boolean failing, long heldFireTimes, long heldWithoutRun, long hiddenFollowers, String job,
+      String jobSet, long lastMs, long lastSuccessMs, long nextMs, boolean paused,
+      boolean quarantined, long queued, long recentlyFailed, long recentlySucceeded,
       long repairableRuns, long revision, List<RunFacts> runs, String schedule, long tasks,
       String timezone) {}
 
   /**
    * @param deleting Deleted runs that still take memory.
+   * @param held Those of `runs` that a restore has held.
    * @param oldestMs Since when the oldest of the others has waited.
    * @param postponed The active runs that RetryLater has postponed.
    * @param runs The runs in the backlog that have not started.
    * @param scheduled Those whose start time has not come.
    * @param tenants The largest tenants, with their waiting and postponed runs.
    */
-  public record BacklogFacts(long deleting, long oldestMs, long postponed, long runs,
+  public record BacklogFacts(long deleting, long held, long oldestMs, long postponed, long runs,
       long scheduled, List<Amount> tenants) {}
 
   public static final class DescribeRunParams {
@@ -853,20 +917,22 @@ public final class Tasks {
     public DescribeRunParams run(String value) { run = value; return this; }
   }
 
-  public record DescribeRunResult(byte[] parameters, byte[] progress, RunFacts summary,
-      List<TaskFacts> tasks, String text, String waiting) {}
+  /** @param runsAhead Default: -1. */
+  public record DescribeRunResult(List<String> obstacles, byte[] parameters, byte[] progress,
+      long runsAhead, RunFacts summary, List<TaskFacts> tasks, String text, String waiting) {}
 
   /**
    * @param attempts The last ten attempts, oldest first.
+   * @param missingWorker Why no worker can take the ready task, if so.
    * @param overdue The task has missed its SLA.
    * @param reason Why the task is in that state.
    * @param state The task's state, such as ready, running, succeeded or dead.
    */
-  public record TaskFacts(List<AttemptFacts> attempts, boolean overdue, long readyMs, String reason,
-      String state, String task) {}
+  public record TaskFacts(List<AttemptFacts> attempts, String missingWorker, boolean overdue,
+      long readyMs, String reason, String state, String task) {}
 
   /**
-   * @param error The first 200 bytes of the error message.
+   * @param error The error message; `describe_run` has its first 200 bytes.
    * @param log Where the worker keeps its log.
    * @param reason How the attempt ended.
    */
@@ -917,16 +983,48 @@ public final class Tasks {
       boolean started, String state, String stdoutMasking, String tenant, boolean waitForChildren,
       long workerGraceMs, String workerKind) {}
 
+  public static final class DrainWorkerParams {
+    private Boolean draining;
+    private Long waitMs;
+    private String worker;
+    /** Default: true. */
+    public DrainWorkerParams draining(boolean value) { draining = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public DrainWorkerParams waitMs(long value) { waitMs = value; return this; }
+    /** Required. */
+    public DrainWorkerParams worker(String value) { worker = value; return this; }
+  }
+
+  public record DrainWorkerResult(long tasks) {}
+
   public static final class ListJobsParams {
     private String after;
     private Boolean failing;
     private String search;
+    private Boolean withDeleted;
     public ListJobsParams after(String value) { after = value; return this; }
     public ListJobsParams failing(boolean value) { failing = value; return this; }
     public ListJobsParams search(String value) { search = value; return this; }
+    public ListJobsParams withDeleted(boolean value) { withDeleted = value; return this; }
   }
 
   public record ListJobsResult(boolean allPaused, List<JobFacts> jobs, String next) {}
+
+  public static final class ListPoolsParams {
+    private String after;
+    public ListPoolsParams after(String value) { after = value; return this; }
+  }
+
+  public record ListPoolsResult(String next, List<PoolFacts> pools) {}
+
+  /**
+   * @param limit The maximum number of assigned tasks, if the pool has one. Default: -1.
+   * @param pool The pool of all tasks is named `~all`.
+   * @param quarantined The pool's znode is corrupt. Only the name is set.
+   * @param used The number of assigned tasks.
+   */
+  public record PoolFacts(long limit, boolean paused, String pool, boolean quarantined,
+      long used) {}
 
   public static final class ListRunsParams {
     private String after;
@@ -957,6 +1055,19 @@ public final class Tasks {
 
   public record ListRunsResult(String next, List<RunFacts> runs) {}
 
+  public static final class ListTasksParams {
+    private String after;
+    private String job;
+    private String run;
+    public ListTasksParams after(String value) { after = value; return this; }
+    /** Required. */
+    public ListTasksParams job(String value) { job = value; return this; }
+    /** Required. */
+    public ListTasksParams run(String value) { run = value; return this; }
+  }
+
+  public record ListTasksResult(String next, List<TaskFacts> tasks) {}
+
   public static final class ListWaitingParams {
     private String after;
     public ListWaitingParams after(String value) { after = value; return this; }
@@ -974,31 +1085,40 @@ public final class Tasks {
 
   public static final class ListWorkersParams {
     private String after;
+    private Boolean withInvalid;
     public ListWorkersParams after(String value) { after = value; return this; }
+    public ListWorkersParams withInvalid(boolean value) { withInvalid = value; return this; }
   }
 
-  public record ListWorkersResult(String next, List<WorkerFacts> workers) {}
+  public record ListWorkersResult(boolean complete, String next, List<WorkerFacts> workers) {}
 
   /**
    * @param assignments The first 20 assigned tasks, as JOB.RUN.TASK.
+   * @param drained `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its
+   *   own setting.
    * @param draining The worker takes no new tasks.
+   * @param error Why the worker gets no tasks, if its znode is invalid.
    * @param features What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it
    *   gets only the tasks that have a command, and without it only the others. With `next-task`,
    *   `report` may return further tasks.
    * @param hung The tasks of the first 8 hung handlers.
    * @param hungSlots Hung handlers take these slots; `slots` omits them.
+   * @param ignoredKeys The unknown keys in its record.
    * @param jobs The jobs to take. A name may end in `*`, and `*` alone takes all jobs. Only a
    *   worker with the feature `only-commands` may omit them.
    * @param load The worker's load apart from the scheduler's tasks.
    * @param sinceMs The time of the registration.
    * @param slots How many tasks the worker runs at once. Default: 1.
    * @param stalled The worker has not started a task in time.
+   * @param taskLoad The weights of the assigned tasks; `load` omits them.
    * @param tasks The number of assigned tasks.
+   * @param used The resources that those tasks occupy.
    */
-  public record WorkerFacts(List<String> assignments, boolean draining, List<String> features,
-      List<String> hung, long hungSlots, List<String> jobs, List<String> labels, long load,
+  public record WorkerFacts(List<String> assignments, boolean drained, boolean draining,
+      String error, List<String> features, List<String> hung, long hungSlots,
+      List<String> ignoredKeys, List<String> jobs, List<String> labels, long load,
       List<Amount> resources, @Json(unsigned = true) long session, long sinceMs, long slots,
-      boolean stalled, long tasks, String worker) {}
+      boolean stalled, long taskLoad, long tasks, List<Amount> used, String worker) {}
 
   public static final class PollParams {
     private List<String> known;
@@ -1240,24 +1360,30 @@ public final class Tasks {
 
   public static final class StartRunParams {
     private Boolean allowEmpty;
+    private List<Amount> costs;
     private Long delayMs;
     private Boolean fromTask;
     private String job;
     private String key;
+    private List<String> labels;
     private Boolean now;
     private byte[] parameters;
+    private Long patienceMs;
     private Long priority;
     private Long startAtMs;
     private String tenant;
     private Long waitMs;
     public StartRunParams allowEmpty(boolean value) { allowEmpty = value; return this; }
+    public StartRunParams costs(List<Amount> value) { costs = value; return this; }
     public StartRunParams delayMs(long value) { delayMs = value; return this; }
     public StartRunParams fromTask(boolean value) { fromTask = value; return this; }
     /** Required. */
     public StartRunParams job(String value) { job = value; return this; }
     public StartRunParams key(String value) { key = value; return this; }
+    public StartRunParams labels(List<String> value) { labels = value; return this; }
     public StartRunParams now(boolean value) { now = value; return this; }
     public StartRunParams parameters(byte[] value) { parameters = value; return this; }
+    public StartRunParams patienceMs(long value) { patienceMs = value; return this; }
     /** Default: -1. */
     public StartRunParams priority(long value) { priority = value; return this; }
     public StartRunParams startAtMs(long value) { startAtMs = value; return this; }
@@ -1287,21 +1413,30 @@ public final class Tasks {
   /** One run of `start_runs`. The fields are those of `start_run`. */
   public static final class RunInputs {
     private Boolean allowEmpty;
+    private List<Amount> costs;
     private Long delayMs;
     private String key;
+    private List<String> labels;
     private byte[] parameters;
+    private Long patienceMs;
     private Long priority;
     private Long startAtMs;
     private String tenant;
     public RunInputs allowEmpty(boolean value) { allowEmpty = value; return this; }
     public Boolean allowEmpty() { return allowEmpty; }
+    public RunInputs costs(List<Amount> value) { costs = value; return this; }
+    public List<Amount> costs() { return costs; }
     public RunInputs delayMs(long value) { delayMs = value; return this; }
     public Long delayMs() { return delayMs; }
     /** Required. */
     public RunInputs key(String value) { key = value; return this; }
     public String key() { return key; }
+    public RunInputs labels(List<String> value) { labels = value; return this; }
+    public List<String> labels() { return labels; }
     public RunInputs parameters(byte[] value) { parameters = value; return this; }
     public byte[] parameters() { return parameters; }
+    public RunInputs patienceMs(long value) { patienceMs = value; return this; }
+    public Long patienceMs() { return patienceMs; }
     /** Default: -1. */
     public RunInputs priority(long value) { priority = value; return this; }
     public Long priority() { return priority; }
@@ -1328,7 +1463,8 @@ public final class Tasks {
 
   public enum ControlParamsAction { PAUSE_JOB, RESUME_JOB, CANCEL_RUN, RERUN, PAUSE_TASK,
     RESUME_TASK, CANCEL_TASK, SKIP_TASK, MARK_SUCCESS, SET_PRIORITY, DELETE_JOB, DELETE_RUN,
-    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, HAND_OVER, RELEASE_HELD, UNRECOGNIZED }
+    PAUSE_ALL, RESUME_ALL, STOP_BACKFILL, DISMISS_HELD, HAND_OVER, RELEASE_HELD, END_RESTORE_WAIT,
+    UNRECOGNIZED }
 
   public enum ListRunsParamsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
