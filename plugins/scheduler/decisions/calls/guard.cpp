@@ -5,6 +5,7 @@
 
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
+#include "codec/run_codec.hpp"
 #include "core/runs/job.hpp"
 #include "core/znodes/text.hpp"
 
@@ -51,6 +52,28 @@ std::optional<std::string> about_stale_report(troupe::tree_view& tree, const lay
       "{} has attempt {} and fence {}, but the assignment has attempt {} and fence {}; discard the "
       "earlier attempt's work, and read the assignment again",
       what.path, report->attempt, report->fence, assigned->attempt, assigned->fence);
+}
+
+/// A ZooKeeper client inherits the assignments of its name, and reads them at once. It would take a
+/// missing `~params` for a run without parameters.
+void refuse_inherited_tasks(troupe::tree_view& tree, const layout& paths,
+                            const troupe::mount_guard::write& what) {
+  if (what.what != kind::create || tree.node(what.path) || worker_parser{}.uses_calls(what.data))
+    return;
+  constexpr std::size_t max_tasks = 512;
+  const auto worker = troupe::base_name(what.path);
+  auto entries = tree.children(paths.inbox(worker));
+  entries.resize(std::min(entries.size(), max_tasks));
+  for (const auto& entry : entries) {
+    const auto task = task_of(entry);
+    const auto node = task ? tree.node(paths.run(task->job, task->run)) : std::nullopt;
+    run_znode run;
+    if (!node || !decode(node->data.view(), run) || run.parameters.empty()) continue;
+    refuse(troupe::error_code::no_auth,
+           troupe::formatted("the name \"{}\" still has tasks of a worker that used calls; retry "
+                             "after their job's cancel_grace, or choose another name",
+                             worker));
+  }
 }
 
 /// Refuses a direct write of the scheduler's own records, unless its writer could do the same with
@@ -198,6 +221,7 @@ std::optional<std::string> nodes_guard::objection(troupe::tree_view& tree,
     // A thrown refusal also gives the client the reason.
     if (const auto missing = about_missing_jobs(tree, std::string{what.path}, what.data))
       refuse(troupe::error_code::no_auth, *missing);
+    refuse_inherited_tasks(tree, paths_, what);
   }
   if (!reason || (strict_ && !is_repair(tree, what))) return reason;
   require_operator(tree, paths_, what);
