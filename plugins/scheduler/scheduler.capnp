@@ -963,6 +963,7 @@ struct HistoryRecord {          # A run in the history. Its times are dates.
   startId @14 :UInt64;          # Only if the run holds its key.
   tasks @15 :List(HistoryTask);
   hasMoreTasks @16 :Bool;       # `tasks` omits some, or all.
+  placement @17 :Placement;     # A key record has none.
 }
 
 struct HistoryTask {

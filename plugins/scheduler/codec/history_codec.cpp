@@ -4,6 +4,7 @@
 
 #include "codec/attempt_codec.hpp"
 #include "codec/capnp_bytes.hpp"
+#include "codec/placement_codec.hpp"
 #include "core/runs/names.hpp"
 
 namespace scheduler {
@@ -26,6 +27,7 @@ void put_history_summary(const run_facts& run, wire::HistoryRecord::Builder root
   if (!run.repaired_by.empty()) root.setRepairedBy(text_of(run.repaired_by));
   if (!run.key.empty() && !run.run.starts_with("k-")) root.setKey(text_of(run.key));
   if (!run.tenant.empty()) root.setTenant(text_of(run.tenant));
+  if (!run.placement.empty()) put_placement(run.placement, root.initPlacement());
 }
 
 bool read_history_summary(wire::HistoryRecord::Reader root, run_facts& run) {
@@ -43,6 +45,7 @@ bool read_history_summary(wire::HistoryRecord::Reader root, run_facts& run) {
   run.repaired_by = string_of(root.getRepairedBy());
   run.key = key_of_run(run.run, string_of(root.getKey()));
   run.tenant = string_of(root.getTenant());
+  run.placement = placement_of(root.getPlacement());
   return !run.run.empty() && read_enum(root.getState(), 4, run.state);
 }
 

@@ -19,6 +19,7 @@
 #include "codec/history_codec.hpp"
 #include "decisions/archive/archive.hpp"
 #include "decisions/archive/level8_history.hpp"
+#include "decisions/calls/guard.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/sources/start_list.hpp"
 
@@ -84,8 +85,41 @@ TEST_CASE("records: a ZooKeeper client that takes a worker's name finds paramete
   mount.start({"j", {"1", "input"}});
   mount.take();
   REQUIRE(mount.node_names("/tasks/eu/runs/j/k-1").empty());
-  mount.worker("w", 2, "slots: 1");
+  const nodes_guard guard{mount.common.paths};
+  const auto may_create = [&](std::string_view record) {
+    if (mount.has_node("/tasks/eu/workers/w"))
+      mount.tree.run([](auto& tree) { return tree.erase("/tasks/eu/workers/w"); });
+    return mount.transact([&](troupe::decision_tree& tree) {
+      troupe::mount_guard::write creation;
+      creation.path = "/tasks/eu/workers/w";
+      creation.node = troupe::node_kind::ephemeral;
+      creation.session = troupe::session_id{2};
+      creation.data = record;
+      return !guard.objection(tree, creation);
+    });
+  };
+  CHECK_THROWS_WITH(may_create("jobs: *"), Catch::Contains("still has tasks"));
+  CHECK(may_create("jobs: *\nfeatures: next-task"));
+  mount.worker("w", 2, "slots: 1");  // As by the call `register`.
   CHECK(mount.node_data("/tasks/eu/runs/j/k-1/~params") == "input");
+  CHECK(may_create("jobs: *"));
+}
+
+TEST_CASE("records: the history keeps a placement, and reports a corrupt entry", "[records]") {
+  backlog_desk mount;
+  const run_placement placement{.costs = {{"w", 1}}, .patience = 5};
+  mount.start({"j", {.key = "1", .placement = placement}});
+  REQUIRE(mount.execute(1) == backlog_desk::run_keys{"1"});
+  const auto path = mount.decide([](book& with) {
+    archive_run(with, "j", "k-1");
+    return find_archived(with, "j", "k-1").value().path;
+  });
+  CHECK(mount.summary("1").placement == placement);
+  CHECK(facts_in(without_tasks(mount.node_data(path))).value().placement.empty());
+  mount.put_node(path, "\xff\xfe");
+  CHECK_THROWS_WITH(mount.summary("1"), Catch::Contains("is corrupt"));
+  mount.decide([](book& with) { delete_run(with, "j", "k-1"); });
+  CHECK_FALSE(mount.has_node(path));
 }
 
 TEST_CASE("records: the level rises while runs are active", "[records]") {

@@ -189,6 +189,7 @@ std::string without_tasks(std::string_view stored) {
                                         : decode_history_record(stored, history_detail::summary);
   if (!record) return std::string{stored.substr(0, stored.find('\n') + 1)}.append(more_tasks_line);
   record->has_more_tasks = true;
+  record->summary.value().placement = {};  // It can be larger than all the rest.
   return std::string{encode_history_record(*record).view()};
 }
 
@@ -209,7 +210,7 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
 run_outcome decode_history(std::string_view stored) {
   auto outcome = is_history_text(stored) ? std::optional{parse_history_text(stored)}
                                          : decode_history_record(stored, history_detail::tasks);
-  if (!outcome) return {.text = std::string{stored}};
+  if (!outcome) return {};
   outcome->text = begin_outcome(outcome->summary.value()).text;
   for (const auto& task : outcome->tasks)
     outcome->text += task_lines(task);

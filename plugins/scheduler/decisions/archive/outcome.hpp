@@ -40,7 +40,7 @@ std::optional<run_facts> facts_in(std::string_view outcome);
 /// What the history keeps of a finished run. Its text may be incomplete.
 run_outcome outcome_to_archive(book& with, const std::string& job, const std::string& run);
 
-/// Describes a run from its znode in the history.
+/// Describes a run from its znode in the history. A corrupt one gives no summary.
 run_outcome decode_history(std::string_view stored);
 
 /// Describes a run that has not moved to the history.

@@ -124,8 +124,11 @@ run_outcome load_outcome(book& with, const std::string& job, const std::string& 
   if (const auto* record = with.run(job, run); record != nullptr && !is_cut_off(with, job, *record))
     return current_outcome(with, job, run);
   if (const auto waiting = backlog_summary(with, job, run)) return begin_outcome(*waiting);
-  if (const auto archived = find_archived(with, job, run))
-    return decode_history(archived->node.data.view());
+  if (const auto archived = find_archived(with, job, run)) {
+    auto outcome = decode_history(archived->node.data.view());
+    if (!outcome.summary) refuse_unreadable(archived->path);
+    return outcome;
+  }
   if (const auto due = due_of(run)) return {.text = explain_no_run(with, job, *due)};
   if (auto line = explain_dropped_run(with, job, run); !line.empty())
     return {.text = std::move(line)};
