@@ -59,10 +59,6 @@ public:
     } while (!request.after.empty());
   }
 
-  /// Throws under a leader of 0.8.0, which would ignore the newer parameters of a call.
-  /// @param feature completes "... needs a leader of 0.9.0"
-  void require_upgraded_leader(const std::string& mount, const std::string& feature);
-
   /// `send_all` has so many calls in flight.
   static constexpr std::size_t max_in_flight = 50;
   /// Returns the outcome of each call. The calls may take effect in any order.

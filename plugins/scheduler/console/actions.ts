@@ -2,7 +2,7 @@
 
 import type { Child, Context, Field } from "troupe/console";
 import { Job, JobDetails, Run, Task, runHref, runLabel } from "./model";
-import { PLACEMENT_FIELDS, checkLeader, placementOf } from "./placement";
+import { PLACEMENT_FIELDS, placementOf } from "./placement";
 
 const ENDED = ["succeeded", "skipped", "cancelled", "dead"];
 /** The states in which an operator may decide a task's outcome. */
@@ -18,7 +18,6 @@ async function start(context: Context, job: string): Promise<void> {
     ...PLACEMENT_FIELDS,
   ], async ({ key, parameters, ...values }) => {
     const placement = placementOf(values);
-    if (placement) await checkLeader(context);
     const reply = await context.call<{ run: string; started: boolean; reused_key: boolean }>(
       "start_run", { job, key: key.trim(), parameters, ...placement });
     if (!reply.started) throw new Error(`The run ${reply.run} exists already. Choose another key.`);
@@ -48,7 +47,6 @@ export function tenantLimitButton(context: Context, { summary, definition }: Job
       (source ? ` The job keeps this limit until ${source}.` : ""),
   }, [{ name: "limit", label: "Active runs for each tenant", kind: "number", required: true,
         value: `${definition.tenant_limit}`, help: "0 means no limit." }], async ({ limit }) => {
-    await checkLeader(context);
     // The page's copy can be old, and has the URL of a webhook masked.
     const current = await context.call<JobDetails>("describe_job",
       { job, without_runs: true, whole_url: true });

@@ -29,17 +29,6 @@ export function placementOf({ labels, costs, patience }: Record<string, string>)
   return isEmpty ? null : placement;
 }
 
-/** A leader of an older release would drop a placement or a tenant limit. It lacks `list_pools`. */
-export async function checkLeader(context: Context): Promise<void> {
-  try {
-    await context.call("list_pools");
-  } catch (error) {
-    if (context.ui.isError(error, "unimplemented"))
-      throw new Error("This needs feature level 9. Upgrade all members first.");
-    if (!context.ui.isError(error, "no_auth")) throw error;
-  }
-}
-
 /** Returns a name and a text for each part that is set. */
 export function placementEntries({ ui }: Context, placement?: Placement): [string, string][] {
   if (!placement) return [];

@@ -19,7 +19,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -66,7 +65,6 @@ type Client struct {
 	components components
 	monitors   sync.Map      // A *runMonitor for each Job.Component.
 	runReads   chan struct{} // Limits the concurrent reads of all handles of runs.
-	hasLevel9  atomic.Bool   // The ensemble has accepted a placement or a tenant limit.
 }
 
 // Connect opens a session. ctx limits only the connecting.

@@ -95,11 +95,7 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 	}
 	run := j.Run(options.keyOrRandom())
 	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
-	var reply api.TasksStartRunResult
-	err := j.sendChecked(ctx, options.hasPlacement(), func() (err error) {
-		reply, err = tasks.StartRun(ctx, options.request(run, parameters))
-		return err
-	})
+	reply, err := tasks.StartRun(ctx, options.request(run, parameters))
 	if isResultGone(err) { // The run has started.
 		reply, err = api.TasksStartRunResult{}, nil
 	}

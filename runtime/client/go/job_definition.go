@@ -57,10 +57,8 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 				"raise TotalTimeout, or omit Timeout", j.Name, *task.TimeoutMs, *task.TotalTimeoutMs)
 		}
 	}
-	return j.sendChecked(ctx, job.TenantLimit != nil && *job.TenantLimit != 0, func() error {
-		_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
-		return err
-	})
+	_, err := j.tasks().DefineJob(ctx, api.TasksDefineJobParams{Job: job, ByProgram: api.Ptr(true)})
+	return err
 }
 
 // exceeds is false if either value is omitted.

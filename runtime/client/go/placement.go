@@ -1,8 +1,6 @@
 package troupe
 
 import (
-	"context"
-	"errors"
 	"sort"
 	"time"
 
@@ -60,27 +58,4 @@ func (o RunOptions) sortedCosts() []api.TasksAmount {
 	}
 	sort.Slice(costs, func(i, j int) bool { return costs[i].Name < costs[j].Name })
 	return costs
-}
-
-// sendChecked keeps a leader of an older release from dropping a placement or a tenant limit, which an
-// upgraded member would pass on. A leader that has list_pools knows those fields, and refuses them below
-// feature level 9. So one accepted request proves that level, which never falls.
-func (j *Job) sendChecked(ctx context.Context, hasNewFields bool, send func() error) error {
-	if !hasNewFields || j.client.hasLevel9.Load() {
-		return send()
-	}
-	tasks := api.Tasks{Caller: sessionless{j.client}, Component: j.Component}
-	_, err := tasks.ListPools(ctx, api.TasksListPoolsParams{})
-	var problem *Error
-	if isOlderServer(err) && errors.As(err, &problem) {
-		problem.Detail = "Labels, Costs, Patience and TenantLimit need feature level 9, but the server is " +
-			"older than this client; upgrade all members"
-	}
-	if err != nil && !errors.Is(err, ErrNoAuth) { // Only a leader that has the method checks its grant.
-		return err
-	}
-	if err = send(); err == nil {
-		j.client.hasLevel9.Store(true)
-	}
-	return err
 }

@@ -126,16 +126,8 @@ func (b *bulkStart) endOfCall() (end, size int) {
 func (b *bulkStart) step(ctx context.Context) error {
 	end, size := b.endOfCall()
 	tasks := api.Tasks{Caller: sessionless{b.job.client}, Component: b.job.Component}
-	isPlaced := false
-	for _, input := range b.inputs[b.started:end] {
-		isPlaced = isPlaced || input.Options.hasPlacement()
-	}
 	sentAt := time.Now()
-	var reply api.TasksStartRunsResult
-	err := b.job.sendChecked(ctx, isPlaced, func() (err error) {
-		reply, err = tasks.StartRuns(ctx, api.TasksStartRunsParams{Job: b.job.Name, Runs: b.requests[b.started:end]})
-		return err
-	})
+	reply, err := tasks.StartRuns(ctx, api.TasksStartRunsParams{Job: b.job.Name, Runs: b.requests[b.started:end]})
 	var refusal *Error
 	switch sent := end - b.started; {
 	case err == nil:

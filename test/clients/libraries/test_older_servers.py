@@ -31,20 +31,6 @@ class OlderServers(ProxiedCase):
                     self.assertIn(ADVICE, error["message"])
         self.play(scenario)
 
-    def test_a_placement_or_a_limit_is_not_sent_to_an_older_leader(self) -> None:
-        """Such a leader lacks `list_pools`, and would accept the call without the new fields."""
-        def scenario(driver: Any, name: str) -> None:
-            driver.proxy.rewrites = {b"/list_pools": b"/list_poolz"}
-            driver.send("define", job=name).result()
-            placed = {"key": "a", "data": "a", "costs": {"north": 0}}
-            for command in (driver.send("define", job=name, tenant_limit=2),
-                            driver.send("start", job=name, **placed),
-                            driver.send("start_many", job=name, runs=[placed])):
-                self.assertIn(f"need feature level 9, but {ADVICE}",
-                              command.next("error")["message"])
-            self.assertTrue(driver.send("is_new", job=name, key="a", data="a").result())
-        self.play(scenario)
-
     def test_a_consumer_waits(self) -> None:
         def scenario(driver: Any, name: str) -> None:
             self.client.queue(name).put("a")

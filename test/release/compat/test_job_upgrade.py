@@ -14,6 +14,7 @@ import threading
 import unittest
 
 from support import servers
+from support.api import Api
 from support.case import Worker, main
 from support.ensemble import Ensemble
 from support.recipe_load import Caller
@@ -26,6 +27,7 @@ DEADLINE_S = 120
 PAUSE_S = 0.1
 TASKS = {"library": {}, "shell": {"command": 'printf %s "$TROUPE_PARAMETERS"'},
          "shout": {"payload": "hello"}}
+COSTS = [{"name": "north", "amount": 0}]
 LIBRARY_WORKER = """import sys, troupe
 with troupe.connect(sys.argv[1]) as client:
     client.worker(jobs=["library"], slots=4)(lambda task: task.parameters()).run()
@@ -182,6 +184,25 @@ class JobUpgrade(unittest.TestCase):
             worker = TaskWorker(self.session(), f"late-{job}", jobs=[job])
             self.assertCountEqual(keys_of(done + worker.complete(len(keys) - len(done))), keys)
 
+    def refuse_new_fields(self, leader, reason):
+        """Member 1 is upgraded. The leader must refuse its calls, and not drop their new fields."""
+        make_leader(self.ensemble, leader)
+        api = Api(self.ensemble.http(1).port)
+        self.define("placed", {"costs": COSTS})
+        servers.wait_until(lambda: api.post("/recipes/tasks/list_jobs", {}).status == 200,
+                           "member 1 to reach the leader", DEADLINE_S, PAUSE_S)
+        before = self.call("describe_job", job="placed")
+        calls = [("define_job", {"job": {"name": "placed", "backlog": 10, "tenant_limit": 2,
+                                         "tasks": [{"name": "t"}]}})]
+        for field in ({"labels": ["cooled"]}, {"costs": COSTS}, {"patience_ms": 1000}):
+            calls += [("start_run", {"job": "placed", "key": "a", **field}),
+                      ("start_runs", {"job": "placed", "runs": [{"key": "a", **field}]})]
+        for method, fields in calls:
+            response = api.post(f"/recipes/tasks/{method}", fields)
+            self.assertEqual(response.outcome, (501, "unimplemented"), (method, fields))
+            self.assertIn(reason, response.json["detail"])
+        self.assertEqual(self.call("describe_job", job="placed"), before)
+
     def raise_level(self):
         self.upgrade(3)
         servers.wait_until(lambda: self.levels() == {PROGRAM_LEVEL}, "the new level", DEADLINE_S)
@@ -210,7 +231,9 @@ class JobUpgrade(unittest.TestCase):
         try:
             next(held)
             for action, *arguments in (
-                    (self.upgrade, 1), (make_leader, self.ensemble, 1),
+                    (self.upgrade, 1),
+                    (self.refuse_new_fields, 3, "the call sets an unknown field"),
+                    (self.refuse_new_fields, 1, "needs feature level 9"),
                     (self.pass_a_backlog_to_an_old_leader,), (self.upgrade, 2),
                     (make_leader, self.ensemble, 2), (self.raise_level,),
                     (self.offer_a_task, old_worker), (self.kill_leader,)):

@@ -48,14 +48,6 @@ std::int64_t epoch_ms(const std::optional<std::chrono::system_clock::time_point>
   return time ? std::chrono::floor<milliseconds>(time->time_since_epoch()).count() : 0;
 }
 
-void task_door::require_upgraded_leader(const std::string& mount, const std::string& feature) try {
-  call(tasks::list_pools{.after = "~~", .mount = mount});  // Release 0.8.0 lacks this method.
-} catch (const call_refused& refusal) {
-  if (refusal.kind != client::fault::unimplemented) return;
-  throw call_refused(formatted("{} needs a leader of 0.9.0, so upgrade the servers first: {}",
-                               feature, refusal.what()));
-}
-
 std::vector<call_result<blob>> task_door::send_all(std::span<const encoded_call> calls) {
   std::vector<call_result<blob>> outcomes;
   outcomes.reserve(calls.size());

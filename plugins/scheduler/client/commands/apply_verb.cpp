@@ -359,9 +359,6 @@ int apply_jobs(const task_wish& wish, task_door& door, workplace& at) {
   if (const auto errors = files.loaded.errors + duplicate_job_errors(jobs); !errors.empty())
     return refuse_apply(errors, exit_usage, at);
 
-  if (std::ranges::any_of(jobs,
-                          [](const auto& source) { return source.job.overlap.tenant_limit != 0; }))
-    door.require_upgraded_leader(wish.mount, "tenant_limit");
   const auto listed = all_jobs(wish.mount, door);
   const auto stored = affected_jobs(files, listed, wish, door);
   auto plan = plan_apply(jobs, stored, files.sets, wish.prune, files.replaced_set);

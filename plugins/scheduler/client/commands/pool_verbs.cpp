@@ -12,14 +12,13 @@ int configure_pool(const task_wish& wish, task_door& door, workplace& at) {
     at.err << "troupe: pass --limit, --pause or --resume; `troupe tasks pools` lists the pools\n";
     return exit_usage;
   }
-  if (!wish.pool_limit || (!wish.paused && !wish.resumed))
-    door.require_upgraded_leader(wish.mount, "changing only one of a pool's two settings");
   tasks::set_pool request{.pool = wish.pool,
                           .limit = static_cast<std::uint32_t>(wish.pool_limit.value_or(0)),
                           .paused = wish.paused,
                           .mount = wish.mount};
+  // A leader of 0.8.0 would clear an omitted setting. It refuses a call that has `reset`.
   if (wish.pool_limit) request.reset.push_back(tasks::pool_setting::limit);
-  if (wish.resumed) request.reset.push_back(tasks::pool_setting::paused);
+  if (wish.paused || wish.resumed) request.reset.push_back(tasks::pool_setting::paused);
   door.call(request);
   at.show.done();
   return exit_ok;

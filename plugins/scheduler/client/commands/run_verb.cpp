@@ -17,8 +17,6 @@
 namespace troupe::cli {
 namespace {
 
-constexpr const char* placement_feature = "a run with labels, costs or patience";
-
 std::string random_run_key() {
   return std::to_string(wall_clock_ms()) + "-" + std::to_string(std::random_device{}());
 }
@@ -114,10 +112,6 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
                                 typed_word(request.key)));
 }
 
-bool states_placement(const json_value& run) {
-  return run.contains("labels") || run.contains("costs") || run.contains("patience_ms");
-}
-
 json_value run_of_line(const input_message& line) {
   auto run = json_value::parse(line.data, nullptr, false);
   if (!run.is_object())
@@ -156,8 +150,6 @@ int start_many_runs(const task_wish& wish, task_door& door, workplace& at) {
                  for (const auto& line : lines)
                    if (line.data.find_first_not_of(" \t") != std::string::npos)
                      rest.push_back(run_of_line(line));
-                 if (std::ranges::any_of(rest, states_placement))
-                   door.require_upgraded_leader(wish.mount, placement_feature);
                  while (!rest.empty()) {
                    const json_value params{
                        {"job", wish.on.job}, {"runs", rest}, {"from_task", starts_now(wish)}};
@@ -177,8 +169,6 @@ int start_many_runs(const task_wish& wish, task_door& door, workplace& at) {
 
 int start_job_run(const task_wish& wish, task_door& door, workplace& at) {
   const auto request = start_request(wish, at);
-  if (!request.labels.empty() || !request.costs.empty() || request.patience.count() > 0)
-    door.require_upgraded_leader(wish.mount, placement_feature);
   const auto reply = door.call(request);
   if (!reply.started)
     report_existing_run(request, ending_of_run({request.job, reply.run, request.mount}, door), wish,

@@ -44,7 +44,6 @@ scheduler::job_definition define_encoded_job(const job_file::entry& entry, const
   const auto bytes = job == written ? entry.job : std::string{scheduler::encode(job).view()};
   if (const auto error = scheduler::definition_size_error(job))
     throw call_refused(harmless(*error));
-  if (job.overlap.tenant_limit != 0) door.require_upgraded_leader(wish.mount, "tenant_limit");
   const auto is_programs = [&] {
     auto named = wish;
     named.on.job = job.name;

@@ -46,8 +46,6 @@ struct job_client_state {
   run_monitor monitor{session, random_name()};
   /// Consecutive ids cost the server's retry store less than random ones.
   std::atomic<std::uint64_t> next_start{random_number()};
-  /// The ensemble has accepted a placement or a tenant limit, so it has feature level 9.
-  std::atomic<bool> is_level_proven{false};
 };
 
 }  // namespace troupe::tasks::detail

@@ -68,21 +68,6 @@ std::optional<std::string> detail::invalid_option(const start_options& options) 
   return invalid_run_placement(options);
 }
 
-std::optional<call_error> detail::check_leader(job_client_state& state, call_deadline deadline) {
-  if (state.is_level_proven) return std::nullopt;
-  const auto pools = state.session.call(list_pools{}, deadline);
-  // Only a leader that has the method checks its grant.
-  if (pools || pools.error().is(fault::no_auth)) return std::nullopt;
-  auto error = pools.error();
-  if (error.is(fault::unimplemented)) {
-    error.message = "labels, costs, patience and tenant_limit need feature level 9, but the server "
-                    "is older than this client; upgrade all members";
-  } else if (is_in_doubt(error)) {
-    error.message = formatted("the request was not sent ({})", error.message);
-  }
-  return error;
-}
-
 detail::single_start detail::start_one(job_client_state& state, const run_handle& run,
                                        const start_options& options) {
   auto request = request_of<start_run>(options, run.key());
@@ -121,12 +106,8 @@ call_result<job_handle> job_handle::define(const define_options& options) const 
   definition.unique_keys = options.unique_keys;
   definition.on_failure = options.on_failure;
   definition.tenant_limit = options.tenant_limit;
-  const bool has_limit = options.tenant_limit != 0;
-  if (auto error = has_limit ? detail::check_leader(*client_, {}) : std::nullopt)
-    return *std::move(error);
   const auto defined = client_->session.call(define_job{.job = definition, .by_program = true});
   if (!defined) return defined.error();
-  if (has_limit) client_->is_level_proven = true;
   return *this;
 }
 

@@ -18,18 +18,6 @@ namespace troupe::tasks::detail {
 /// Says what is wrong with the options, if anything is.
 std::optional<std::string> invalid_option(const start_options& options);
 
-/// Fails if the leader is of an older release, which would drop a placement or a tenant limit. A
-/// leader that has `list_pools` knows those fields, and refuses them below feature level 9.
-std::optional<call_error> check_leader(job_client_state& state, call_deadline deadline);
-
-inline bool has_placement(const auto& run) {
-  return !run.labels.empty() || !run.costs.empty() || run.patience.count() != 0;
-}
-
-inline bool has_placement(const start_runs& request) {
-  return std::ranges::any_of(request.runs, [](const auto& run) { return has_placement(run); });
-}
-
 /// Returns a `start_run` without its job, or a `run_inputs`.
 template <class Request>
 Request request_of(const start_options& options, const std::string& key) {
@@ -62,15 +50,11 @@ template <class Request>
 start_outcome<Request> send_start(job_client_state& state, const Request& request,
                                   call_deadline deadline) {
   auto& session = state.session;
-  const bool is_placed = has_placement(request);
   auto attempt = [&, start = state.next_start++, count = std::uint64_t{0}]() mutable {
-    auto answer = session.call(request, deadline, scheduler::portable_request_id(start, count++));
-    if (answer && is_placed) state.is_level_proven = true;
-    return answer;
+    return session.call(request, deadline, scheduler::portable_request_id(start, count++));
   };
-  auto unsent = session.connect(deadline);
-  if (!unsent && is_placed) unsent = check_leader(state, deadline);
-  if (unsent) return {.reply = *std::move(unsent), .is_sent = false};
+  if (auto unsent = session.connect(deadline))
+    return {.reply = *std::move(unsent), .is_sent = false};
   auto reply = attempt();
   if (reply || !is_in_doubt(reply.error())) return {.reply = std::move(reply)};
   if (!session.is_outage(reply.error()))  // The client is closed.

@@ -5,7 +5,6 @@ from collections.abc import Awaitable, Callable
 from .._errors import NoNode
 from .._values import Json
 from .components import Component, name_of
-from .leader_check import LeaderCheck
 from .port import Result
 from .session import Sessions
 
@@ -13,10 +12,9 @@ from .session import Sessions
 class Definitions:
     """The definitions for one scheduler. For each job, the last `define` decides."""
 
-    def __init__(self, sessions: Sessions, component: Component, leader_check: LeaderCheck) -> None:
+    def __init__(self, sessions: Sessions, component: Component) -> None:
         self._sessions = sessions
         self._component = component
-        self._leader_check = leader_check
         self._lazy: dict[str, Json] = {}  # By the job's name.
 
     async def define(self, job: Json, is_lazy: bool) -> None:
@@ -42,6 +40,5 @@ class Definitions:
         return await start()
 
     async def _send(self, job: Json) -> None:
-        component = await name_of(self._component)
-        await self._leader_check.send("tenant_limit" in job, lambda: self._sessions.call_repeatable(
-            component, "define_job", {"job": job, "by_program": True}))
+        await self._sessions.call_repeatable(await name_of(self._component), "define_job",
+                                             {"job": job, "by_program": True})

@@ -107,10 +107,6 @@ def _cost_list(costs: Costs) -> list[Json]:
     return [{"name": _checked_label(label), "amount": int(cost)} for label, cost in costs.items()]
 
 
-def has_placement(fields: Json) -> bool:
-    return "labels" in fields or "costs" in fields or "patience_ms" in fields
-
-
 def input_fields(parameters: object, tenant: Key | None) -> Json:
     """Omits every field that has its default."""
     fields: Json = {}

@@ -12,7 +12,7 @@ from .._values import Json, unique_key
 from .bulk_start import BulkStart, Item, KeyOf, PerItem
 from .components import name_of
 from .job_requests import (DEFAULT_BACKLOG, MAX_ACTIVE, Costs, Duration, Key, Labels, definition,
-                           has_placement, input_fields, option_fields)
+                           input_fields, option_fields)
 from .runs import Run
 from .scheduler import Scheduler
 from .task_function import Around
@@ -139,11 +139,11 @@ class Job:
         # The server tells a retry from another start of the key by its Idempotency-Key, which would
         # end with a session. A random key has no other start.
         sessions = self._scheduler.sessions
-        call = sessions.call_repeatable if is_key_random else sessions.call_sessionless
         try:
             component = await name_of(self._scheduler.component)
-            return await self._scheduler.leader_check.send(
-                has_placement(fields), lambda: call(component, "start_run", fields))
+            if is_key_random:
+                return await sessions.call_repeatable(component, "start_run", fields)
+            return await sessions.call_sessionless(component, "start_run", fields)
         except OutcomeUnknown as error:
             if error.problem.get("result_gone"):  # The start has taken effect.
                 return {"started": False}

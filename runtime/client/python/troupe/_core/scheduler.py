@@ -4,7 +4,6 @@ from .._fork import PerProcess
 from .calls import Calls
 from .components import Component
 from .definitions import Definitions
-from .leader_check import LeaderCheck
 from .reads import Reads
 from .run_monitor import RunMonitor
 from .session import Sessions
@@ -18,7 +17,6 @@ class Scheduler:
         self.sessions = sessions
         self.component = component
         self.call = Calls(sessions.shared, component)
+        self.definitions = Definitions(sessions, component)
         self.reads = Reads(transport, component)
-        self.leader_check = LeaderCheck(self.reads)
-        self.definitions = Definitions(sessions, component, self.leader_check)
         self.monitor = PerProcess(lambda: RunMonitor(transport, sessions, self.reads))

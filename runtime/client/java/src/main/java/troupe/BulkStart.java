@@ -100,13 +100,11 @@ final class BulkStart {
   private boolean startUntil(int end) {
     var requests = entries.subList(started, end).stream().map(Entry::request).toList();
     int size = entries.subList(started, end).stream().mapToInt(Entry::maxBytes).sum();
-    boolean isPlaced = entries.subList(started, end).stream()
-        .anyMatch(entry -> !entry.input().options.placement.isEmpty());
-    var request = new Tasks.StartRunsParams().job(job.id.name()).runs(requests);
     var sentAt = Deadline.now();
     List<Boolean> areNew;
     try {
-      areNew = job.sendChecked(isPlaced, () -> job.sessionless().startRuns(request)).started();
+      areNew = job.sessionless()
+          .startRuns(new Tasks.StartRunsParams().job(job.id.name()).runs(requests)).started();
     } catch (TroupeException error) {
       if (isInDoubt(error)) doubtEnd = Math.max(doubtEnd, end);
       if (error.isResultGone()) return true; // The keys make another call safe.

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.function.Supplier;
 import troupe.api.Tasks;
 
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
@@ -164,9 +163,7 @@ public final class JobHandle {
    * to repeat. Throws BadVersion if a file or an operator has defined the job differently.
    */
   public JobHandle define(JobOptions options) {
-    Tasks.Job job = options.toJob(id.name());
-    sendChecked(job.tenantLimit() != null && job.tenantLimit() != 0,
-        () -> tasks.defineJob(new Tasks.DefineJobParams().job(job).byProgram(true)));
+    tasks.defineJob(new Tasks.DefineJobParams().job(options.toJob(id.name())).byProgram(true));
     return this;
   }
 
@@ -205,7 +202,7 @@ public final class JobHandle {
     options.applyTo(request, parameters != null && parameters.length == 0);
     Tasks.StartRunResult reply;
     try {
-      reply = sendChecked(!options.placement.isEmpty(), () -> sessionless().startRun(request));
+      reply = sessionless().startRun(request);
     } catch (TroupeException error) {
       if (!error.isResultGone()) throw explained(error, run);
       reply = new Tasks.StartRunResult(false, run.name(), false, false, ""); // It has started.
@@ -226,10 +223,6 @@ public final class JobHandle {
   /** Its calls have their whole timeout, also if the session is lost. */
   Tasks sessionless() {
     return new Tasks(monitor.transport::invoke, id.component());
-  }
-
-  <T> T sendChecked(boolean hasNewFields, Supplier<T> request) {
-    return monitor.leaderCheck.send(sessionless(), hasNewFields, request);
   }
 
   private static TroupeException explained(TroupeException error, RunHandle run) {

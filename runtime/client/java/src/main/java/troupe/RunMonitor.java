@@ -22,7 +22,6 @@ final class RunMonitor {
   private static final int MAX_READS = 8;
 
   final Transport transport;
-  final LeaderCheck leaderCheck = new LeaderCheck();
   /** A handle holds a permit while it reads a run or a task. */
   final Semaphore reads = new Semaphore(MAX_READS, true);
   /** Null while a member answers. */
