@@ -13,6 +13,7 @@
 #include "codec/job_codec.hpp"
 #include "codec/record_codec.hpp"
 #include "codec/rerun_codec.hpp"
+#include "decisions/nodes/backlog_keys.hpp"
 #include "desk.hpp"
 
 using namespace scheduler;
@@ -151,6 +152,38 @@ job_definition job_with_worker_keys() {
   return job;
 }
 
+job_definition job_with_tenant_limit() {
+  auto job = job_with_backlog();
+  job.overlap.tenant_limit = 5;
+  return job;
+}
+
+run_placement sample_placement() { return {{"cold", "van"}, {{"north", 0}, {"south", 5}}, 60'000}; }
+
+class_record placed_class() {
+  class_record kind{"nightly", placed_demand({}, sample_placement(), true), 3, ""};
+  kind.has_placement = true;
+  return kind;
+}
+
+/// The index's keys for placements and tenant limits. They include the id of a placement.
+index_entries placed_index_entries() {
+  namespace keys = backlog_keys;
+  const keys::priority rank{7, keys::id_of(sample_placement())};
+  const keys::lane owner{rank, "acme"};
+  const auto number = keys::encode_fields(std::uint64_t{3});
+  index_entries entries;
+  entries.set(keys::encode_key(keys::active_of_tenant{"acme"}), number);
+  entries.set(keys::encode_key(keys::tenant_of_run{"k-1"}), "acme");
+  entries.set(keys::encode_key(keys::patient_head{rank, {1, 2}}), keys::encode_fields(owner));
+  entries.set(keys::encode_key(keys::parked_lane{{"acme"}, rank}), number);
+  entries.set(keys::encode_key(keys::turn_of_lane{owner}), number);
+  entries.set(keys::encode_key(keys::size_of_placement{rank.placement}), number);
+  entries.set(keys::encode_key(keys::ring{rank, 3}), keys::encode_fields(owner));
+  entries.set(keys::encode_key(keys::in_line{owner, {1, 2}}), "k-2");
+  return entries;
+}
+
 /// Records that have got fields since: they are read, but written with those.
 const std::set<std::string> outgrown = {"run-1", "task-1", "holding-1", "holding-2"};
 
@@ -206,6 +239,15 @@ void for_each_record(F f) {
   delayed.backlog.held_in_line = 5;
   delayed.backlog.decided = {6, held_decision::end_of_time, true, true, 7};
   f("trigger-held-line-1", delayed);
+  delayed.backlog.hold = {22, 23, -24, "w"};
+  f("trigger-hold-1", delayed);
+  f("backlog-run-4",
+    backlog_run{.time = 1, .sequence = 2, .inputs = {.placement = sample_placement()}});
+  f("backlog-chunk-2", placed_index_entries());
+  run_record placed{3, 1, 2};
+  placed.placement = sample_placement();
+  placed.patient_until = 60'001;
+  f("run-placed-1", placed);
   f("backlog-run-3", backlog_run{.state = backlog_state::held, .time = 1, .was_in_line = true});
   f("backlog-run-1",
     backlog_run{"", backlog_state::held, 1, true, 2, 4, {"a:1", "input", "ops", 3, true, "acme"}});
@@ -277,6 +319,9 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   CHECK(decode_job(file("definition-7")) == job_with_unique_keys());
   CHECK(decode_job(file("definition-8")) == job_with_worker_keys());
   CHECK(decode_job(file("definition-9")) == job_with_backlog());
+  CHECK(decode_job(file("definition-10")) == job_with_tenant_limit());
+  CHECK(decode_placement(file("placement-1")) == sample_placement());
+  CHECK(decode_class(file("class-4")) == placed_class());
   CHECK(decode_job(file("definition-6")) == job_with_inputs());
   CHECK(decode_job(encode(job_with_inputs()).view()) == job_with_inputs());
   trigger_record stepped;
@@ -321,6 +366,9 @@ TEST_CASE("freeze what is not frozen yet", "[.freeze]") {
   write("definition-7", encode(job_with_unique_keys()));
   write("definition-8", encode(job_with_worker_keys()));
   write("definition-9", encode(job_with_backlog()));
+  write("definition-10", encode(job_with_tenant_limit()));
+  write("placement-1", encode(sample_placement()));
+  write("class-4", encode(placed_class()));
   write("class-2", encode(fuller_class));
   write("class-3", encode(overtaken_class));
 }
