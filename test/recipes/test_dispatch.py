@@ -138,7 +138,8 @@ class Dispatch(unittest.TestCase):
         self.assertEqual(self.call("describe_run", job=job, run="k-0")["summary"]["state"],
                          "succeeded")
         session.delete("/sessions").ok()
-        wait_until(lambda: self.facts(worker) is None, "the end of the registration")
+        wait_until(lambda: self.facts(worker)["error"] == "it is offline",
+                   "the end of the registration")
         worker = self.worker("old", [job])
         self.assertEqual(keys_of(self.worker("new", [job]).poll(POLL_MS)), ["1"])
         self.assertEqual((self.facts(worker)["drained"], worker.poll()), (True, []))

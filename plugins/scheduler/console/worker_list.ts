@@ -19,6 +19,8 @@ interface Worker {
   hung_slots: number;
   hung: string[];
   stalled: boolean;
+  /** Set for a drained worker that is offline. */
+  error: string;
 }
 
 export interface Waiting {
@@ -35,6 +37,7 @@ function partsOf(name: string): [string, string, string] {
 }
 
 function stateOf({ ui }: Context, worker: Worker): Child {
+  if (worker.error) return ui.badge("drained, offline", "warn");
   if (worker.drained) return ui.badge(worker.tasks > 0 ? "draining" : "drained", "warn");
   if (worker.hung_slots) return ui.badge(`${worker.hung_slots} hung`, "warn");
   if (worker.stalled) return ui.badge("stalled", "warn");
@@ -66,7 +69,8 @@ function assignments(context: Context, worker: Worker): Child {
 export function workerList(context: Context, after: string): Child {
   const { ui } = context;
   const columns: Column<Worker>[] = [
-    ["Worker", ({ worker, session }) => ui.link(context.sessionHref(session), worker)],
+    ["Worker", ({ worker, session, error }) =>
+      error ? worker : ui.link(context.sessionHref(session), worker)],
     ["State", worker => [stateOf(context, worker),
       worker.load > 0 && ui.h("div", { class: "muted" }, `own load ${worker.load}`)]],
     ["Slots", ({ tasks, slots }) => `${tasks} of ${slots}`],
@@ -74,7 +78,7 @@ export function workerList(context: Context, after: string): Child {
     ["Offers", ({ labels, resources }) =>
       [...labels, ...resources.map(({ name, amount }) => `${name}=${amount}`)].join(", ") || "–"],
     ["Tasks", worker => assignments(context, worker)],
-    ["Registered", worker => ui.time(worker.since_ms)],
+    ["Registered", worker => worker.error ? "–" : ui.time(worker.since_ms)],
     ["", ({ worker, drained }) => drainButton(context, worker, drained), "right"],
   ];
   const load = () => context.call<{ workers: Worker[]; next: string }>("list_workers", { after });

@@ -5,6 +5,7 @@
 
 #include "backlog_desk.hpp"
 #include "begun.hpp"
+#include "decisions/calls/overview.hpp"
 #include "decisions/workers/draining.hpp"
 
 namespace scheduler_tests::operator_calls {
@@ -39,6 +40,10 @@ TEST_CASE("a drain lasts while its worker is online, and for a week after that",
   f.tree.close({1});
   f.gone("w");
   f.pass(days * one_day);
+  const auto listed = f.decide([](book& with) { return list_workers(with, "", {}, false); });
+  CHECK(listed.workers.size() == (days < 7 ? 1U : 0U));
+  for (const auto& worker : listed.workers)
+    CHECK((worker.is_drained && worker.error == "it is offline"));
   f.worker("other", 2, "slots: 0");
   drain(f, "other");
   CHECK(f.has_node("/tasks/eu/inbox/w") == (days < 7));

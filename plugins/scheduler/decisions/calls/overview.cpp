@@ -109,6 +109,48 @@ std::string worker_znode_error(const std::string& name, troupe::session_id owner
   return settings ? "" : settings.error().message;
 }
 
+/// Returns the inbox's record of a drained worker that has no znode, and otherwise null.
+const holding_record* offline_drained(book& with, const std::string& worker) {
+  if (!is_name(worker) || with.tree().node(with.paths().worker(worker)) ||
+      with.aside().has(with.paths().inbox(worker)))
+    return nullptr;
+  const auto* const holding = with.holding(worker);
+  return holding != nullptr && holding->drain.holds(with.elapsed()) ? holding : nullptr;
+}
+
+/// Merges the readable ones of those workers into the `names` of a scan that began after `after`.
+/// They have no ACL, so only the grants decide.
+void add_offline_drained(book& with, std::string after, const troupe::identities& caller,
+                         std::vector<std::string>& names) {
+  const auto parent = with.paths().folder("inbox");
+  const auto is_beyond_page = [&](const std::string& name) {
+    return names.size() > page_size && name > names.back();
+  };
+  while (!is_beyond_page(after)) {
+    const auto next = with.tree().children_after(parent, after, page_size + 1);
+    if (next.empty()) return;
+    after = next.back();
+    for (const auto& name : next) {
+      if (is_beyond_page(name)) return;
+      if (std::ranges::binary_search(names, name) ||
+          !with.tree().policy().grants(caller, troupe::permission_read,
+                                       with.paths().worker(name)) ||
+          offline_drained(with, name) == nullptr)
+        continue;
+      names.insert(std::ranges::lower_bound(names, name), name);
+      if (names.size() > page_size + 1) names.pop_back();
+    }
+  }
+}
+
+worker_status status_of_offline(const std::string& name, const holding_record& holding) {
+  worker_status worker{name, worker_record{0, 0, {}, {}}, {}};
+  worker.tasks = holding.tasks;
+  worker.is_drained = true;
+  worker.error = "it is offline";
+  return worker;
+}
+
 }  // namespace
 
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
@@ -173,12 +215,17 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
     require_read(with, parent, caller);
   worker_page page;
   auto scan = scan_readable(with, "workers", after, caller);
+  add_offline_drained(with, after, caller, scan.names);
   page.next = end_page(scan.names);
   page.is_complete = !scan.has_hidden && may_read(with.tree(), parent, caller);
   for (const auto& name : scan.names) {
     const auto path = with.paths().worker(name);
     const auto node = with.tree().node(path);
-    if (!node) continue;
+    if (!node) {
+      if (const auto* const holding = offline_drained(with, name))
+        page.workers.push_back(status_of_offline(name, *holding));
+      continue;
+    }
     const auto settings = read_worker(node->data.view());
     if (!with_invalid && (!settings || !is_name(name))) continue;
     auto& worker = page.workers.emplace_back(

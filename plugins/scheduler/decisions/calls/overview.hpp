@@ -59,7 +59,7 @@ struct worker_status {
   bool is_drained = false;  ///< By an operator.
   std::int64_t task_load = 0;
   resources used = {};
-  std::string error = {};  ///< Why the znode is invalid, so that the worker gets no tasks.
+  std::string error = {};  ///< Why the znode is invalid or missing; the worker gets no tasks.
   std::vector<std::string> ignored_keys = {};
 };
 
@@ -101,6 +101,7 @@ job_details describe_job(book& with, const std::string& job, std::uint32_t revis
                          const troupe::identities& caller, bool with_runs);
 
 /// Refuses unless `caller` may list the workers. Leaves out workers whose znode it may not read.
+/// A drained worker is also listed while it is offline, without a session.
 worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller,
                          bool with_invalid);
 
