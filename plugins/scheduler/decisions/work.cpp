@@ -8,6 +8,7 @@
 #include "decisions/archive/eviction.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/unconfirmed_stops.hpp"
+#include "decisions/runs/backlog_offers.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/sources/events.hpp"
 #include "decisions/sources/triggers.hpp"
@@ -162,7 +163,8 @@ schedule_zones zones_of(book& with, std::span<const std::string> jobs) {
       if (has_events) found.to_fire.push_back(job);
       const auto& zone = with.definition(job, record->revision).job.zone;
       if (!zone.empty()) found.zones.push_back(zone);
-      if (!has_events && is_off_schedule(with, job)) found.to_fire.push_back(job);
+      if (!has_events && (is_off_schedule(with, job) || may_have_stale_offers(with, job)))
+        found.to_fire.push_back(job);
     } catch (const troupe::decision_refused& unreadable) {  // it stops nobody else
       found.problems.emplace_back(unreadable.what());
     }

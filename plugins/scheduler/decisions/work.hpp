@@ -78,7 +78,7 @@ std::vector<std::string> begin_to_lead(book& with);
 inline constexpr std::size_t most_jobs_at_once = 500;
 struct schedule_zones {
   std::vector<std::string> zones;
-  std::vector<std::string> to_fire;   ///< jobs that have events, or are off their schedule
+  std::vector<std::string> to_fire;   ///< jobs with events or a line, or off their schedule
   std::vector<std::string> problems;  ///< jobs whose nodes cannot be read
   std::size_t jobs_read = 0;          ///< Set by `zones_of_all_revisions`.
 };

@@ -44,6 +44,19 @@ TEST_CASE("repairs and the backlog take turns", "[backlog]") {
   CHECK(f.execute(99).size() == 56);
 }
 
+TEST_CASE("repairs do not wait for a line that no worker can take", "[backlog]") {
+  backlog_desk f{1};
+  f.start_many("failed", 3);
+  for (task_name name; !(name = f.take()).job.empty();)
+    f.decide([&, by = f.claim_of(name)](book& with) { fail(with, name, by, "", "", true); });
+  f.start(run_request{"j", {.key = "van", .placement = {.labels = {"van"}}}});
+  REQUIRE(f.decide([](book& with) { return rerun_failed(with, "j", false, ""); }) == 3);
+  std::size_t repaired = 0;
+  for (int round = 0; round < 6; ++round)
+    repaired += f.execute(9).size();
+  CHECK(repaired == 3);
+}
+
 TEST_CASE("repairs fill the free slots", "[backlog]") {
   failed_backlog f;
   f.worker("large", 2, "slots: 20");

@@ -6,6 +6,8 @@
 #include <string>
 
 #include "backlog_desk.hpp"
+#include "decisions/runs/backlog_offers.hpp"
+#include "decisions/work.hpp"
 #include "decisions/workers/preempting.hpp"
 
 namespace scheduler_tests::one_choice {
@@ -175,6 +177,20 @@ TEST_CASE("an urgent run in the backlog displaces a task", "[choice]") {
   f.assign();
   CHECK(f.decide([](book& with) { return preempt(with, {}); }) == 1);
   CHECK(f.keys_at("w") == run_keys{"urgent"});
+}
+
+TEST_CASE("a new leader offers the line that a leader of 0.8.0 has left", "[choice]") {
+  dispatch_desk f;
+  f.tree.ensemble_level = {troupe::min_level};
+  f.start("first");
+  f.start("second");
+  REQUIRE(f.execute(1) == run_keys{"first"});
+  f.decide([](book& with) { withdraw_offers(with, "j"); });
+  REQUIRE(f.execute(1).empty());
+  const run_keys jobs{"j"};
+  REQUIRE(f.decide([&](book& with) { return zones_of(with, jobs).to_fire; }) == jobs);
+  f.decide([](book& with) { fire(with, "j"); });
+  CHECK(f.execute(1) == run_keys{"second"});
 }
 
 TEST_CASE("invalid placements, and those below level 9, are refused", "[choice]") {

@@ -163,6 +163,7 @@ bool set_deferred(book& with, const std::string& job, const std::string& run, bo
   if (is_deferred == (entry && entry->second == deferred_mark)) return false;
   remove_active_run(with, job, run);
   index_as_executing(with, job, run, is_deferred);
+  if (!is_deferred) count_for_tenant(with, job, run, with.run(job, run)->tenant);
   return true;
 }
 

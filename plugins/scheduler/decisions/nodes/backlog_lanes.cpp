@@ -109,6 +109,7 @@ void backlog_lanes::read_further_runs(const lane_group& group, std::vector<open_
 
 std::vector<lane_run> backlog_lanes::next_runs(const lane_group& group, std::int32_t priority,
                                                std::size_t limit) {
+  if (trigger_of(with_, job_).backlog.is_being_held()) return {};
   auto lanes = first_lanes(group, {priority, group.placement}, limit);
   read_further_runs(group, lanes, limit);
   const auto now = with_.elapsed();

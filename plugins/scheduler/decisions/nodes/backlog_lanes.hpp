@@ -31,8 +31,9 @@ struct lane_run {
   wait_rank waits = {};
 };
 
-/// Leaves out the lanes that cannot start a run: those of a tenant at its limit, and those that
-/// begin with a deleted run. Only `park_limited_lanes` and `choose_without_slot` change anything.
+/// Leaves out the lanes that cannot start a run: those of a tenant at its limit, those that begin
+/// with a deleted run, and all while a restore is holding the backlog. Only `park_limited_lanes`
+/// and `choose_without_slot` change anything.
 class backlog_lanes {
 public:
   backlog_lanes(book& with, std::string job);

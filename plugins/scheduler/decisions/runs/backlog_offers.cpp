@@ -166,6 +166,22 @@ std::optional<instant> renew_offers(book& with, const std::string& job) {
 
 void withdraw_offers(book& with, const std::string& job) { keep_offers(with, job, {}); }
 
+bool may_have_stale_offers(book& with, const std::string& job) {
+  const auto* trigger = with.trigger(job);
+  if (trigger == nullptr || trigger->backlog.sequence == 0) return false;
+  return trigger->backlog.has_line() || !stored_offers(with, job).empty();
+}
+
+bool are_offers_unmatched(book& with, const std::string& job) {
+  const auto offers = stored_offers(with, job);
+  return !offers.empty() && std::ranges::all_of(offers, [&](const std::string& offer) {
+    const std::string path{troupe::parent_path(offer)};
+    const auto node = with.tree().node(path);
+    const auto kind = node ? decode_class(node->data.view()) : std::nullopt;
+    return kind && !missing_worker(path, kind->obstacle).empty();
+  });
+}
+
 void list_offered_runs(book& with, waiting_class& kind, std::size_t limit) {
   if (kind.offers.empty()) return;
   const auto& job = kind.what.job;

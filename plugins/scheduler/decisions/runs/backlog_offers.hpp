@@ -21,6 +21,13 @@ std::optional<instant> renew_offers(book& with, const std::string& job);
 /// Reads neither the job's definition nor its index.
 void withdraw_offers(book& with, const std::string& job);
 
+/// Whether the job has offers, or a line that may need some. A new leader renews them, because a
+/// leader of 0.8.0 may have changed the backlog.
+bool may_have_stale_offers(book& with, const std::string& job);
+
+/// Whether the job has offers, and a batch has found for each that no worker matches its class.
+bool are_offers_unmatched(book& with, const std::string& job);
+
 /// Follows `list_first`. Adds up to `limit` placeholders per priority, and sets `places`.
 void list_offered_runs(book& with, waiting_class& kind, std::size_t limit);
 

@@ -17,6 +17,7 @@
 #include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/runs/admitting.hpp"
 #include "decisions/runs/backlog_deletion.hpp"
+#include "decisions/runs/backlog_offers.hpp"
 #include "decisions/runs/bulk.hpp"
 #include "decisions/runs/deferring.hpp"
 #include "decisions/runs/rerun_failed.hpp"
@@ -100,11 +101,14 @@ slotless_step step_without_room(book& with, const std::string& job) {
                                                       : slotless_step::next_in_turn;
 }
 
-/// Beside a line, repairs get half of the free slots, and a contested place every second time.
+/// Beside a line, repairs get half of the free slots, and a contested place every second time. A
+/// line that no worker can take contests no place.
 bool is_repair_next(book& with, const std::string& job, std::size_t free_slots, bool is_contested) {
   if (!has_repairs_in_line(with, job)) return false;
   const bool has_line = !backlog_lanes{with, job}.all_heads().empty();
-  if (has_line && is_contested && trigger_of(with, job).backlog.repaired_last) return false;
+  if (has_line && is_contested && trigger_of(with, job).backlog.repaired_last &&
+      !are_offers_unmatched(with, job))
+    return false;
   return !has_ready_tasks(with, job, std::max<std::size_t>(free_slots / (has_line ? 2 : 1), 1));
 }
 
