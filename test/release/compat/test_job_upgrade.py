@@ -191,7 +191,7 @@ class JobUpgrade(unittest.TestCase):
         self.define("placed", {"costs": COSTS})
         servers.wait_until(lambda: api.post("/recipes/tasks/list_jobs", {}).status == 200,
                            "member 1 to reach the leader", DEADLINE_S, PAUSE_S)
-        before = self.call("describe_job", job="placed")
+        before = api.post("/recipes/tasks/describe_job", {"job": "placed"}).ok().json
         calls = [("define_job", {"job": {"name": "placed", "backlog": 10, "tenant_limit": 2,
                                          "tasks": [{"name": "t"}]}})]
         for field in ({"labels": ["cooled"]}, {"costs": COSTS}, {"patience_ms": 1000}):
@@ -201,7 +201,7 @@ class JobUpgrade(unittest.TestCase):
             response = api.post(f"/recipes/tasks/{method}", fields)
             self.assertEqual(response.outcome, (501, "unimplemented"), (method, fields))
             self.assertIn(reason, response.json["detail"])
-        self.assertEqual(self.call("describe_job", job="placed"), before)
+        self.assertEqual(api.post("/recipes/tasks/describe_job", {"job": "placed"}).json, before)
 
     def raise_level(self):
         self.upgrade(3)
