@@ -143,27 +143,28 @@ interface Scheduler {
   # Returns a task's inputs and its result. Fails once the run has moved to the history. It fails
   # with `incomplete_result` if the result was cut or masked, unless `without_result` omits that.
 
-  listJobs @13 (after :Text, search :Text, failing :Bool $Recipe.addedIn(4),
-                withDeleted :Bool $Recipe.addedIn(9))
-      -> (jobs :List(JobFacts), next :Text, allPaused :Bool) $Recipe.sessionless;
+  listJobs @13 (after :Text, search :Text, failing :Bool $Recipe.addedIn(4))
+      -> (jobs :List(JobFacts), next :Text, allPaused :Bool,
+          deletedJobs :List(JobFacts) $Recipe.addedIn(9)) $Recipe.sessionless;
   # Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
   # `after` for the next page; `next` is empty on the last one. `search` selects the names that
   # contain it, in any case; a page can then be empty although it is not the last. Likewise,
-  # `failing` selects the jobs whose newest finished run has failed. `with_deleted` adds the jobs
-  # whose deletion is in progress.
+  # `failing` selects the jobs whose newest finished run has failed. `deleted_jobs` has the page's
+  # jobs whose deletion is in progress.
 
-  describeJob @14 (job :Text $Recipe.jsonRequired, revision :UInt32,
-                   withoutRuns :Bool $Recipe.addedIn(9), wholeUrl :Bool $Recipe.addedIn(9))
-              -> (summary :JobFacts, definition :Job) $Recipe.sessionless;
+  describeJob @14 (job :Text $Recipe.jsonRequired, revision :UInt32)
+              -> (summary :JobFacts, definition :Job,
+                  webhookUrl :Text $Recipe.jsonHidden $Recipe.addedIn(9)) $Recipe.sessionless;
   # Returns a job with its 100 newest runs, and the current definition or that of `revision`.
-  # `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is set.
+  # The definition has the URL of a webhook masked. Only the native protocol returns the whole URL.
 
-  listWorkers @15 (after :Text, withInvalid :Bool $Recipe.addedIn(9))
-      -> (workers :List(WorkerFacts), next :Text, complete :Bool $Recipe.addedIn(9))
-      $Recipe.sessionless;
+  listWorkers @15 (after :Text)
+      -> (workers :List(WorkerFacts), next :Text, complete :Bool $Recipe.addedIn(9),
+          invalidWorkers :List(WorkerFacts) $Recipe.addedIn(9)) $Recipe.sessionless;
   # Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
-  # `with_invalid` adds those whose name or record is invalid. `complete` reports that the caller
-  # may read all workers, so that the page hides none.
+  # A drained worker is also listed while it is offline, with the session 0 and no slots.
+  # `invalid_workers` has the page's workers whose name or record is invalid. `complete` reports
+  # that the caller may read all workers, so that the page hides none.
 
   readLog @16 (job :Text $Recipe.jsonRequired, run :Text $Recipe.jsonRequired,
                task :Text $Recipe.jsonRequired, attempt :UInt32, offset :UInt64)
@@ -245,8 +246,8 @@ interface Scheduler {
                    draining :Bool = true) -> (tasks :UInt32) $Recipe.sessionless;
   # Gives a worker no new tasks, and moves those that it has not started. Returns the number of tasks
   # that it still has; it is idle once `list_workers` shows none. The drain survives a restart under
-  # the same name, and lasts for a week after the worker has gone. With `draining` false, the call
-  # ends the drain, also meanwhile. It needs the grant `admin`.
+  # the same name, and lasts for a week after the worker has gone. Meanwhile, `list_workers` still
+  # shows the worker. With `draining` false, the call ends the drain. It needs the grant `admin`.
 
   listPools @27 (after :Text) -> (pools :List(PoolFacts), next :Text) $Recipe.sessionless;
   # Lists up to 100 pools that the caller may read. Pass a non-empty `next` as `after` for more.
@@ -378,7 +379,7 @@ struct WorkerFacts {
   # `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its own setting.
   taskLoad @10 :Int64 $Recipe.addedIn(9);   # The weights of the assigned tasks; `load` omits them.
   used @11 :List(Amount) $Recipe.addedIn(9);  # The resources that those tasks occupy.
-  error @12 :Text $Recipe.addedIn(9);       # Why the worker gets no tasks, if its znode is invalid.
+  error @12 :Text $Recipe.addedIn(9);       # Why it gets no tasks, if it is invalid or offline.
   ignoredKeys @13 :List(Text) $Recipe.addedIn(9);  # The unknown keys in its record.
 }
 

@@ -41,15 +41,16 @@ export function tenantLimitButton(context: Context, { summary, definition }: Job
   const { job } = summary;
   const source = summary.by_program ? "its program defines it again"
     : definition.job_set && "its files are applied again";
-  return definition.backlog > 0 && ui.button("Tenant limit", () => ui.form({
+  // The console gets the URL of a webhook masked, so it cannot define such a job again.
+  const canLimit = definition.backlog > 0 && !definition.on_failure?.webhook;
+  return canLimit && ui.button("Tenant limit", () => ui.form({
     title: `Limit the tenants of ${job}`, action: "Set limit",
     body: "A tenant's further runs wait in the backlog. Active runs continue." +
       (source ? ` The job keeps this limit until ${source}.` : ""),
   }, [{ name: "limit", label: "Active runs for each tenant", kind: "number", required: true,
         value: `${definition.tenant_limit}`, help: "0 means no limit." }], async ({ limit }) => {
-    // The page's copy can be old, and has the URL of a webhook masked.
-    const current = await context.call<JobDetails>("describe_job",
-      { job, without_runs: true, whole_url: true });
+    // The page's copy can be old.
+    const current = await context.call<JobDetails>("describe_job", { job });
     // Without `by_program`, the job's workers would fail to define it at their next start.
     await context.call("define_job", {
       job: { ...current.definition, tenant_limit: Number(limit) },

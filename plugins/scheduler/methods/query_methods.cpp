@@ -58,13 +58,13 @@ void serve_describe_task(call_context& in, calls::DescribeTaskParams::Reader par
 
 void serve_describe_job(call_context& in, calls::DescribeJobParams::Reader params,
                         calls::DescribeJobResults::Builder results) {
-  const auto details = describe_job(in.with, job_param(params), params.getRevision(), in.call.who,
-                                    !params.getWithoutRuns());
+  const auto details = describe_job(in.with, job_param(params), params.getRevision(), in.call.who);
   put_fields(details.status, results.initSummary());
   put(details.definition, results.initDefinition());
-  if (const auto& url = details.definition.on_failure.webhook;
-      !url.empty() && !params.getWholeUrl())
+  if (const auto& url = details.definition.on_failure.webhook; !url.empty()) {
     results.getDefinition().getOnFailure().setWebhook(troupe::masked_url(url));
+    results.setWebhookUrl(text_of(url));
+  }
 }
 
 void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
@@ -93,20 +93,20 @@ void serve_list_runs(call_context& in, calls::ListRunsParams::Reader params,
 
 void serve_list_jobs(call_context& in, calls::ListJobsParams::Reader params,
                      calls::ListJobsResults::Builder results) {
-  const auto page =
-      list_jobs(in.with, string_of(params.getAfter()), in.call.who, string_of(params.getSearch()),
-                params.getFailing(), params.getWithDeleted());
+  const auto page = list_jobs(in.with, string_of(params.getAfter()), in.call.who,
+                              string_of(params.getSearch()), params.getFailing());
   put_each(page.jobs, results.initJobs(list_size(page.jobs)));
   results.setNext(text_of(page.next));
   results.setAllPaused(page.all_paused);
+  put_each(page.deleted_jobs, results.initDeletedJobs(list_size(page.deleted_jobs)));
 }
 
 void serve_list_workers(call_context& in, calls::ListWorkersParams::Reader params,
                         calls::ListWorkersResults::Builder results) {
-  const auto page =
-      list_workers(in.with, string_of(params.getAfter()), in.call.who, params.getWithInvalid());
+  const auto page = list_workers(in.with, string_of(params.getAfter()), in.call.who);
   results.setComplete(page.is_complete);
   put_each(page.workers, results.initWorkers(list_size(page.workers)));
+  put_each(page.invalid_workers, results.initInvalidWorkers(list_size(page.invalid_workers)));
   results.setNext(text_of(page.next));
 }
 

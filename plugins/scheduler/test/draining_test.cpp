@@ -40,7 +40,7 @@ TEST_CASE("a drain lasts while its worker is online, and for a week after that",
   f.tree.close({1});
   f.gone("w");
   f.pass(days * one_day);
-  const auto listed = f.decide([](book& with) { return list_workers(with, "", {}, false); });
+  const auto listed = f.decide([](book& with) { return list_workers(with, "", {}); });
   CHECK(listed.workers.size() == (days < 7 ? 1U : 0U));
   for (const auto& worker : listed.workers)
     CHECK((worker.is_drained && worker.error == "it is offline"));

@@ -136,7 +136,7 @@ def delete_runs(folder: pathlib.Path, runs: int) -> Figures:
     with serving(folder) as server:
         since = time.time()
         server.api.call("tasks", "control", action="delete_job", job="j").ok()
-        wait_until(lambda: not calls_of(server.api)("list_jobs", with_deleted=True)["jobs"],
+        wait_until(lambda: not calls_of(server.api)("list_jobs").get("deleted_jobs"),
                    "the removal of the runs", DEADLINE_S, 0.2)
         return [turn_figure(f"{runs:,} runs deleted", server, since)]
 

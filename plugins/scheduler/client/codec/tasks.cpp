@@ -28,12 +28,16 @@ encoded_call encode_with_job(const Request& request, const std::string& job) {
   return encoded;
 }
 
-/// Returns the definition in the results of `describe_job` as a message of its own.
+/// Returns the definition in the results of `describe_job` as a message of its own. A leader of
+/// 0.8.0 has no `webhook_url`, and does not mask the definition's.
 std::string described_definition(std::string_view results) {
   capnp::MallocMessageBuilder message;
-  if (!read_message<scheduler_calls::DescribeJobResults>(
-          results, [&](auto described) { message.setRoot(described.getDefinition()); }))
-    return {};
+  const auto copy = [&](scheduler_calls::DescribeJobResults::Reader described) {
+    message.setRoot(described.getDefinition());
+    if (const auto url = described.getWebhookUrl(); url.size() > 0)
+      message.getRoot<scheduler::wire::Job>().getOnFailure().setWebhook(url);
+  };
+  if (!read_message<scheduler_calls::DescribeJobResults>(results, copy)) return {};
   const auto words = capnp::messageToFlatArray(message);
   return {words.asChars().begin(), words.asChars().size()};
 }
@@ -95,8 +99,7 @@ std::vector<std::string> task_door::definitions(const std::string& mount,
   std::vector<encoded_call> calls;
   calls.reserve(jobs.size());
   for (const auto& job : jobs) {
-    tasks::describe_job request{.job = job, .mount = mount};
-    request.without_runs = request.whole_url = true;
+    const tasks::describe_job request{.job = job, .mount = mount};
     calls.push_back(value_of(request_traits<tasks::describe_job>::encode(request), mount));
   }
   std::vector<std::string> found;

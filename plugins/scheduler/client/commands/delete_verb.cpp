@@ -29,8 +29,7 @@ int delete_backlog_runs(const task_wish& wish, task_door& door, workplace& at) {
 }  // namespace
 
 tasks::job_facts summary_if_readable(const task_wish& wish, task_door& door) try {
-  tasks::describe_job request{.job = wish.on.job, .mount = wish.mount};
-  request.without_runs = true;
+  const tasks::describe_job request{.job = wish.on.job, .mount = wish.mount};
   return door.call(request).summary.value_or(tasks::job_facts{});
 } catch (const call_refused&) {
   return {};

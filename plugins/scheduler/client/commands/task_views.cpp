@@ -148,14 +148,14 @@ std::vector<tasks::job_facts> all_jobs(const std::string& mount, task_door& door
 }
 
 int show_jobs(const task_wish& wish, task_door& door, workplace& at) {
-  tasks::list_jobs request{.mount = wish.mount};
-  request.with_deleted = true;
   std::vector<tasks::job_facts> jobs;
   bool all_paused = false;
-  door.for_each_page(request, [&](const auto& page) {
+  door.for_each_page(tasks::list_jobs{.mount = wish.mount}, [&](const auto& page) {
     jobs.append_range(page.jobs);
+    jobs.append_range(page.deleted_jobs);
     all_paused = page.all_paused;
   });
+  std::ranges::sort(jobs, {}, &tasks::job_facts::job);
   print_jobs(jobs, all_paused, at);
   return exit_ok;
 }

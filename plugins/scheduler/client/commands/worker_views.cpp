@@ -45,25 +45,31 @@ std::string worker_problem(const tasks::worker_facts& worker) {
   return worker.ignored_keys.empty() ? "" : "ignored keys: " + joined(worker.ignored_keys, ",");
 }
 
+std::vector<tasks::worker_facts> all_workers(const std::string& mount, task_door& door) {
+  std::vector<tasks::worker_facts> workers;
+  door.for_each_page(tasks::list_workers{.mount = mount}, [&](const auto& page) {
+    workers.append_range(page.workers);
+    workers.append_range(page.invalid_workers);
+  });
+  std::ranges::sort(workers, {}, &tasks::worker_facts::worker);
+  return workers;
+}
+
 }  // namespace
 
 int show_workers(const task_wish& wish, task_door& door, workplace& at) {
   const table_line columns{"worker", "session", "slots",    "tasks", "load",
                            "used",   "labels",  "draining", "jobs",  "problem"};
-  tasks::list_workers request{.mount = wish.mount};
-  request.with_invalid = true;
   std::vector<table_line> lines;
   std::vector<std::int64_t> total_loads;
-  door.for_each_page(request, [&](const tasks::list_workers_result& page) {
-    for (const auto& worker : page.workers) {
-      lines.push_back({worker.worker, to_string(session_id{worker.session}),
-                       std::to_string(worker.slots), std::to_string(worker.tasks),
-                       std::to_string(worker.task_load), used_resources_cell(worker),
-                       joined(worker.labels, ","), draining_cell(worker), worker_jobs_cell(worker),
-                       worker_problem(worker)});
-      total_loads.push_back(worker.task_load + worker.load);
-    }
-  });
+  for (const auto& worker : all_workers(wish.mount, door)) {
+    lines.push_back({worker.worker, to_string(session_id{worker.session}),
+                     std::to_string(worker.slots), std::to_string(worker.tasks),
+                     std::to_string(worker.task_load), used_resources_cell(worker),
+                     joined(worker.labels, ","), draining_cell(worker), worker_jobs_cell(worker),
+                     worker_problem(worker)});
+    total_loads.push_back(worker.task_load + worker.load);
+  }
   if (::isatty(STDOUT_FILENO) == 0 || lines.empty()) {
     at.show.lines("workers", columns, lines);
     return exit_ok;

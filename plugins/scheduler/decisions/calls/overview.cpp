@@ -154,7 +154,7 @@ worker_status status_of_offline(const std::string& name, const holding_record& h
 }  // namespace
 
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
-                   const std::string& search, bool only_failing, bool with_deleted) {
+                   const std::string& search, bool only_failing) {
   job_page page;
   page.all_paused = !with.aside().has(with.paths().pool(all_tasks)) && all_are_paused(with);
   const auto scan = scan_readable(with, "jobs", after, caller, search);
@@ -172,8 +172,8 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
       continue;
     }
     if (const auto* const stored = with.job(job);
-        with_deleted && !only_failing && stored != nullptr && stored->deleted)
-      page.jobs.push_back({.job = job, .revision = stored->revision, .is_deleted = true});
+        !only_failing && stored != nullptr && stored->deleted)
+      page.deleted_jobs.push_back({.job = job, .revision = stored->revision, .is_deleted = true});
     const auto* const record = live_job(with, job);
     if (record == nullptr ||
         !may_read(with.tree(), with.paths().definition(job, record->revision), caller))
@@ -187,7 +187,7 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
 }
 
 job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
-                         const troupe::identities& caller, bool with_runs) {
+                         const troupe::identities& caller) {
   const auto* const record = live_job(with, job);
   if (record == nullptr) {
     refuse(troupe::error_code::no_node,
@@ -204,12 +204,11 @@ job_details describe_job(book& with, const std::string& job, std::uint32_t revis
   require_read(with, path, caller);
   job_details details{status_of(with, job, *record, caller), with.definition(job, revision).job};
   std::size_t accesses = 0;
-  if (with_runs) details.status.runs = newest_runs(with, job, runs_in_details, accesses);
+  details.status.runs = newest_runs(with, job, runs_in_details, accesses);
   return details;
 }
 
-worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller,
-                         bool with_invalid) {
+worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller) {
   const auto parent = with.paths().folder("workers");
   if (!with.tree().allows_object({}, parent, troupe::permission_read, caller))
     require_read(with, parent, caller);
@@ -227,10 +226,10 @@ worker_page list_workers(book& with, const std::string& after, const troupe::ide
       continue;
     }
     const auto settings = read_worker(node->data.view());
-    if (!with_invalid && (!settings || !is_name(name))) continue;
-    auto& worker = page.workers.emplace_back(
-        worker_status{name, settings ? *settings : worker_record{0, 0, {}, {}},
-                      node->stat.ephemeral_owner, node->stat.ctime_ms});
+    auto& listed = settings && is_name(name) ? page.workers : page.invalid_workers;
+    auto& worker =
+        listed.emplace_back(worker_status{name, settings ? *settings : worker_record{0, 0, {}, {}},
+                                          node->stat.ephemeral_owner, node->stat.ctime_ms});
     worker.error = worker_znode_error(name, worker.session, settings);
     if (!is_name(name)) continue;
     if (settings) worker.ignored_keys = unknown_worker_keys(node->data.view());

@@ -41,6 +41,7 @@ struct job_page {
   std::vector<job_status> jobs;
   std::string next;  ///< The name after which the next page begins; empty on the last page.
   bool all_paused = false;
+  std::vector<job_status> deleted_jobs = {};  ///< Their deletion is in progress.
 };
 
 struct job_details {
@@ -67,6 +68,7 @@ struct worker_page {
   std::vector<worker_status> workers;
   std::string next;          ///< The name after which the next page begins; empty on the last page.
   bool is_complete = false;  ///< The caller may read all workers.
+  std::vector<worker_status> invalid_workers = {};  ///< Their name or record is invalid.
 };
 
 struct pool_status {
@@ -93,17 +95,16 @@ struct waiting_page {
 /// Leaves out the jobs whose definition `caller` may not read.
 /// @param search a part of the name, in any case
 job_page list_jobs(book& with, const std::string& after, const troupe::identities& caller,
-                   const std::string& search, bool only_failing, bool with_deleted = false);
+                   const std::string& search, bool only_failing);
 
 /// Refuses if the job or the revision does not exist, or if `caller` may not read the definition.
 /// @param revision 0 for the current one
 job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
-                         const troupe::identities& caller, bool with_runs);
+                         const troupe::identities& caller);
 
 /// Refuses unless `caller` may list the workers. Leaves out workers whose znode it may not read.
 /// A drained worker is also listed while it is offline, without a session.
-worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller,
-                         bool with_invalid);
+worker_page list_workers(book& with, const std::string& after, const troupe::identities& caller);
 
 /// Leaves out the pools that `caller` may not read.
 pool_page list_pools(book& with, const std::string& after, const troupe::identities& caller);
