@@ -182,7 +182,7 @@ class SubmittedWork(BrowserCase):
 
     def test_placement_priority_tenant_limit_and_drain(self) -> None:
         browser = self.browser
-        self.define("deliver", backlog=10, on_failure={"webhook": "https://example.com/secret"})
+        self.define("deliver", backlog=10)
         self.call("start_run", job="deliver", key="first", labels=["van"], priority=5)
         self.open("job/deliver")
         browser.click("Tenant limit")

@@ -6,10 +6,12 @@ the kazoo worker of its manual.
 """
 
 import itertools
+import json
 import re
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 
@@ -203,6 +205,54 @@ class JobUpgrade(unittest.TestCase):
             self.assertIn(reason, response.json["detail"])
         self.assertEqual(api.post("/recipes/tasks/describe_job", {"job": "placed"}).json, before)
 
+    def use_new_commands(self):
+        """The commands are upgraded with member 1, while member 3 leads with the old release."""
+        def tasks(*words, text=None, status=0):
+            done = subprocess.run([servers.troupe_program(), "tasks", *words], env=variables,
+                                  input=text, text=True, capture_output=True, timeout=DEADLINE_S,
+                                  check=False)
+            self.assertEqual(done.returncode, status, (words, done.stderr))
+            return done.stdout + done.stderr
+        make_leader(self.ensemble, 3)
+        variables = {**self.variables,
+                     "TROUPE_SERVER": f"127.0.0.1:{self.ensemble.members[1].native_port}"}
+        job = {"name": "daily", "backlog": 10, "tasks": [
+            {"name": "t", "command": 'echo "got $TROUPE_PARAMETERS"', "max_attempts": 1}]}
+        tasks("define", "-", text=json.dumps(job))
+        job["tasks"][0]["command"] += '; test "$TROUPE_PARAMETERS" != bad'
+        with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+            json.dump(job, file)
+            file.flush()
+            tasks("apply", file.name)
+        self.assertIn("!= bad", tasks("show", "daily"))
+        self.assertIn("daily", tasks("jobs"))
+        tasks("run", "daily", "--key", "unwanted")
+        self.assertIn("daily", tasks("waiting"))
+        tasks("priority", "daily", "k-unwanted", "t", "5")
+        tasks("cancel", "daily", "k-unwanted")
+
+        worker = self.spawn(servers.troupe_program(), "worker", "--shell", "--job", "daily")
+        tasks("run", "daily", "--key", "good", "--parameters", "good", "--wait")
+        self.assertIn("daily", tasks("workers"))
+        self.assertIn("k-good", tasks("runs", "daily"))
+        self.assertIn("got good", tasks("result", "daily", "k-good"))
+        self.assertIn("got good", tasks("logs", "daily", "k-good", "t"))
+        self.assertIn("succeeded", tasks("explain", "daily", "k-good").lower())
+        tasks("explain", "daily")
+        tasks("run", "daily", "--key", "bad", "--parameters", "bad", "--wait", status=1)
+        worker.terminate()
+        worker.wait(DEADLINE_S)
+        tasks("rerun", "daily", "k-bad")
+        tasks("skip", "daily", "k-bad", "t")
+
+        tasks("pause", "daily")
+        tasks("run", "daily", "--key", "later", "--in", "1h")
+        self.assertIn("k-later", tasks("runs", "daily", "--backlog"))
+        tasks("resume", "daily")
+        self.assertIn("would drop 1 run", tasks("delete", "daily", status=3))
+        tasks("delete", "daily", "--force")
+        self.assertEqual(self.ensemble.wait(), 3)
+
     def raise_level(self):
         self.upgrade(3)
         servers.wait_until(lambda: self.levels() == {PROGRAM_LEVEL}, "the new level", DEADLINE_S)
@@ -231,7 +281,7 @@ class JobUpgrade(unittest.TestCase):
         try:
             next(held)
             for action, *arguments in (
-                    (self.upgrade, 1),
+                    (self.upgrade, 1), (self.use_new_commands,),
                     (self.refuse_new_fields, 3, "the call sets an unknown field"),
                     (self.refuse_new_fields, 1, "needs feature level 9"),
                     (self.pass_a_backlog_to_an_old_leader,), (self.upgrade, 2),

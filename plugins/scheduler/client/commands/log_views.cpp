@@ -63,14 +63,24 @@ void explain_empty_log(const task_target& task, const scheduler::log_page& page,
               "it (see its option max_log_bytes)\n";
 }
 
+/// Sets `without_result` only when it must, because a leader of 0.8.0 refuses that parameter.
+tasks::describe_task_result describe_with_any_result(tasks::describe_task request, workplace& at) {
+  task_door door{at.with.native()};
+  try {
+    return door.call(request);
+  } catch (const call_refused& error) {
+    if (error.kind != client::fault::incomplete_result) throw;
+  }
+  request.without_result = true;
+  return door.call(request);
+}
+
 /// Without this message, the end of an attempt's log would look like the end of the task.
 void report_retry(const task_wish& options, const scheduler::log_page& page, workplace& at) {
   const auto& task = options.on;
-  tasks::describe_task request{task.job, task.run, task.task, options.mount};
-  request.without_result = true;
   tasks::describe_task_result details;
   try {
-    details = task_door{at.with.native()}.call(request);
+    details = describe_with_any_result({task.job, task.run, task.task, options.mount}, at);
   } catch (const call_refused&) {
     return;  // A run in the history has no further attempt.
   }
