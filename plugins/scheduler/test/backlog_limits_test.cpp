@@ -4,14 +4,15 @@
 
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <map>
 
 #include <troupe/base/prng.hpp>
 
 #include "backlog_desk.hpp"
-#include "codec/index_entries.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/work.hpp"
+#include "fuzz/targets.hpp"
 #include "model/tree_with_quotas.hpp"
 
 namespace scheduler_tests::backlog_limits {
@@ -59,11 +60,17 @@ TEST_CASE("a packed index behaves like a sorted map", "[backlog]") {
   }
 }
 
-TEST_CASE("a chunk is decoded only from the bytes that encode it", "[backlog]") {
+TEST_CASE("a chunk or a history record is refused, or survives being written again", "[backlog]") {
+  const auto path = std::filesystem::path{__FILE__}.parent_path() / "frozen/history-1.bin";
+  std::ifstream file{path, std::ios::binary};
+  const std::string history{std::istreambuf_iterator<char>{file}, {}};
+  REQUIRE_FALSE(history.empty());
   troupe::prng random{1};
   for (int i = 0; i < 5'000; ++i) {
-    const auto bytes = random_bytes(random, 12);
-    if (index_entries entries; decode(bytes, entries)) REQUIRE(encode(entries).view() == bytes);
+    fuzz_stored_records(random_bytes(random, 12));
+    auto changed = history;
+    changed.at(random.below(changed.size())) = static_cast<char>(random.below(256));
+    fuzz_stored_records(changed);
   }
 }
 

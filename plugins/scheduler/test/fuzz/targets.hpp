@@ -14,6 +14,9 @@ void fuzz_crontab(std::string_view input);
 /// A job file with several documents.
 void fuzz_yaml_documents(std::string_view input);
 
+/// A chunk of an index, or a record of the history.
+void fuzz_stored_records(std::string_view input);
+
 /// The schedule of a job.
 void fuzz_schedule(std::string_view input);
 
