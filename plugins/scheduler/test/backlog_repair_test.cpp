@@ -7,6 +7,7 @@
 #include "backlog_desk.hpp"
 #include "core/cron/dates.hpp"
 #include "decisions/archive/archive.hpp"
+#include "decisions/calls/control.hpp"
 #include "decisions/calls/run_status.hpp"
 #include "decisions/runs/rerun_failed.hpp"
 
@@ -49,7 +50,15 @@ TEST_CASE("repairs do not wait for a line that no worker can take", "[backlog]")
   f.start_many("failed", 3);
   for (task_name name; !(name = f.take()).job.empty();)
     f.decide([&, by = f.claim_of(name)](book& with) { fail(with, name, by, "", "", true); });
-  f.start(run_request{"j", {.key = "van", .placement = {.labels = {"van"}}}});
+  SECTION("for lack of a label") {
+    f.start(run_request{"j", {.key = "van", .placement = {.labels = {"van"}}}});
+  }
+  SECTION("because its pool is paused") {
+    f.decide([](book& with) { set_pool(with, "db", 1, true); });
+    f.definition.tasks[0].needs.pool = "db";
+    f.define();
+    f.start(run_request{"j", {.key = "pooled", .placement = {.costs = {{"w", 0}}}}});
+  }
   REQUIRE(f.decide([](book& with) { return rerun_failed(with, "j", false, ""); }) == 3);
   std::size_t repaired = 0;
   for (int round = 0; round < 6; ++round)

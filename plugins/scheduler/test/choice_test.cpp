@@ -6,6 +6,7 @@
 #include <string>
 
 #include "backlog_desk.hpp"
+#include "decisions/nodes/backlog_orders.hpp"
 #include "decisions/runs/backlog_offers.hpp"
 #include "decisions/work.hpp"
 #include "decisions/workers/preempting.hpp"
@@ -150,6 +151,31 @@ TEST_CASE("tenant_limit holds one tenant's runs, and no other's", "[choice]") {
   CHECK(f.keys_at("w").size() == 3);
   set_limit(0);
   CHECK(f.keys_at("w").size() == 5);
+  CHECK(f.node_names("/tasks/eu/.sdk/data/backlog/j/index").empty());
+}
+
+TEST_CASE("the job's timer returns the lanes that a new tenant_limit has no budget for") {
+  constexpr std::size_t tenants = 150;
+  dispatch_desk f{1'000};
+  f.definition.overlap.tenant_limit = 1;
+  f.define();
+  for (std::size_t i = 0; i < tenants; ++i) {
+    const auto tenant = "t" + std::to_string(i);
+    f.start(run_request{"j", {.key = tenant + "-active", .tenant = tenant}, true});
+    f.start(tenant + "-waiting", tenant);
+  }
+  const auto parked = [&] {
+    return f.decide([](book& with) {
+      return index_of_backlog(with, "j").scan<backlog_keys::parked_lane>(1'000).size();
+    });
+  };
+  REQUIRE(parked() == tenants);
+  f.definition.overlap.tenant_limit = GENERATE(0U, 2U);
+  f.define();
+  CHECK(parked() == tenants - work_budget::share(work_kind::backlog_move));
+  f.ring();
+  CHECK(parked() == 0);
+  CHECK(f.execute(1'000).size() == 2 * tenants);
   CHECK(f.node_names("/tasks/eu/.sdk/data/backlog/j/index").empty());
 }
 

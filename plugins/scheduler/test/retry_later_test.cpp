@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "backlog_desk.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 
 namespace scheduler_tests::retrying_later {
 namespace {
@@ -121,6 +122,26 @@ TEST_CASE("a deferred run keeps its turn under `overlap: queue`", "[retry_later]
   f.pass(60'000);
   f.ring();
   CHECK(f.execute(9) == run_keys{"r0", "r1"});
+}
+
+TEST_CASE("a deferred run counts for its tenant again when it continues", "[retry_later]") {
+  deferring_job f{1};
+  f.definition.overlap.policy = overlap_policy::queue;
+  f.definition.overlap.tenant_limit = 1;
+  f.define();
+  const auto room = [&] {
+    return f.decide([](book& with) { return room_of_tenant(with, "j", "acme"); });
+  };
+  f.start("r", "acme");
+  f.defer(60'000);
+  REQUIRE(f.trigger().deferred == 1);
+  CHECK(room() == 1);
+  f.pass(60'000);
+  f.ring();
+  REQUIRE(f.trigger().deferred == 0);
+  CHECK(room() == 0);
+  CHECK(f.execute(9) == run_keys{"r"});
+  CHECK(room() == 1);
 }
 
 }  // namespace

@@ -121,6 +121,13 @@ struct patient_head {
   auto fields() { return std::tie(rank, since); }
 };
 
+/// After a change of `tenant_limit`: the first parked lane that has not been examined yet.
+struct unparking_cursor {
+  static constexpr char tag = 'j';
+  using value = lane;
+  static auto fields() { return std::tie(); }
+};
+
 /// Replaces a lane's entry in the ring while its tenant is at the limit. The value is its turn.
 struct parked_lane {
   static constexpr char tag = 'k';

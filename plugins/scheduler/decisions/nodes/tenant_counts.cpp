@@ -21,13 +21,24 @@ std::uint32_t tenant_limit_of(book& with, const std::string& job) {
   return known == nullptr ? 0 : known->job.overlap.tenant_limit;
 }
 
-/// Returns the parked lanes of one tenant, or of all, to their rings.
-void unpark_lanes(backlog_keys::typed_index& index, const auto&... tenant) {
-  for (const auto& [key, turn] :
-       index.scan<backlog_keys::parked_lane>(all_tenant_entries, tenant...)) {
-    index.set(backlog_keys::ring{key.rank, turn}, backlog_keys::lane{key.rank, key.tenant.value});
-    index.erase(key);
+void unpark_lane(backlog_keys::typed_index& index, const backlog_keys::parked_lane& key,
+                 std::uint64_t turn) {
+  index.set(backlog_keys::ring{key.rank, turn}, backlog_keys::lane{key.rank, key.tenant.value});
+  index.erase(key);
+}
+
+/// Examines the parked lanes from `first` on, and stores where the budget has ended.
+void unpark_from(book& with, const std::string& job, const backlog_keys::parked_lane& first) {
+  auto index = index_of_backlog(with, job);
+  const backlog_keys::unparking_cursor cursor;
+  const auto beyond_budget = work_budget::share(work_kind::backlog_move) + 1;
+  for (const auto& [key, turn] : index.scan_from(first, beyond_budget)) {
+    if (!with.budget.allows(work_kind::backlog_move) || !with.budget.may_write())
+      return index.set(cursor, backlog_keys::lane{key.rank, key.tenant.value});
+    with.budget.spend(work_kind::backlog_move);
+    if (room_of_tenant(with, job, key.tenant.value) > 0) unpark_lane(index, key, turn);
   }
+  if (index.find(cursor)) index.erase(cursor);
 }
 
 }  // namespace
@@ -57,7 +68,9 @@ void uncount_for_tenant(book& with, const std::string& job, const std::string& r
   else
     index.erase(key);
   if (runs != limit) return;
-  unpark_lanes(index, backlog_keys::terminated{*tenant});
+  for (const auto& parked :
+       index.scan<backlog_keys::parked_lane>(all_tenant_entries, backlog_keys::terminated{*tenant}))
+    unpark_lane(index, parked.key, parked.value);
   with.events.backlog_jobs.insert(job);
 }
 
@@ -78,12 +91,26 @@ void park_lane(book& with, const std::string& job, const backlog_keys::lane& own
 
 void reset_tenant_limit(book& with, const std::string& job) {
   auto index = index_of_backlog(with, job);
-  unpark_lanes(index);
+  if (const auto first = index.first<backlog_keys::parked_lane>()) {
+    unpark_from(with, job, first->key);
+    with.events.backlog_jobs.insert(job);
+  }
   if (tenant_limit_of(with, job) > 0) return;
   for (const auto& entry : index.scan<backlog_keys::tenant_of_run>(all_tenant_entries))
     index.erase(entry.key);
   for (const auto& entry : index.scan<backlog_keys::active_of_tenant>(all_tenant_entries))
     index.erase(entry.key);
+}
+
+bool has_lanes_to_unpark(book& with, const std::string& job) {
+  return trigger_of(with, job).backlog.has_line() && !with.job(job)->paused &&
+         index_of_backlog(with, job).find(backlog_keys::unparking_cursor{}).has_value();
+}
+
+void continue_unparking(book& with, const std::string& job) {
+  if (!has_lanes_to_unpark(with, job)) return;
+  const auto next = index_of_backlog(with, job).find(backlog_keys::unparking_cursor{}).value();
+  unpark_from(with, job, {{next.tenant}, next.rank});
 }
 
 }  // namespace scheduler

@@ -23,7 +23,12 @@ std::size_t room_of_tenant(book& with, const std::string& job, const std::string
 /// Does nothing if the lane is parked already.
 void park_lane(book& with, const std::string& job, const backlog_keys::lane& owner);
 
-/// Follows a change of the job's limit: returns all lanes, and drops the counts if there is none.
+/// Follows a change of the job's limit: returns the lanes of the tenants that have room now, as far
+/// as the budget allows, and drops the counts if there is no limit.
 void reset_tenant_limit(book& with, const std::string& job);
+
+/// Whether that has left lanes to the job's timer. They stay parked while the job is paused.
+bool has_lanes_to_unpark(book& with, const std::string& job);
+void continue_unparking(book& with, const std::string& job);
 
 }  // namespace scheduler

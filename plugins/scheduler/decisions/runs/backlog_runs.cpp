@@ -101,13 +101,23 @@ slotless_step step_without_room(book& with, const std::string& job) {
                                                       : slotless_step::next_in_turn;
 }
 
+/// Whether the runs in line would begin with a task in a paused pool.
+bool is_line_in_paused_pool(book& with, const std::string& job) {
+  const auto& known = with.definition(job, with.job(job)->revision);
+  if (!known.first_task) return false;
+  const auto& name = known.job.tasks[*known.first_task].needs.pool;
+  if (name.empty() || with.aside().has(with.paths().pool(name))) return false;
+  const auto* pool = with.pool(name);
+  return pool != nullptr && pool->paused;
+}
+
 /// Beside a line, repairs get half of the free slots, and a contested place every second time. A
-/// line that no worker can take contests no place.
+/// line that no worker can take, or whose pool is paused, contests no place.
 bool is_repair_next(book& with, const std::string& job, std::size_t free_slots, bool is_contested) {
   if (!has_repairs_in_line(with, job)) return false;
   const bool has_line = !backlog_lanes{with, job}.all_heads().empty();
   if (has_line && is_contested && trigger_of(with, job).backlog.repaired_last &&
-      !are_offers_unmatched(with, job))
+      !are_offers_unmatched(with, job) && !is_line_in_paused_pool(with, job))
     return false;
   return !has_ready_tasks(with, job, std::max<std::size_t>(free_slots / (has_line ? 2 : 1), 1));
 }
@@ -352,7 +362,7 @@ instant backlog_alarm(book& with, const std::string& job, bool is_settled) {
   // into the previous one, which is due.
   const auto at_once = with.elapsed() - 99;
   if (backlog.is_being_held() || backlog.decided.until != 0 ||
-      runs_cut_off(trigger_of(with, job)) > 0)
+      runs_cut_off(trigger_of(with, job)) > 0 || has_lanes_to_unpark(with, job))
     return at_once;
   const bool has_line = has_backlog_line(with, job);
   if (!has_line && backlog.total() == 0) return 0;

@@ -10,6 +10,7 @@
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
 #include "decisions/nodes/timers.hpp"
 #include "decisions/runs/backlog_holding.hpp"
 #include "decisions/runs/backlog_offers.hpp"
@@ -44,6 +45,7 @@ void advance_backlog(book& with, const std::string& job, std::size_t free_slots)
   }
   on_behalf_of(with.paths().job(job), [&] {
     admit_due_runs(with, job);
+    continue_unparking(with, job);
     bool is_settled = !has_backlog_line(with, job);
     std::optional<instant> renewal;
     if (is_settled || has_prior_request(with, job)) {
