@@ -66,7 +66,7 @@ class Grants(RecipeAccessCase):
                          ann.call("tasks", "list_jobs"), ann.call("tasks", "list_runs"),
                          self.page(ann, "/troupe/locks")):
             self.assertIn(b"shown", response.ok().body)
-            self.assertNotIn(b"hidden", response.body)
+            self.assertNotRegex(response.body, rb"hidden(?!_followers)")  # That is a field's name.
         self.assertFalse(ann.call("config", "list").ok().json["omitted"])
         self.assert_denied(ann.call("topics", "list"))
         self.assertEqual(self.anonymous.call("queues", "list").outcome, (401, "no_auth"))

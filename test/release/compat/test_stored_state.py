@@ -41,7 +41,9 @@ class StoredState(unittest.TestCase):
 
     def test_json_output_keeps_every_field(self):
         server = self.open_copy()
-        for line, frozen in expected("commands").items():
+        commands = expected("commands")
+        commands["tasks workers"]["workers"][0]["draining"] = "no"  # The changelog has this break.
+        for line, frozen in commands.items():
             with self.subTest(line):
                 self.assertEqual(comparable(server.json(*line.split()), frozen), frozen)
 
