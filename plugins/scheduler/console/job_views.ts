@@ -117,9 +117,9 @@ function repairNotice({ ui }: Context, { job, repairable_runs: runs }: Job): Chi
     ui.h("code", null, `troupe tasks rerun ${job} --failed`), ".");
 }
 
-/** Returns why the job's ready tasks get no worker. */
-async function loadObstacles(context: Context, { job, active_runs, paused }: Job) {
-  if (active_runs === 0 || paused) return [];
+/** Returns why the job's ready tasks, or the next runs of its backlog, get no worker. */
+async function loadObstacles(context: Context, { job, active_runs, backlog, paused }: Job) {
+  if ((active_runs === 0 && !backlog) || paused) return [];
   // The names of a job's kinds begin with its own name and a dot.
   const { kinds } = await context.call<{ kinds: Waiting[] }>("list_waiting", { after: `${job}.` });
   return [...new Set(kinds.filter(kind => kind.job === job && kind.reason).map(
@@ -129,7 +129,7 @@ async function loadObstacles(context: Context, { job, active_runs, paused }: Job
 function obstacleNotice(context: Context, obstacles: string[]): Child {
   const { ui } = context;
   return obstacles.length > 0 && ui.notice("warn",
-    `Tasks of the active runs wait for a worker: ${obstacles.join("; ")}. `,
+    `The job's tasks wait for a worker: ${obstacles.join("; ")}. `,
     ui.link(context.href("workers"), "Show the workers"));
 }
 

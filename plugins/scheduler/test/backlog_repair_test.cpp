@@ -116,8 +116,14 @@ TEST_CASE("a run in line tells busy workers from missing ones", "[backlog]") {
   f.start_many("r", 9);
   f.assign();
   CHECK_THAT(f.summary("r8").waiting, Contains("no worker can take"));
+  const auto obstacles = [](book& with) {
+    auto outcome = load_outcome(with, "j", "k-r8");
+    return explain_ready_tasks(with, "j", outcome).size();
+  };
+  CHECK(f.decide(obstacles) == 1);
   f.take();
   f.take();
+  CHECK(f.decide(obstacles) == 0);
   CHECK_THAT(f.summary("r8").waiting, Contains("busy worker") && !Contains("is no worker"));
   CHECK_THAT(f.explain(), Contains("busy worker"));
 }

@@ -153,6 +153,10 @@ class SubmittedWork(BrowserCase):
         self.browser.see_no("wait for a worker")
         self.open("job/deliver-2")
         self.browser.see("a label is missing (labels: van)", within=".notice")
+        self.define("placed", backlog=10)  # Its only run stays in the backlog.
+        self.call("start_run", job="placed", key="a", labels=["bike"])
+        self.open("job/placed")
+        self.browser.see("a label is missing (labels: bike)", within=".notice")
 
     def test_one_click_repairs_all_failed_runs(self) -> None:
         browser = self.browser

@@ -29,22 +29,35 @@ bool is_at_max_active(const job_line& line) {
   return line.load.counted() >= line.rules.most_active;
 }
 
-/// Uses what the last batch has found out about the job's classes. Empty if it has none.
-std::string why_classes_wait(book& with, const std::string& job) {
+struct class_obstacles {
+  std::string busy;     ///< Why a class waits although a worker suits it.
+  std::string missing;  ///< The worker that a class lacks.
+};
+
+/// Returns what the last batch has found out about the job's classes.
+class_obstacles obstacles_of_classes(book& with, const std::string& job) {
   constexpr std::size_t max_classes = 8;
   const auto parent = with.paths().folder("ready"), prefix = job + ".";
-  std::string busy, unmatched;
+  class_obstacles found;
   for (const auto& name : with.tree().children_after(parent, prefix, max_classes)) {
     if (!name.starts_with(prefix)) break;
     const auto path = std::string{parent}.append("/").append(name);
     if (is_outdated_class(with, job, path)) continue;
     const auto stored = look_into(with, path).what.obstacle;
     if (const auto missing = missing_worker(path, stored); !missing.empty())
-      unmatched = "no worker can take the job's next tasks: " + missing;
-    else if (busy.empty())
-      busy = "the job's next tasks wait for a busy worker" + (stored.empty() ? "" : ": " + stored);
+      found.missing = missing;
+    else if (found.busy.empty())
+      found.busy =
+          "the job's next tasks wait for a busy worker" + (stored.empty() ? "" : ": " + stored);
   }
-  if (busy.empty() || unmatched.empty()) return busy + unmatched;
+  return found;
+}
+
+/// Returns an empty text if the job has no class.
+std::string why_classes_wait(book& with, const std::string& job) {
+  const auto [busy, missing] = obstacles_of_classes(with, job);
+  if (missing.empty()) return busy;
+  if (busy.empty()) return "no worker can take the job's next tasks: " + missing;
   return troupe::formatted("{}, and no worker can take some of them", busy);
 }
 
@@ -176,6 +189,14 @@ std::string backlog_obstacle(book& with, const std::string& job) {
                              backlog_count(line.rules.tenant_limit, "active run"));
   }
   return "the next runs are about to start";
+}
+
+std::string obstacle_in_line(book& with, const std::string& job, const std::string& run) {
+  const auto found = find_in_backlog(with, job, run);
+  if (!found || found->state != backlog_state::in_line) return {};
+  if (with.job(job)->paused || all_are_paused(with)) return backlog_obstacle(with, job);
+  const auto classes = obstacles_of_classes(with, job);
+  return classes.busy.empty() ? classes.missing : std::string{};
 }
 
 std::optional<run_facts> backlog_summary(book& with, const std::string& job,

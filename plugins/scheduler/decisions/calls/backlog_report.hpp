@@ -24,6 +24,10 @@ struct backlog_summaries {
 /// Returns why no run leaves the job's line at this moment.
 std::string backlog_obstacle(book& with, const std::string& job);
 
+/// Returns the pause or the missing worker that stops the job's whole line, if `run` is in it.
+/// Otherwise returns an empty text.
+std::string obstacle_in_line(book& with, const std::string& job, const std::string& run);
+
 /// A page of `list_backlog`.
 backlog_summaries list_backlog_summaries(book& with, const std::string& job,
                                          const std::string& after, std::size_t limit,

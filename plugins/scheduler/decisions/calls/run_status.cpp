@@ -177,6 +177,11 @@ std::set<std::string> explain_ready_tasks(book& with, const std::string& job,
   std::set<std::string> obstacles;
   const auto& summary = outcome.summary.value();
   if (summary.archived) return obstacles;
+  if (summary.in_backlog) {
+    if (auto reason = obstacle_in_line(with, job, summary.run); !reason.empty())
+      obstacles.insert(std::move(reason));
+    return obstacles;
+  }
   std::map<std::string, std::string> missing;  // The items of a fan-out need the same worker.
   for (auto& task : outcome.tasks) {
     if (task.state != task_state::ready) continue;

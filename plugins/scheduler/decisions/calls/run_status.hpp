@@ -22,6 +22,7 @@ run_status status_of_run(book& with, const std::string& job, const run_outcome& 
 
 /// Returns the pauses, full pools and missing workers that hold back the READY tasks of `outcome`,
 /// and sets their `missing_worker`. Examines the first 100 such tasks of the job's definition.
+/// For a run in the backlog, returns what stops the job's line.
 std::set<std::string> explain_ready_tasks(book& with, const std::string& job, run_outcome& outcome);
 
 }  // namespace scheduler
