@@ -107,12 +107,13 @@ class Backlog(SubmitCase):
         self.tasks("delete kept")
 
     def test_the_last_run_is_the_one_that_started_last(self) -> None:
-        self.define("late", {"name": "a"}, max_active=1, backlog=1)
+        self.define("late", {"name": "a", "command": "true"}, max_active=1, backlog=1)
         for key in "ab":
             self.tasks(f"run late --key {key}")
         due = datetime.datetime.fromisoformat(self.listed("late --backlog", "due")[0])
         servers.wait_until(lambda: time.time() > due.timestamp() + 1, "a later second")
         self.tasks("cancel late a")
+        self.start_worker("late")
         servers.wait_until(lambda: self.listed("late") == ["a", "b"], "the start of b")
         self.assertEqual(self.job_row("late")["last_run"], self.listed("late", "begun")[1])
 

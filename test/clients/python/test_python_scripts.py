@@ -52,7 +52,7 @@ class Scripts(PythonCase):
             try:
                 job.start(1).wait(timeout=0.5)
             except troupe.RunTimeout as error:
-                print("waits for a worker" in str(error), work.__name__)
+                print("there is no worker" in str(error), work.__name__)
             """), ("True work\n", ""))
         self.assertEqual(other.status().state, "active")
 

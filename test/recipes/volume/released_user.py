@@ -29,7 +29,7 @@ def use(client: troupe.Client, pool: concurrent.futures.Executor) -> None:
     summary = tasks.describe_run(job="deliver", run=runs["35"].name)["summary"]
     check.assertEqual(summary["state"], "active")
     check.assertTrue(summary["waiting"])
-    check.assertEqual(len(tasks.list_runs(job="deliver")["runs"]), 2)
+    check.assertEqual(len(tasks.list_runs(job="deliver")["runs"]), 1)  # No worker runs yet.
     results = {key: pool.submit(run.result, timeout=60) for key, run in runs.items()}
     check.assertRaises(troupe.RunTimeout, tomorrow.wait, timeout=1.5)
     check.assertEqual([key for key, result in results.items() if result.done()], [])
