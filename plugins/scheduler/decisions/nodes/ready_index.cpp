@@ -209,7 +209,7 @@ void list_placeholders(book& with, waiting_class& which, backlog_lanes& lanes, s
         since = std::max(since, run.since.time);
         which.first.push_back({{which.what.job, {}, {}}, priority, since,
                                path + "/" + std::to_string(run.since.sequence), run.waits,
-                               offer->lanes});
+                               offer->lanes, run.owner.tenant});
         ++which.listed;
       }
     }

@@ -69,6 +69,7 @@ struct waiting_class {
     std::string entry;  ///< its path in the index
     wait_rank waits = {};
     std::optional<lane_group> lanes = {};  ///< Set in a placeholder: the lanes that have its run.
+    std::string tenant = {};  ///< Only of a placeholder.
   };
   std::vector<one> first;
   std::size_t listed = 0;  ///< names of the tree that `list_first` has looked at, about

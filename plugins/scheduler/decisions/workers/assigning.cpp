@@ -30,6 +30,8 @@ namespace {
 constexpr std::size_t alternatives_kept = 4;
 /// Names of waiting tasks that one batch lists, about.
 constexpr std::size_t most_listed = 6'000;
+/// Bounds the solvers' time in a batch. A plan is valid after any round.
+constexpr std::size_t max_planning_rounds = 6;
 
 void note_obstacle(book& with, const waiting_class& which, std::string_view obstacle) {
   auto record = which.what;
@@ -59,20 +61,6 @@ bool remove_orphans(book& with, waiting_class& which, std::size_t limit) {
     remove_offer(with, offer);
   which.listed += which.first.size();
   return !which.first.empty();
-}
-
-/// A class's tasks are interchangeable, so a batch needs no more of them than there are free slots.
-/// The exceptions are tasks with `near`, and heads of the queue that may be quarantined.
-void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t free_slots) {
-  const auto& job = which.what.job;
-  const bool needs_all = free_slots >= limit || !with.aside().scopes().empty() ||
-                         with.definition(job, with.job(job)->revision).uses_near;
-  list_first(with, which, needs_all ? limit : free_slots);
-  std::erase_if(which.first, [&](const auto& head) {
-    return with.aside().has_run(with.paths(), head.name.job, head.name.run);
-  });
-  on_behalf_of(with.paths().job(job),
-               [&] { list_offered_runs(with, which, std::min(limit, free_slots)); });
 }
 
 std::string_view obstacle_name(const kind_verdict& verdict) {
@@ -194,10 +182,17 @@ private:
   bool read_leading_kinds(std::size_t starts) {
     std::vector<ranked_head> heads;
     const auto now = with_.elapsed();
+    const auto add_head = [&](std::string_view name, const auto& head) {
+      const auto matters = importance_of(head.priority, now - head.since, with_.common().growth);
+      heads.push_back({name, matters, head.since, head.priority, head.waits});
+    };
     for (const auto* kind : unread_)
-      for (const auto& [priority, since, waits] : kind->queue.value().heads)
-        heads.push_back({kind->name, importance_of(priority, now - since, with_.common().growth),
-                         since, priority, waits});
+      for (const auto& head : kind->queue.value().heads)
+        add_head(kind->name, head);
+    // Old work of a kind that has been read may win a start for an unread kind of its priority.
+    for (const auto& kind : fitting_)
+      for (const auto& head : kind.first)
+        add_head({}, head);
     return read_kinds(leading_kinds(std::move(heads), starts));
   }
 
@@ -250,15 +245,35 @@ private:
     return std::cmp_equal(std::ranges::count_if(plan.given, is_placed), count);
   }
 
-  start_plan plan_for(std::size_t starts) {
+  start_plan plan_in_order(std::vector<candidate> open, std::size_t starts) {
+    for (std::size_t round = 1;; ++round) {
+      auto chosen = first_with_room(with_, open, std::min(mount_room_, window_), starts);
+      trim_lookahead(chosen, limits_.tasks);
+      auto plan = place_all(std::move(chosen));
+      const auto slots = std::min(cache_.workers().totals().free_slots, limits_.tasks);
+      if (starts != unlimited || round == max_planning_rounds ||
+          !drop_work_without_slot(with_, open, plan, slots))
+        return plan;
+    }
+  }
+
+  std::vector<candidate> candidates() {
     std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
-    const auto all = candidates_of(with_, fitting_);
-    auto chosen = first_with_room(with_, all, std::min(mount_room_, window_), starts);
-    trim_lookahead(chosen, limits_.tasks);
-    auto plan = place_all(std::move(chosen));
-    if (!prefer_cheaper_work(with_, all, plan)) return plan;
-    auto replanned = place_all(plan.chosen);  // The new work may have still cheaper slots.
-    if (places_all(replanned, plan.chosen.size())) return replanned;
+    return candidates_of(with_, fitting_);
+  }
+
+  start_plan plan_for(std::size_t starts) {
+    const auto all = candidates();
+    return with_cheaper_work(all, plan_in_order(all, starts));
+  }
+
+  start_plan with_cheaper_work(const std::vector<candidate>& all, start_plan plan) {
+    for (std::size_t round = 0; round < max_planning_rounds; ++round) {
+      if (!prefer_cheaper_work(with_, all, plan)) break;
+      auto replanned = place_all(plan.chosen);  // The new work may have still cheaper slots.
+      if (!places_all(replanned, plan.chosen.size())) break;
+      plan = std::move(replanned);
+    }
     return plan;
   }
 
@@ -267,9 +282,11 @@ private:
   start_plan best_plan() {
     const auto starts = unread_.empty() ? unlimited : possible_starts();
     if (starts < limits_.tasks && read_leading_kinds(starts) && !unread_.empty()) {
-      if (auto plan = plan_for(starts); places_all(plan, starts)) {
+      const auto all = candidates();
+      if (auto plan = plan_in_order(all, starts); places_all(plan, starts)) {
+        // An unread kind may cost as little as one that has been read, and have waited longer.
         const auto cheaper = cheaper_unread_kinds(plan);
-        if (cheaper.empty()) return plan;
+        if (cheaper.empty()) return with_cheaper_work(all, std::move(plan));
         if (read_kinds(cheaper)) return plan_for(starts);
       }
     }
@@ -295,9 +312,10 @@ private:
     cache_.record(name, kind.what, verdict, true);
     feed_repairs(with_, kind.what.job, slots_for(kind.what, verdict));
     if (is_planned_ahead(kind.what.needs) && verdict.closest.free_slots >= limits_.tasks)
-      list_heads(with_, kind, window_, window_);
+      list_heads(with_, kind, window_, window_, window_);
     else
-      list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots);
+      list_heads(with_, kind, limits_.tasks, verdict.closest.free_slots,
+                 cache_.workers().totals().free_slots);
     listed_ += kind.listed;
     cache_.set_queue(name, with_.aside().scopes().empty() ? queue_of(kind) : std::nullopt);
     fitting_.push_back(std::move(kind));
@@ -306,7 +324,7 @@ private:
   /// A leader before 0.6.0 put tasks with and without a command in one class. Once a worker
   /// matches it, this moves its first tasks to their own classes, where they keep their age.
   void requeue(const std::string& name, waiting_class& mixed) {
-    list_heads(with_, mixed, limits_.tasks, limits_.tasks);
+    list_heads(with_, mixed, limits_.tasks, limits_.tasks, limits_.tasks);
     listed_ += mixed.listed;
     mixed.first.resize(std::min(mixed.first.size(), limits_.tasks - requeued_));
     requeued_ += mixed.first.size();

@@ -2,36 +2,44 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include <troupe/base/check.hpp>
+
 #include "core/assignment/start_order.hpp"
+#include "decisions/nodes/tenant_counts.hpp"
+#include "decisions/runs/backlog_offers.hpp"
 #include "decisions/workers/match_cache.hpp"
 #include "decisions/workers/roster.hpp"
 
 namespace scheduler {
 namespace {
 
-/// Counts the planned starts against their pools, and placeholders against their jobs' places.
+/// Counts the planned starts against their pools, and placeholders against the limits of their
+/// jobs and tenants.
 class start_room {
 public:
   explicit start_room(book& with) : with_(with) {}
 
   bool has_room(const candidate& work) {
-    return in_pool(work) > 0 && (!work.which->lanes || in_job(work) > 0);
+    return in_pool(work) > 0 && (!work.which->lanes || (in_job(work) > 0 && in_tenant(work) > 0));
   }
-  void take_room(const candidate& work) {
-    --in_pool(work);
-    if (work.which->lanes) --in_job(work);
-  }
-  void release_room(const candidate& work) {
-    ++in_pool(work);
-    if (work.which->lanes) ++in_job(work);
-  }
+  void take_room(const candidate& work) { add_room(work, -1); }
+  void release_room(const candidate& work) { add_room(work, 1); }
 
 private:
+  void add_room(const candidate& work, std::int64_t count) {
+    in_pool(work) += count;
+    if (!work.which->lanes) return;
+    in_job(work) += count;
+    in_tenant(work) += count;
+  }
+
   std::int64_t& in_pool(const candidate& work) {
     const auto& pool = work.of->what.needs.pool;
     const auto [room, is_new] = pools_.try_emplace(pool, 0);
@@ -42,18 +50,33 @@ private:
     const auto places = static_cast<std::int64_t>(work.of->places);
     return jobs_.try_emplace(work.of->what.job, places).first->second;
   }
+  std::int64_t& in_tenant(const candidate& work) {
+    const auto& job = work.of->what.job;
+    const auto [room, is_new] = tenants_.try_emplace({job, work.which->tenant}, 0);
+    if (is_new) {
+      room->second = static_cast<std::int64_t>(
+          std::min(room_of_tenant(with_, job, work.which->tenant), work.of->places));
+    }
+    return room->second;
+  }
 
   book& with_;
   std::map<std::string_view, std::int64_t> pools_, jobs_;
+  std::map<std::pair<std::string_view, std::string_view>, std::int64_t> tenants_;  ///< By job.
 };
 
-/// The work of one class and priority, in its order. The first `placed` have slots.
+/// The work of one class and priority. The members point into one vector, so they keep its order.
 struct class_line {
-  std::vector<const candidate*> members;
-  std::size_t placed = 0;
+  std::set<const candidate*> placed, unplaced;
 
-  [[nodiscard]] const candidate& last_placed() const { return *members[placed - 1]; }
-  [[nodiscard]] const candidate& first_unplaced() const { return *members[placed]; }
+  [[nodiscard]] const candidate& last_placed() const { return **placed.rbegin(); }
+
+  /// Returns null if no unplaced member has room.
+  [[nodiscard]] const candidate* next(start_room& room) const {
+    const auto found =
+        std::ranges::find_if(unplaced, [&](const candidate* work) { return room.has_room(*work); });
+    return found == unplaced.end() ? nullptr : *found;
+  }
 };
 
 /// Changes which line has each planned slot.
@@ -63,13 +86,13 @@ public:
       : plan_(plan), period_(with.common().growth.period), room_(with),
         occupied_(workers_with(plan.tasks, plan.workers, plan.given)), owners_(plan.chosen.size()) {
     for (const auto& work : all)
-      line_of(work).members.push_back(&work);
+      line_of(work).unplaced.insert(&work);
     for (std::size_t slot = 0; slot < owners_.size(); ++slot) {
       if (!plan.given[slot]) continue;
-      auto& line = line_of(plan.chosen[slot]);
-      owners_[slot] = &line;
-      ++line.placed;
-      room_.take_room(line.last_placed());
+      const auto& members = line_of(plan.chosen[slot]).unplaced;
+      const auto member = std::ranges::find(members, plan.chosen[slot].which, &candidate::which);
+      TROUPE_CHECK(member != members.end(), "the plan has each candidate at most once");
+      give_slot(slot, **member);
     }
   }
 
@@ -84,6 +107,13 @@ public:
 private:
   class_line& line_of(const candidate& work) { return lines_[work.which->priority][work.of]; }
 
+  void give_slot(std::size_t slot, const candidate& work) {
+    auto& line = line_of(work);
+    line.placed.insert(line.unplaced.extract(&work));
+    owners_[slot] = &line;
+    room_.take_room(work);
+  }
+
   bool exchange(std::size_t slot) {
     auto& owner = *owners_[slot];
     const auto& planned = owner.last_placed();
@@ -92,32 +122,28 @@ private:
     if (cost == 0) return false;
     take(task_of_kind(planned.of->what), worker);
     room_.release_room(planned);
-    auto* const cheaper = cheapest_line(planned, worker, cost);
-    --owner.placed;
-    auto& winner = cheaper != nullptr ? *cheaper : owner;
-    ++winner.placed;
-    owners_[slot] = &winner;
-    put(task_of_kind(winner.last_placed().of->what), worker);
-    room_.take_room(winner.last_placed());
+    const auto* const cheaper = cheapest_work(planned, worker, cost);
+    owner.unplaced.insert(owner.placed.extract(&planned));
+    const auto& winner = cheaper != nullptr ? *cheaper : planned;
+    give_slot(slot, winner);
+    put(task_of_kind(winner.of->what), worker);
     return cheaper != nullptr;
   }
 
   /// Returns null if no other work may have the slot for less than `cost`.
-  class_line* cheapest_line(const candidate& planned, const open_worker& worker,
-                            std::int64_t cost) {
-    class_line* best = nullptr;
-    for (auto& [kind, line] : lines_[planned.which->priority]) {
-      if (line.placed == line.members.size()) continue;
-      const auto& next = line.first_unplaced();
-      if (period_ > 0 && planned.which->waits.since + period_ <= next.which->waits.since) continue;
+  const candidate* cheapest_work(const candidate& planned, const open_worker& worker,
+                                 std::int64_t cost) {
+    const candidate* best = nullptr;
+    for (const auto& [kind, line] : lines_[planned.which->priority]) {
       const auto price = cost_on(kind->what.needs, worker);
-      const bool is_better =
-          price < cost || (price == cost && best != nullptr &&
-                           next.which->waits < best->first_unplaced().which->waits);
-      if (!is_better || !room_.has_room(next) ||
-          obstacle_to(task_of_kind(kind->what), worker) != obstacle::none)
+      if (price > cost || (price == cost && best == nullptr)) continue;
+      const auto* const next = line.next(room_);
+      if (next == nullptr || obstacle_to(task_of_kind(kind->what), worker) != obstacle::none)
         continue;
-      best = &line;
+      const auto& waits = next->which->waits;
+      if (period_ > 0 && planned.which->waits.since + period_ <= waits.since) continue;
+      if (price == cost && best->which->waits <= waits) continue;
+      best = next;
       cost = price;
     }
     return best;
@@ -126,10 +152,10 @@ private:
   /// A slot keeps its importance, and the task that its priority overtakes.
   void rewrite_plan() {
     start_plan result{{}, {}, {}, std::move(plan_.workers)};
-    std::map<const class_line*, std::size_t> next;
     for (std::size_t slot = 0; slot < owners_.size(); ++slot) {
       if (owners_[slot] == nullptr) continue;
-      const auto& member = *owners_[slot]->members[next[owners_[slot]]++];
+      auto& members = owners_[slot]->placed;
+      const auto& member = *members.extract(members.begin()).value();
       auto& work = result.chosen.emplace_back(plan_.chosen[slot]);
       work.of = member.of;
       work.which = member.which;
@@ -149,6 +175,20 @@ private:
 };
 
 }  // namespace
+
+void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t free_slots,
+                std::size_t all_free_slots) {
+  const auto& job = which.what.job;
+  const auto& known = with.definition(job, with.job(job)->revision);
+  const bool needs_all = free_slots >= limit || !with.aside().scopes().empty() || known.uses_near;
+  const auto runs =
+      std::min(limit, known.job.overlap.tenant_limit > 0 ? all_free_slots : free_slots);
+  list_first(with, which, needs_all ? limit : free_slots);
+  std::erase_if(which.first, [&](const auto& head) {
+    return with.aside().has_run(with.paths(), head.name.job, head.name.run);
+  });
+  on_behalf_of(with.paths().job(job), [&] { list_offered_runs(with, which, runs); });
+}
 
 std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class>& classes) {
   std::vector<candidate> listed;
@@ -185,6 +225,32 @@ std::vector<candidate> first_with_room(book& with, const std::vector<candidate>&
     chosen.push_back(all[i]);
   }
   return chosen;
+}
+
+bool drop_work_without_slot(book& with, std::vector<candidate>& open, const start_plan& plan,
+                            std::size_t free_slots) {
+  start_room planned{with}, used{with};
+  std::set<const waiting_class*> crowded;
+  const auto has_no_slot = [&](const candidate& work) { return crowded.contains(work.of); };
+  std::vector<candidate> kept;
+  std::size_t next = 0;
+  for (auto work = open.begin(); work != open.end() && kept.size() < free_slots; ++work) {
+    if (next < plan.chosen.size() && plan.chosen[next].which == work->which) {
+      planned.take_room(*work);
+      if (plan.given[next++]) {
+        used.take_room(*work);
+        kept.push_back(*work);
+      } else {
+        crowded.insert(work->of);
+      }
+    } else if (!crowded.empty() && !has_no_slot(*work) && !planned.has_room(*work) &&
+               used.has_room(*work)) {
+      std::remove_copy_if(work, open.end(), std::back_inserter(kept), has_no_slot);
+      open = std::move(kept);
+      return true;
+    }
+  }
+  return false;
 }
 
 bool prefer_cheaper_work(book& with, const std::vector<candidate>& all, start_plan& plan) {

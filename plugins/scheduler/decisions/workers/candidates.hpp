@@ -18,13 +18,25 @@ struct start_plan {
   std::vector<open_worker> workers;
 };
 
+/// A class's tasks are interchangeable, so a batch needs no more of them than there are free slots.
+/// The exceptions are tasks with `near`, and heads of the queue that may be quarantined.
+/// With a `tenant_limit`, each start in another class may also take the place of one placeholder.
+void list_heads(book& with, waiting_class& which, std::size_t limit, std::size_t free_slots,
+                std::size_t all_free_slots);
+
 /// Returns all listed work of the classes, in the order of its starts.
 std::vector<candidate> candidates_of(book& with, const std::vector<waiting_class>& classes);
 
-/// Returns the first `limit` candidates for which their pools and backlogs have room.
+/// Returns the first `limit` candidates for which their pools, jobs and tenants have room.
 /// @param starts only so many of the first candidates count
 std::vector<candidate> first_with_room(book& with, const std::vector<candidate>& all,
                                        std::size_t limit, std::size_t starts);
+
+/// Chosen work that got no slot may have kept later work out of a pool, a job or a tenant's limit.
+/// If so, this removes the former from `open`, and returns true: the caller has to plan again.
+/// @param open the candidates from which the plan was chosen
+bool drop_work_without_slot(book& with, std::vector<candidate>& open, const start_plan& plan,
+                            std::size_t free_slots);
 
 /// Gives each planned slot to the work that is cheapest there, among that of the same priority. The
 /// planned work keeps its slot if it has waited one period of ageing longer. Returns whether the
