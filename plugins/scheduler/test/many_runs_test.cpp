@@ -48,7 +48,8 @@ TEST_CASE("a start beside 3,000 active runs reads and writes little", "[many_run
   std::size_t accesses = 0;
   CHECK(f.decide([&](book& with) { return newest_runs(with, "j", 10, accesses); }).size() == 10);
   f.decide([](book& with) { cancel_all(with, "j", "k-7"); });
-  const auto whole = std::exchange(f.budget, {100, 4'096});
+  // The run gets an entry in at most three lists, which each rewrite one chunk.
+  const auto whole = std::exchange(f.budget, {100, 2'048 + 3 * packed_index::max_chunk_bytes});
   f.start(0);
   f.budget = whole;
   CHECK(f.trigger().active_count() == max_active_limit);

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "decisions/archive/eviction.hpp"
+#include "decisions/archive/outcome.hpp"
 #include "decisions/calls/backfill_report.hpp"
 #include "decisions/calls/explaining.hpp"
 #include "decisions/calls/logs.hpp"
@@ -270,8 +271,10 @@ TEST_CASE("retention: an evicted run keeps its key, and counts for follows", "[r
   desk.compact_after(0, "/");
   CHECK(desk.has_node("/tasks/eu/runs/j/k-1"));  // Its client may be about to read the result.
   desk.compact_after(retention_minute, "/");
-  CHECK_THAT(desk.node_data(desk.archived("k-1")),
-             Catch::EndsWith(" key_until=1728003600101\nand more tasks\n"));
+  const auto evicted = decode_history(desk.node_data(desk.archived("k-1")));
+  CHECK(evicted.summary.value().key_until == 1'728'003'600'101);
+  CHECK(evicted.tasks.empty());
+  CHECK(evicted.has_more_tasks);
   CHECK_FALSE(desk.start("1").begun);
   desk.put_node("/tasks/eu/events/j/1", "");
   desk.decide([](book& with) { fire(with, "j"); });
@@ -336,8 +339,10 @@ TEST_CASE("retention: a run that holds its key from the history knows its start"
   desk.finish("newest");
   // Without `unique_keys`, only a run that is evicted early holds its key there.
   is_unique ? desk.compact_after(one_day) : desk.compact_after(retention_minute, "/");
-  CHECK_THAT(desk.node_data(desk.archived("k-1")),
-             Catch::Contains(" start_id=18000000000000000007"));
+  const auto stored_id = [&](const char* run) {
+    return facts_in(desk.node_data(desk.archived(run))).value().start_id;
+  };
+  CHECK(stored_id("k-1") == large_id);
   CHECK(start("1", large_id).begun);
   CHECK_FALSE(start("1", large_id).reused_key);
   CHECK_FALSE(start("1", 7).begun);
@@ -348,7 +353,7 @@ TEST_CASE("retention: a run that holds its key from the history knows its start"
   desk.finish("last");
   desk.compact_after(one_day);
   REQUIRE_FALSE(desk.archived("k-2").empty());
-  CHECK((desk.node_data(desk.archived("k-2")).find("start_id") != std::string::npos) == is_unique);
+  CHECK(stored_id("k-2") == (is_unique ? std::uint64_t{8} : no_start_id));
   for (int attempt = 0; attempt < 2; ++attempt) {
     const auto reply = start("2", 9);
     CHECK(reply.begun == !is_unique);

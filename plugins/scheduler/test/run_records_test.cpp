@@ -184,19 +184,23 @@ TEST_CASE("records: the level rises while runs are active", "[records]") {
 
 TEST_CASE("records: runs that wait keep their order while the level rises", "[records]") {
   const bool has_backlog = GENERATE(false, true);
-  backlog_desk mount{1, has_backlog ? max_backlog : 0};
+  backlog_desk mount{has_backlog ? 1U : 2U, has_backlog ? max_backlog : 0};
   mount.common.counts = small_counts;
   mount.tree.ensemble_level = {troupe::min_level};
   if (!has_backlog) mount.definition.overlap.policy = overlap_policy::forbid;
   mount.define();
   const backlog_desk::run_keys keys{"9", "8", "7", "6", "5", "4", "3", "2", "1"};
   for (const auto& key : keys) {
+    if (key == "7" && !has_backlog) {  // The trigger's record lists only the first two runs.
+      mount.definition.overlap.most_active = 9;
+      mount.define();
+    }
     if (key == "3") mount.tree.ensemble_level = {troupe::program_level};
     mount.start({"j", {key, "for " + key}});
   }
   if (!has_backlog) {
-    CHECK(mount.node_names("/tasks/eu/triggers/j/waiting") == name_set{"k-4", "k-5"});
-    CHECK(mount.trigger().indexed_waiting == 5);
+    CHECK(mount.node_names("/tasks/eu/triggers/j/waiting") == name_set{"k-4", "k-5", "k-6", "k-7"});
+    CHECK(mount.trigger().indexed_waiting == 7);
   }
   for (const auto& key : keys) {
     CHECK(mount.execute(1) == backlog_desk::run_keys{key});

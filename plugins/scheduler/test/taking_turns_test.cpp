@@ -1,6 +1,8 @@
 /// Old and urgent tasks take turns at scarce slots, and tasks take turns at idle workers.
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+
 #include "fed_desk.hpp"
 
 namespace scheduler_tests::taking_turns {
@@ -26,7 +28,7 @@ struct depot : fed_desk {
       });
     }
   }
-  /// Completes the worker's tasks, and returns their priorities.
+  /// Completes the worker's tasks, and returns their priorities, from the lowest.
   std::string finish(const std::string& worker) {
     run_due_batches();
     std::string priorities;
@@ -36,6 +38,7 @@ struct depot : fed_desk {
       priorities += std::to_string(task.priority);
       change([&](book& with) { complete(with, name, {worker, task.attempt, task.fence}, "", {}); });
     }
+    std::ranges::sort(priorities);
     return priorities;
   }
 

@@ -182,7 +182,7 @@ private:
   }
 
   void submit_burst(const std::string& job) {
-    if (random_.chance(1, 3)) return submit_list(job);
+    if (random_.chance(1, 2)) return submit_list(job);
     for (auto count = 1 + random_.below(4); count > 0; --count, both_.check())
       both_.request(new_request(job));
   }
