@@ -192,7 +192,7 @@ private:
     // Old work of a kind that has been read may win a start for an unread kind of its priority.
     for (const auto& kind : fitting_)
       for (const auto& head : kind.first)
-        add_head({}, head);
+        add_head(troupe::base_name(kind.path), head);
     return read_kinds(leading_kinds(std::move(heads), starts));
   }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <iterator>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <string_view>
@@ -29,6 +30,7 @@ public:
   bool has_room(const candidate& work) {
     return in_pool(work) > 0 && (!work.which->lanes || (in_job(work) > 0 && in_tenant(work) > 0));
   }
+  bool is_tenant_full(const candidate& work) { return work.which->lanes && in_tenant(work) <= 0; }
   void take_room(const candidate& work) { add_room(work, -1); }
   void release_room(const candidate& work) { add_room(work, 1); }
 
@@ -114,20 +116,30 @@ private:
     room_.take_room(work);
   }
 
+  /// The line's last member leaves the slot, or the last one of a tenant at its limit, whose place
+  /// cheaper work may need.
   bool exchange(std::size_t slot) {
     auto& owner = *owners_[slot];
-    const auto& planned = owner.last_placed();
+    const auto& last = owner.last_placed();
     auto& worker = occupied_[plan_.given[slot].value()];
-    const auto cost = cost_on(planned.of->what.needs, worker);
+    const auto cost = cost_on(last.of->what.needs, worker);
     if (cost == 0) return false;
-    take(task_of_kind(planned.of->what), worker);
-    room_.release_room(planned);
-    const auto* const cheaper = cheapest_work(planned, worker, cost);
-    owner.unplaced.insert(owner.placed.extract(&planned));
-    const auto& winner = cheaper != nullptr ? *cheaper : planned;
-    give_slot(slot, winner);
-    put(task_of_kind(winner.of->what), worker);
-    return cheaper != nullptr;
+    take(task_of_kind(last.of->what), worker);
+    std::set<std::string_view> tenants;
+    for (const auto* const planned : std::views::reverse(owner.placed)) {
+      if (planned != &last && !room_.is_tenant_full(*planned)) continue;
+      if (!tenants.insert(planned->which->tenant).second) continue;
+      room_.release_room(*planned);
+      if (const auto* const cheaper = cheapest_work(*planned, worker, cost)) {
+        owner.unplaced.insert(owner.placed.extract(planned));
+        give_slot(slot, *cheaper);
+        put(task_of_kind(cheaper->of->what), worker);
+        return true;
+      }
+      room_.take_room(*planned);
+    }
+    put(task_of_kind(last.of->what), worker);
+    return false;
   }
 
   /// Returns null if no other work may have the slot for less than `cost`.
