@@ -140,7 +140,7 @@ void add_placement(command_spec& command, task_wish& wish) {
                "Wait so long for a worker with the lowest cost");
 }
 
-int start_many_runs(const task_wish& wish, task_door& door, workplace& at) {
+int start_many_runs(const task_wish& wish, task_door&, workplace& at) {
   if (wish.file == "-" && at.in_shell)
     throw usage_error("the shell reads its commands from stdin; name a FILE instead of -");
   std::int64_t runs = 0, started = 0;
