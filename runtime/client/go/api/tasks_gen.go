@@ -96,8 +96,8 @@ func (c Tasks) DeletePool(ctx context.Context, p TasksDeletePoolParams) error {
 }
 
 // DescribeJob: Returns a job with its 100 newest runs, and the current definition or that of
-// `revision`. `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is
-// set.
+// `revision`. The definition has the URL of a webhook masked. Only the native protocol returns the
+// whole URL.
 func (c Tasks) DescribeJob(ctx context.Context, p TasksDescribeJobParams) (TasksDescribeJobResult, error) {
 	return Send[TasksDescribeJobResult](ctx, c.Caller, c.route("describe_job", false), p)
 }
@@ -122,8 +122,9 @@ func (c Tasks) DescribeTask(ctx context.Context, p TasksDescribeTaskParams) (Tas
 
 // DrainWorker: Gives a worker no new tasks, and moves those that it has not started. Returns the
 // number of tasks that it still has; it is idle once `list_workers` shows none. The drain survives
-// a restart under the same name, and lasts for a week after the worker has gone. With `draining`
-// false, the call ends the drain, also meanwhile. It needs the grant `admin`.
+// a restart under the same name, and lasts for a week after the worker has gone. Meanwhile,
+// `list_workers` still shows the worker. With `draining` false, the call ends the drain. It needs
+// the grant `admin`.
 func (c Tasks) DrainWorker(ctx context.Context, p TasksDrainWorkerParams) (TasksDrainWorkerResult, error) {
 	return Send[TasksDrainWorkerResult](ctx, c.Caller, c.route("drain_worker", false), p)
 }
@@ -131,8 +132,8 @@ func (c Tasks) DrainWorker(ctx context.Context, p TasksDrainWorkerParams) (Tasks
 // ListJobs: Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass
 // `next` as `after` for the next page; `next` is empty on the last one. `search` selects the names
 // that contain it, in any case; a page can then be empty although it is not the last. Likewise,
-// `failing` selects the jobs whose newest finished run has failed. `with_deleted` adds the jobs
-// whose deletion is in progress.
+// `failing` selects the jobs whose newest finished run has failed. `deleted_jobs` has the page's
+// jobs whose deletion is in progress.
 func (c Tasks) ListJobs(ctx context.Context, p TasksListJobsParams) (TasksListJobsResult, error) {
 	return Send[TasksListJobsResult](ctx, c.Caller, c.route("list_jobs", false), p)
 }
@@ -167,8 +168,9 @@ func (c Tasks) ListWaiting(ctx context.Context, p TasksListWaitingParams) (Tasks
 }
 
 // ListWorkers: Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after`
-// for more. `with_invalid` adds those whose name or record is invalid. `complete` reports that the
-// caller may read all workers, so that the page hides none.
+// for more. A drained worker is also listed while it is offline, with the session 0 and no slots.
+// `invalid_workers` has the page's workers whose name or record is invalid. `complete` reports that
+// the caller may read all workers, so that the page hides none.
 func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (TasksListWorkersResult, error) {
 	return Send[TasksListWorkersResult](ctx, c.Caller, c.route("list_workers", false), p)
 }
@@ -639,10 +641,8 @@ type TasksDeletePoolParams struct {
 }
 
 type TasksDescribeJobParams struct {
-	Job         string `json:"job"`
-	Revision    *int64 `json:"revision,omitempty"`
-	WholeURL    *bool  `json:"whole_url,omitempty"`
-	WithoutRuns *bool  `json:"without_runs,omitempty"`
+	Job      string `json:"job"`
+	Revision *int64 `json:"revision,omitempty"`
 }
 
 type TasksDescribeJobResult struct {
@@ -825,16 +825,16 @@ type TasksDrainWorkerResult struct {
 }
 
 type TasksListJobsParams struct {
-	After       string `json:"after,omitempty"`
-	Failing     *bool  `json:"failing,omitempty"`
-	Search      string `json:"search,omitempty"`
-	WithDeleted *bool  `json:"with_deleted,omitempty"`
+	After   string `json:"after,omitempty"`
+	Failing *bool  `json:"failing,omitempty"`
+	Search  string `json:"search,omitempty"`
 }
 
 type TasksListJobsResult struct {
-	AllPaused bool            `json:"all_paused"`
-	Jobs      []TasksJobFacts `json:"jobs"`
-	Next      string          `json:"next"`
+	AllPaused   bool            `json:"all_paused"`
+	DeletedJobs []TasksJobFacts `json:"deleted_jobs"`
+	Jobs        []TasksJobFacts `json:"jobs"`
+	Next        string          `json:"next"`
 }
 
 type TasksListPoolsParams struct {
@@ -912,14 +912,14 @@ type TasksWaitingKind struct {
 }
 
 type TasksListWorkersParams struct {
-	After       string `json:"after,omitempty"`
-	WithInvalid *bool  `json:"with_invalid,omitempty"`
+	After string `json:"after,omitempty"`
 }
 
 type TasksListWorkersResult struct {
-	Complete bool               `json:"complete"`
-	Next     string             `json:"next"`
-	Workers  []TasksWorkerFacts `json:"workers"`
+	Complete       bool               `json:"complete"`
+	InvalidWorkers []TasksWorkerFacts `json:"invalid_workers"`
+	Next           string             `json:"next"`
+	Workers        []TasksWorkerFacts `json:"workers"`
 }
 
 type TasksWorkerFacts struct {
@@ -929,7 +929,7 @@ type TasksWorkerFacts struct {
 	Drained bool `json:"drained"`
 	// The worker takes no new tasks.
 	Draining bool `json:"draining"`
-	// Why the worker gets no tasks, if its znode is invalid.
+	// Why it gets no tasks, if it is invalid or offline.
 	Error string `json:"error"`
 	// What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets only the
 	// tasks that have a command, and without it only the others. With `next-task`, `report` may return

@@ -138,13 +138,14 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "delete_pool", None, {"pool": pool, "wait_ms": wait_ms})
 
     @_api.method
-    def describe_job(self, *, job: str, revision: int | None = None, whole_url: bool | None = None,
-                     without_runs: bool | None = None) -> _api.Request[DescribeJobResult]:
+    def describe_job(self, *, job: str,
+                     revision: int | None = None) -> _api.Request[DescribeJobResult]:
         """Returns a job with its 100 newest runs, and the current definition or that of `revision`.
-        `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is set.
+        The definition has the URL of a webhook masked. Only the native protocol returns the whole
+        URL.
         """
         return _api.recipe(self, "describe_job", DescribeJobResult, {
-            "job": job, "revision": revision, "whole_url": whole_url, "without_runs": without_runs})
+            "job": job, "revision": revision})
 
     @_api.method
     def describe_run(self, *, job: str, run: str | None = None) -> _api.Request[DescribeRunResult]:
@@ -173,8 +174,9 @@ class Tasks(_api.Calls[_api.CallerT]):
                      worker: str) -> _api.Request[DrainWorkerResult]:
         """Gives a worker no new tasks, and moves those that it has not started. Returns the number
         of tasks that it still has; it is idle once `list_workers` shows none. The drain survives a
-        restart under the same name, and lasts for a week after the worker has gone. With `draining`
-        false, the call ends the drain, also meanwhile. It needs the grant `admin`.
+        restart under the same name, and lasts for a week after the worker has gone. Meanwhile,
+        `list_workers` still shows the worker. With `draining` false, the call ends the drain. It
+        needs the grant `admin`.
 
         draining: Default: true.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -184,16 +186,15 @@ class Tasks(_api.Calls[_api.CallerT]):
 
     @_api.method
     def list_jobs(self, *, after: str | None = None, failing: bool | None = None,
-                  search: str | None = None,
-                  with_deleted: bool | None = None) -> _api.Request[ListJobsResult]:
+                  search: str | None = None) -> _api.Request[ListJobsResult]:
         """Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next`
         as `after` for the next page; `next` is empty on the last one. `search` selects the names
         that contain it, in any case; a page can then be empty although it is not the last.
-        Likewise, `failing` selects the jobs whose newest finished run has failed. `with_deleted`
-        adds the jobs whose deletion is in progress.
+        Likewise, `failing` selects the jobs whose newest finished run has failed. `deleted_jobs`
+        has the page's jobs whose deletion is in progress.
         """
         return _api.recipe(self, "list_jobs", ListJobsResult, {
-            "after": after, "failing": failing, "search": search, "with_deleted": with_deleted})
+            "after": after, "failing": failing, "search": search})
 
     @_api.method
     def list_pools(self, *, after: str | None = None) -> _api.Request[ListPoolsResult]:
@@ -242,14 +243,13 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "list_waiting", ListWaitingResult, {"after": after})
 
     @_api.method
-    def list_workers(self, *, after: str | None = None,
-                     with_invalid: bool | None = None) -> _api.Request[ListWorkersResult]:
+    def list_workers(self, *, after: str | None = None) -> _api.Request[ListWorkersResult]:
         """Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for
-        more. `with_invalid` adds those whose name or record is invalid. `complete` reports that the
-        caller may read all workers, so that the page hides none.
+        more. A drained worker is also listed while it is offline, with the session 0 and no slots.
+        `invalid_workers` has the page's workers whose name or record is invalid. `complete` reports
+        that the caller may read all workers, so that the page hides none.
         """
-        return _api.recipe(self, "list_workers", ListWorkersResult, {
-            "after": after, "with_invalid": with_invalid})
+        return _api.recipe(self, "list_workers", ListWorkersResult, {"after": after})
 
     @_api.method
     def poll(self, *, known: Sequence[str] | None = None, wait_ms: int | None = None,
@@ -962,6 +962,7 @@ class DrainWorkerResult:
 @dataclass(frozen=True, kw_only=True)
 class ListJobsResult:
     all_paused: bool
+    deleted_jobs: list[JobFacts]
     jobs: list[JobFacts]
     next: str
 
@@ -1023,6 +1024,7 @@ class WaitingKind:
 @dataclass(frozen=True, kw_only=True)
 class ListWorkersResult:
     complete: bool
+    invalid_workers: list[WorkerFacts]
     next: str
     workers: list[WorkerFacts]
 
@@ -1034,7 +1036,7 @@ class WorkerFacts:
     drained: `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its own
         setting.
     draining: The worker takes no new tasks.
-    error: Why the worker gets no tasks, if its znode is invalid.
+    error: Why it gets no tasks, if it is invalid or offline.
     features: What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it gets
         only the tasks that have a command, and without it only the others. With `next-task`,
         `report` may return further tasks.

@@ -114,8 +114,8 @@ public final class Tasks {
   }
 
   /**
-   * Returns a job with its 100 newest runs, and the current definition or that of `revision`.
-   * `without_runs` omits the runs. The URL of a webhook is masked unless `whole_url` is set.
+   * Returns a job with its 100 newest runs, and the current definition or that of `revision`. The
+   * definition has the URL of a webhook masked. Only the native protocol returns the whole URL.
    */
   public DescribeJobResult describeJob(DescribeJobParams params) {
     return route("describe_job", false).send(caller, params, DescribeJobResult.class);
@@ -144,8 +144,9 @@ public final class Tasks {
   /**
    * Gives a worker no new tasks, and moves those that it has not started. Returns the number of
    * tasks that it still has; it is idle once `list_workers` shows none. The drain survives a
-   * restart under the same name, and lasts for a week after the worker has gone. With `draining`
-   * false, the call ends the drain, also meanwhile. It needs the grant `admin`.
+   * restart under the same name, and lasts for a week after the worker has gone. Meanwhile,
+   * `list_workers` still shows the worker. With `draining` false, the call ends the drain. It needs
+   * the grant `admin`.
    */
   public DrainWorkerResult drainWorker(DrainWorkerParams params) {
     return route("drain_worker", false).send(caller, params, DrainWorkerResult.class);
@@ -155,8 +156,8 @@ public final class Tasks {
    * Lists up to 100 jobs that the caller may read, each with its ten newest runs. Pass `next` as
    * `after` for the next page; `next` is empty on the last one. `search` selects the names that
    * contain it, in any case; a page can then be empty although it is not the last. Likewise,
-   * `failing` selects the jobs whose newest finished run has failed. `with_deleted` adds the jobs
-   * whose deletion is in progress.
+   * `failing` selects the jobs whose newest finished run has failed. `deleted_jobs` has the page's
+   * jobs whose deletion is in progress.
    */
   public ListJobsResult listJobs(ListJobsParams params) {
     return route("list_jobs", false).send(caller, params, ListJobsResult.class);
@@ -200,8 +201,9 @@ public final class Tasks {
 
   /**
    * Lists up to 100 workers that the caller may read. Pass a non-empty `next` as `after` for more.
-   * `with_invalid` adds those whose name or record is invalid. `complete` reports that the caller
-   * may read all workers, so that the page hides none.
+   * A drained worker is also listed while it is offline, with the session 0 and no slots.
+   * `invalid_workers` has the page's workers whose name or record is invalid. `complete` reports
+   * that the caller may read all workers, so that the page hides none.
    */
   public ListWorkersResult listWorkers(ListWorkersParams params) {
     return route("list_workers", false).send(caller, params, ListWorkersResult.class);
@@ -858,13 +860,9 @@ public final class Tasks {
   public static final class DescribeJobParams {
     private String job;
     private Long revision;
-    private Boolean wholeUrl;
-    private Boolean withoutRuns;
     /** Required. */
     public DescribeJobParams job(String value) { job = value; return this; }
     public DescribeJobParams revision(long value) { revision = value; return this; }
-    public DescribeJobParams wholeUrl(boolean value) { wholeUrl = value; return this; }
-    public DescribeJobParams withoutRuns(boolean value) { withoutRuns = value; return this; }
   }
 
   public record DescribeJobResult(Job definition, JobFacts summary) {}
@@ -1001,14 +999,13 @@ public final class Tasks {
     private String after;
     private Boolean failing;
     private String search;
-    private Boolean withDeleted;
     public ListJobsParams after(String value) { after = value; return this; }
     public ListJobsParams failing(boolean value) { failing = value; return this; }
     public ListJobsParams search(String value) { search = value; return this; }
-    public ListJobsParams withDeleted(boolean value) { withDeleted = value; return this; }
   }
 
-  public record ListJobsResult(boolean allPaused, List<JobFacts> jobs, String next) {}
+  public record ListJobsResult(boolean allPaused, List<JobFacts> deletedJobs, List<JobFacts> jobs,
+      String next) {}
 
   public static final class ListPoolsParams {
     private String after;
@@ -1085,19 +1082,18 @@ public final class Tasks {
 
   public static final class ListWorkersParams {
     private String after;
-    private Boolean withInvalid;
     public ListWorkersParams after(String value) { after = value; return this; }
-    public ListWorkersParams withInvalid(boolean value) { withInvalid = value; return this; }
   }
 
-  public record ListWorkersResult(boolean complete, String next, List<WorkerFacts> workers) {}
+  public record ListWorkersResult(boolean complete, List<WorkerFacts> invalidWorkers, String next,
+      List<WorkerFacts> workers) {}
 
   /**
    * @param assignments The first 20 assigned tasks, as JOB.RUN.TASK.
    * @param drained `drain_worker` keeps new tasks from the worker. In contrast, `draining` is its
    *   own setting.
    * @param draining The worker takes no new tasks.
-   * @param error Why the worker gets no tasks, if its znode is invalid.
+   * @param error Why it gets no tasks, if it is invalid or offline.
    * @param features What the worker passes on to tasks: `env`, `secrets`. With `only-commands` it
    *   gets only the tasks that have a command, and without it only the others. With `next-task`,
    *   `report` may return further tasks.
