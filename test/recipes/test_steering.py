@@ -2,6 +2,7 @@
 """The commands that place, reorder and limit waiting runs, and that drain workers."""
 
 import json
+import re
 import subprocess
 
 from support.case import main
@@ -37,6 +38,45 @@ class Steering(CommandCase):
         self.tasks(f"run {job} --key {key} --wait")
         return self.explain(job, key)["tasks"][0]["attempts"][0]["worker"]
 
+    def await_reason(self, words, pattern):
+        def has_reason():
+            done = self.tasks(words)
+            return re.search(pattern, done.stdout + done.stderr)
+
+        wait_until(has_reason, pattern, DEADLINE_S)
+
+    def test_the_reason_names_the_worker_that_a_run_waits_for(self):
+        for job, keys in (("direct", {}), ("lined", {"backlog": 9})):
+            self.define(job, {"name": "a"}, **keys)
+            self.work(f"east-{job}", job, "--slots", "2", "--label", "east", "--", "true")
+            self.tasks(f"run {job} --key c --cost north=0,east=5 --patience 1h")
+            self.await_reason(f"explain {job} c", r"label or name north, .*until \d")
+            self.await_reason("waiting", "label or name north")
+            self.tasks(f"cancel {job} c")
+            self.tasks(f"run {job} --key v --label vault")
+            self.await_reason(f"explain {job} v", "no available worker has the label vault")
+            self.tasks(f"delete {job} --force")
+
+    def test_a_bulk_start_says_which_lines_it_has_stored(self):
+        self.define("partly", {"name": "a"}, backlog=9)
+        self.start_many("partly", [{"key": "old", "parameters": "first"}])
+        runs = [{"key": "x1"}, {"key": "old", "parameters": "other"}, {"key": "x2"}]
+        taken = self.start_many("partly", runs, code=3)
+        broken = self.tasks("run-many partly -", stdin='{"key": "x3"}\n{\n{"key": "x4"}\n', code=2)
+        for done in (taken, broken):
+            self.assertIn("stopped at line 2", done.stderr)
+            self.assertNotIn("sent together", done.stderr)
+        again = self.start_many("partly", [{"key": f"x{number}"} for number in range(1, 5)])
+        self.assertIn("2 of 4 keys had a run already", again.stderr)
+
+    def test_a_line_has_plain_json_and_needs_no_key(self):
+        self.define("plain", {"name": "a"}, backlog=9)
+        runs = [{}, {}, {"key": "k", "parameters": {"to": [1]}, "costs": {"north": 2}}]
+        self.assertEqual(self.start_many("plain", runs).stdout, "started 3 runs\n")
+        self.assertEqual(self.explain("plain", "k")["run"]["costs"], {"north": 2})
+        same = self.start_many("plain", [{"key": "k", "parameters": '{"to":[1]}'}])
+        self.assertEqual(same.stdout, "started 0 runs\n")
+
     def test_a_run_waits_for_its_cheapest_worker(self):
         self.define("placed", {"name": "a"}, backlog=9)
         self.work("east", "placed", "--", "true")
@@ -55,7 +95,7 @@ class Steering(CommandCase):
         self.define("long", {"name": "a"}, backlog=2000)
         self.tasks("run long --key head")  # Its ready task keeps the others in the backlog.
         runs = [{"key": f"p{number}", "tenant": "acme"} for number in range(1000)]
-        self.assertEqual(self.start_many("long", runs).stdout, "1000\n")
+        self.assertEqual(self.start_many("long", runs).stdout, "started 1000 runs\n")
         self.tasks("run long --key other --tenant beta")
 
         def ahead(key):
@@ -70,10 +110,12 @@ class Steering(CommandCase):
     def test_a_bulk_start_stops_at_a_bad_line_and_can_be_repeated(self):
         self.define("bulk", {"name": "a"}, backlog=9)
         runs = [{"key": "1"}, {"key": "2", "tennant": "acme"}, {"key": "3"}]
-        self.assertIn("stopped at line 2", self.start_many("bulk", runs, code=3).stderr)
+        error = self.start_many("bulk", runs, code=3).stderr
+        self.assertIn("stopped at line 2", error)
+        self.assertIn('line 2: unknown field "tennant"', error)
         del runs[1]["tennant"]
         done = self.start_many("bulk", runs)
-        self.assertEqual(done.stdout, "2\n")
+        self.assertEqual(done.stdout, "started 2 runs\n")
         self.assertIn("1 of 3 keys had a run already", done.stderr)
 
     def test_a_job_file_limits_each_tenant(self):
@@ -88,9 +130,11 @@ class Steering(CommandCase):
     def test_a_drained_worker_gets_no_task(self):
         self.define("drained", {"name": "a"})
         self.work("resting", "drained", "--", "true")
-        self.assertEqual(self.tasks("drain resting").stdout, "0\n")
+        self.assertIn("resting has 0 tasks", self.tasks("drain resting").stdout)
         self.tasks("run drained --key 1")
         self.assertEqual(self.explain("drained", "1")["tasks"][0]["state"], "ready")
+        self.await_reason("explain drained 1", "drain WORKER --undo")
+        self.await_reason("waiting", "drain WORKER --undo")
         row = self.worker_row("resting")
         self.assertEqual((row["draining"], row["jobs"]), ("drained", "drained"))
         self.tasks("drain resting --undo")

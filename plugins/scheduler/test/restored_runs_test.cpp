@@ -114,7 +114,7 @@ TEST_CASE("one cut-off holds a large backlog, and other jobs run at once", "[res
   CHECK(f.hook_steps <= 3);
   REQUIRE(f.trigger().backlog.is_being_held());
   CHECK_THAT(f.health().held, Contains(std::to_string(runs) + " runs"));
-  REQUIRE(f.trigger().backlog.has_line());
+  REQUIRE(f.trigger().backlog.in_line > 0);
   CHECK(f.decide([](book& with) { return backlog_lanes(with, "j").all_heads(); }).empty());
   CHECK_THAT(f.summary("r699").waiting, Contains("it is held"));
   CHECK_THROWS_WITH(f.release("k-r699"), Contains("try again shortly"));

@@ -58,7 +58,8 @@ type RunOptions struct {
 
 	Labels []string // Only a worker that has all of them gets the run.
 	// Costs has 0 to 10,000 for each label of a worker, and replaces the costs of the run's tasks. Other
-	// workers cost 10,000.
+	// workers cost 10,000. A job's waiting runs can have 32 combinations of Labels, Costs and
+	// Patience, so state costs by region, not for each run.
 	Costs map[string]int64
 	// For this time after it is due, the run waits for a worker of the lowest cost. Then it takes any.
 	Patience time.Duration

@@ -100,6 +100,11 @@ class StartMany(PythonCase):
                           ["0", "1"], []))
         self.assertIsInstance(caught.exception.started[0], troupe.Run)
 
+    def test_the_status_of_a_run_in_line_has_the_runs_ahead(self) -> None:
+        *_, earlier, last = (self.job.start(key=key).status() for key in "abc")
+        self.assertEqual(last.runs_ahead, earlier.runs_ahead + 1)
+        self.assertIn(f"runs ahead of it: about {last.runs_ahead}", str(last))
+
     def test_the_error_of_a_taken_key_has_its_run(self) -> None:
         self.job.start("Lima", key="order:17")
         for start in (lambda: self.job.start("Oslo", key="order:17"),

@@ -32,6 +32,8 @@ std::optional<refused_value> check_job_value(std::string_view field, const std::
     return refused_value{"white space or a comment precedes the #! line, so /bin/sh would run "
                          "the command",
                          "move #! to the start"};
+  if (field == "tenantLimit" && text == "0")
+    return refused_value{"tenant_limit must be at least 1", "delete this key for no limit"};
   if (!is_retired_job_field(field) || config::parse_boolean(text).value.value_or(true))
     return std::nullopt;
   return refused_value{field == "strictSecrets"

@@ -1,9 +1,12 @@
 /// `troupe tasks run` and `run-many`: start runs, and say when and why they wait.
 #include <algorithm>
+#include <exception>
 #include <ostream>
 #include <random>
 #include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/base/text.hpp>
@@ -43,7 +46,10 @@ void set_placement(const task_wish& wish, tasks::start_run& request) {
       throw usage_error("--cost", formatted("\"{}\" is not NAME=COST; write a worker's label or "
                                             "name, and a whole number, such as north=0",
                                             harmless(word)));
-    request.costs.push_back({word.substr(0, equals), *cost});
+    const auto name = word.substr(0, equals);
+    if (std::ranges::any_of(request.costs, [&](const auto& known) { return known.name == name; }))
+      throw usage_error("--cost", formatted("{} has two costs; give it one", harmless(name)));
+    request.costs.push_back({name, *cost});
   }
   request.patience = milliseconds{to_milliseconds(wish.patience_s)};
 }
@@ -112,15 +118,88 @@ void report_start(const tasks::start_run& request, const tasks::start_run_result
                                 typed_word(request.key)));
 }
 
-json_value run_of_line(const input_message& line) {
+json_value run_of_line(const input_message& line, const std::string& key_prefix) {
   auto run = json_value::parse(line.data, nullptr, false);
   if (!run.is_object())
     throw usage_error(
         formatted(R"(line {} is not a JSON object; write one such as {{"key": "p7"}})", line.line));
   // As with `tasks run`, given parameters count even if they are empty.
   if (run.contains("parameters") && !run.contains("allow_empty")) run["allow_empty"] = true;
+  if (run.contains("parameters") && !run.at("parameters").is_string())
+    run["parameters"] = json_line(run.at("parameters"));
+  if (run.contains("costs") && run.at("costs").is_object()) {
+    auto costs = json_value::array();
+    for (const auto& cost : run.at("costs").items())
+      costs.push_back(json_value{{"name", cost.key()}, {"amount", cost.value()}});
+    run["costs"] = std::move(costs);
+  }
+  if (!run.contains("key")) run["key"] = key_prefix + "-" + std::to_string(line.line);
   return run;
 }
+
+/// Replaces the position in a call of one run with the number of its line.
+std::string error_of_line(std::size_t line, std::string_view error) {
+  for (const std::string_view position : {"runs[0]: ", "runs[0]."})
+    if (error.starts_with(position)) error.remove_prefix(position.size());
+  return formatted("line {}: {}", line, error);
+}
+
+/// Starts the runs of `run-many`. The server may store a part of a batch, which `send_batches` does
+/// not expect. So a batch that fails counts as refused, which makes `send_batches` repeat it line
+/// by line, and the lines that are stored already are skipped.
+class bulk_starter {
+public:
+  bulk_starter(const task_wish& wish, workplace& at) : wish_(wish), at_(at) {}
+
+  void send(std::span<const input_message> lines) {
+    if (lines.back().line <= last_stored_line_) return;
+    if (failure_) std::rethrow_exception(failure_);
+    try {
+      return start(lines);
+    } catch (const recipe_refusal& refusal) {
+      if (lines.size() == 1)
+        throw recipe_refusal(refusal.error, error_of_line(lines.front().line, refusal.what()));
+    } catch (const usage_error&) {
+      if (lines.size() == 1) throw;
+    } catch (...) {
+      if (lines.size() == 1) throw;
+      failure_ = std::current_exception();
+      at_.err << "troupe: the lines up to " << lines.back().line << " may have started runs\n";
+    }
+    throw recipe_refusal(error_code::bad_arguments, "the batch has failed");
+  }
+
+  [[nodiscard]] std::size_t started() const { return started_; }
+  [[nodiscard]] std::size_t stored() const { return stored_; }
+
+private:
+  void start(std::span<const input_message> lines) {
+    json_value::array_t rest;
+    std::vector<std::size_t> numbers;
+    for (const auto& line : lines) {
+      if (line.data.find_first_not_of(" \t") == std::string::npos) continue;
+      rest.push_back(run_of_line(line, key_prefix_));
+      numbers.push_back(line.line);
+    }
+    while (!rest.empty()) {
+      const json_value params{
+          {"job", wish_.on.job}, {"runs", rest}, {"from_task", starts_now(wish_)}};
+      const auto reply =
+          json_value::parse(at_.with.call(wish_.mount, "start_runs", json_line(params)));
+      const auto flags = reply.at("started").get<std::vector<bool>>();
+      stored_ += flags.size();
+      started_ += static_cast<std::size_t>(std::ranges::count(flags, true));
+      rest.erase(rest.begin(), rest.begin() + std::ssize(flags));
+      last_stored_line_ = numbers.at(numbers.size() - rest.size() - 1);
+    }
+  }
+
+  const task_wish& wish_;
+  workplace& at_;
+  const std::string key_prefix_ = random_run_key();  ///< For the lines without a key.
+  std::size_t started_ = 0, stored_ = 0, last_stored_line_ = 0;
+  std::exception_ptr failure_;  ///< An error that no single line has caused.
+};
 
 }  // namespace
 
@@ -128,12 +207,15 @@ void add_placement(command_spec& command, task_wish& wish) {
   command.example("tasks run deliver --cost north=0,east=5 --patience 10m");
   command
       .add_option("--label,--labels", wish.labels,
-                  "A label that its workers need, beside those of its tasks")
+                  "A label that its workers need, beside those of its tasks; see --cost for the "
+                  "limit")
       ->type_name("NAME")
       ->not_empty();
   command
       .add_option("--cost,--costs", wish.costs,
-                  "Its cost on the workers with this label or name; replaces the tasks' costs")
+                  "Its cost on the workers with this label or name; replaces the tasks' costs. "
+                  "A job's waiting runs can have 32 combinations of labels, costs and patience, so "
+                  "state costs by region, not for each run")
       ->type_name("NAME=COST")
       ->not_empty();
   add_duration(command, "--patience", wish.patience_s,
@@ -143,25 +225,12 @@ void add_placement(command_spec& command, task_wish& wish) {
 int start_many_runs(const task_wish& wish, task_door&, workplace& at) {
   if (wish.file == "-" && at.in_shell)
     throw usage_error("the shell reads its commands from stdin; name a FILE instead of -");
-  std::int64_t runs = 0, started = 0;
+  bulk_starter starter{wish, at};
   send_batches({.file = wish.file, .has_lines = true}, at.err,
-               [&](std::span<const input_message> lines) {
-                 json_value::array_t rest;
-                 for (const auto& line : lines)
-                   if (line.data.find_first_not_of(" \t") != std::string::npos)
-                     rest.push_back(run_of_line(line));
-                 while (!rest.empty()) {
-                   const json_value params{
-                       {"job", wish.on.job}, {"runs", rest}, {"from_task", starts_now(wish)}};
-                   const auto reply =
-                       json_value::parse(at.with.call(wish.mount, "start_runs", json_line(params)));
-                   const auto flags = reply.at("started").get<std::vector<bool>>();
-                   runs += std::ssize(flags);
-                   started += std::ranges::count(flags, true);
-                   rest.erase(rest.begin(), rest.begin() + std::ssize(flags));
-                 }
-               });
-  at.show.number("started", started);
+               [&](std::span<const input_message> lines) { starter.send(lines); });
+  const auto started = starter.started(), runs = starter.stored();
+  const json_value object{{"started", started}};
+  at.show.record(json_line(object), "started " + count_of(started, "run") + "\n");
   if (started < runs)
     at.err << "troupe: " << runs - started << " of " << runs << " keys had a run already\n";
   return exit_ok;

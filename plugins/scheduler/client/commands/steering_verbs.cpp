@@ -3,7 +3,9 @@
 #include <utility>
 
 #include <troupe/base/text.hpp>
+#include <troupe/commands/recipe_commands.hpp>
 
+#include "client/commands/json_output.hpp"
 #include "client/commands/task_verbs.hpp"
 
 namespace troupe::cli {
@@ -26,10 +28,11 @@ int change_priority(const task_wish& wish, task_door& door, workplace& at) {
 int change_drain(const task_wish& wish, task_door& door, workplace& at) {
   const auto reply = door.call(
       tasks::drain_worker{.worker = wish.worker, .draining = !wish.undo, .mount = wish.mount});
-  at.show.number("tasks", reply.tasks);
-  tell_terminal(at, formatted("the worker {} has {}, and {}", wish.worker,
-                              count_of(reply.tasks, "task"),
-                              wish.undo ? "is no longer drained" : "gets no new ones"));
+  const json_value object{{"tasks", reply.tasks}};
+  at.show.record(json_line(object),
+                 formatted("the worker {} has {}, and {}\n", harmless(wish.worker),
+                           count_of(reply.tasks, "task"),
+                           wish.undo ? "is no longer drained" : "gets no new ones"));
   return exit_ok;
 }
 

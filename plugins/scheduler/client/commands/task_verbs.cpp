@@ -304,7 +304,11 @@ void add_bulk_start(declarer& to) {
   auto& command = to.add("run-many", "Start a run for each line of a file", start_many_runs,
                          "deliver parcels.jsonl");
   to.about(command, 1, 1)
-      .footer(R"(A line has the fields of start_run, such as {"key": "p7", "tenant": "acme"}.)")
+      .footer(R"(A line is a JSON object with any of these fields:
+  {"key": "p7", "parameters": {"to": "Oslo"}, "tenant": "acme", "priority": 5,
+   "labels": ["van"], "costs": {"north": 0, "east": 5}, "patience_ms": 600000}
+Use delay_ms or start_at_ms for a later start. The command stops at the first
+line that is refused. If you repeat it, each line without a key runs again.)")
       ->add_option("FILE", to.wish().file, "One JSON object per line, or - for stdin")
       ->local_path()
       ->required();

@@ -105,7 +105,7 @@ void print_jobs(const std::vector<tasks::job_facts>& jobs, bool all_paused, work
     auto& row = rows.emplace_back(objects_of_table(columns, {job_cells(job, all_paused)}).at(0));
     const auto last_run_ms = newest_run_ms(job);
     row["last_run"] = utc_text(last_run_ms);
-    row["problem"] = words_if(job.failing, "failing");
+    row["problem"] = job.failing ? "failing" : words_if(job.held_fire_times > 0, "held runs");
     row["job_set"] = job.job_set;
     row["backlog"] = std::to_string(job.backlog ? job.backlog->runs : 0);
     has_backlog = has_backlog || job.backlog;

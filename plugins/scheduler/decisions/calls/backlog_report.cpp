@@ -6,6 +6,8 @@
 
 #include "core/assignment/placement.hpp"
 #include "core/cron/dates.hpp"
+#include "core/runs/job.hpp"
+#include "core/runs/job_inputs.hpp"
 #include "decisions/nodes/active_runs.hpp"
 #include "decisions/nodes/backlog_cutoffs.hpp"
 #include "decisions/nodes/backlog_store.hpp"
@@ -29,6 +31,49 @@ bool is_at_max_active(const job_line& line) {
   return line.load.counted() >= line.rules.most_active;
 }
 
+bool has_drained_worker(book& with) {
+  constexpr std::size_t max_workers = 16;
+  const auto parent = with.paths().folder("workers");
+  for (const auto& name : with.tree().children_after(parent, {}, max_workers)) {
+    if (!is_name(name) || with.aside().has(with.paths().inbox(name))) continue;
+    const auto* const holding = with.holding(name);
+    if (holding != nullptr && holding->drain.holds(with.elapsed())) return true;
+  }
+  return false;
+}
+
+/// Returns "the label van", without the labels of features; an empty text if there is none.
+std::string needed_labels_text(const std::vector<std::string>& labels) {
+  std::vector<std::string> stated;
+  for (const auto& label : labels)
+    if (!label.starts_with(feature_label_prefix)) stated.push_back(label);
+  if (stated.empty()) return {};
+  return (stated.size() == 1 ? "the label " : "the labels ") + troupe::joined(stated, ", ");
+}
+
+/// Returns "the label or name north or west". `costs` is not empty.
+std::string cheapest_workers_text(const resources& costs) {
+  auto lowest = costs.begin()->second;
+  for (const auto& cost : costs)
+    lowest = std::min(lowest, cost.second);
+  std::vector<std::string> names;
+  for (const auto& cost : costs)
+    if (cost.second == lowest) names.push_back(cost.first);
+  return "the label or name " + troupe::joined(names, " or ");
+}
+
+/// Returns the clauses that follow the reason of a run in line, which is that of its whole job.
+std::string placement_clauses(book& with, const run_placement& placement, instant due) {
+  std::string text;
+  if (const auto labels = needed_labels_text(placement.labels); !labels.empty())
+    text = "; this run needs a worker with " + labels;
+  const auto until = due + placement.patience;
+  if (placement.patience > 0 && !placement.costs.empty() && until > with.now())
+    text += troupe::formatted("; until {}, this run waits for a worker with {}",
+                              local_time_text({}, until), cheapest_workers_text(placement.costs));
+  return text;
+}
+
 struct class_obstacles {
   std::string busy;     ///< Why a class waits although a worker suits it.
   std::string missing;  ///< The worker that a class lacks.
@@ -43,8 +88,9 @@ class_obstacles obstacles_of_classes(book& with, const std::string& job) {
     if (!name.starts_with(prefix)) break;
     const auto path = std::string{parent}.append("/").append(name);
     if (is_outdated_class(with, job, path)) continue;
-    const auto stored = look_into(with, path).what.obstacle;
-    if (const auto missing = missing_worker(path, stored); !missing.empty())
+    const auto kind = look_into(with, path).what;
+    const auto& stored = kind.obstacle;
+    if (const auto missing = explain_missing_worker(with, path, kind); !missing.empty())
       found.missing = missing;
     else if (found.busy.empty())
       found.busy =
@@ -91,7 +137,7 @@ run_facts summary_in_backlog(book& with, const std::string& job, const backlog_r
     if (in_line.empty()) in_line = why_in_line(with, job);
     summary.waiting =
         room_of_tenant(with, job, run.inputs.tenant) > 0
-            ? in_line
+            ? in_line + placement_clauses(with, run.inputs.placement, summary.due)
             : "it is in the backlog, and its tenant has reached the job's tenant_limit";
     summary.overdue = !with.job(job)->deleted && is_overdue_in_line(with, job, summary.due);
   }
@@ -162,6 +208,27 @@ std::string explain_events(book& with, const std::string& job) {
 }
 
 }  // namespace
+
+std::string explain_obstacle(book& with, const class_record& kind) {
+  if (kind.obstacle == to_string(obstacle::no_worker) && has_drained_worker(with))
+    return "no worker takes tasks, and at least one is drained; `troupe tasks drain WORKER --undo` "
+           "ends a drain";
+  const auto& needs = kind.needs;
+  if (kind.obstacle != to_string(obstacle::label) || !needs.is_patient || needs.costs.empty())
+    return kind.obstacle;
+  const auto labels = needed_labels_text(needs.labels);
+  return troupe::formatted("no available worker has {}{}, which has the lowest cost",
+                           labels.empty() ? labels : labels + " and ",
+                           cheapest_workers_text(needs.costs));
+}
+
+std::string explain_missing_worker(book& with, std::string_view path, const class_record& kind) {
+  if (auto cause = explain_obstacle(with, kind); cause != kind.obstacle) return cause;
+  const auto labels = needed_labels_text(kind.needs.labels);
+  if (kind.obstacle != to_string(obstacle::label) || labels.empty())
+    return missing_worker(path, kind.obstacle);
+  return troupe::formatted("{}: no available worker has {}", kind.obstacle, labels);
+}
 
 std::string backlog_obstacle(book& with, const std::string& job) {
   if (with.job(job)->deleted) return "the job is being deleted";

@@ -3,12 +3,19 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "decisions/archive/outcome.hpp"
 #include "decisions/nodes/book.hpp"
 
 namespace scheduler {
+
+/// Returns the recorded obstacle of a class, or the drain or the patience that is behind it.
+std::string explain_obstacle(book& with, const class_record& kind);
+
+/// As `missing_worker`, but it names the labels, and a drain or a patience.
+std::string explain_missing_worker(book& with, std::string_view path, const class_record& kind);
 
 /// Returns nothing if the run is not in the backlog.
 std::optional<run_facts> backlog_summary(book& with, const std::string& job,

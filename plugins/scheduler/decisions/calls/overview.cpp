@@ -5,6 +5,7 @@
 #include <troupe/base/text.hpp>
 
 #include "core/znodes/text.hpp"
+#include "decisions/calls/backlog_report.hpp"
 #include "decisions/nodes/held_runs.hpp"
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
@@ -283,6 +284,7 @@ waiting_page list_waiting(book& with, const std::string& after, const troupe::id
     auto since = with.elapsed();
     for (const auto& task : found.first)
       since = std::min(since, task.since);
+    found.what.obstacle = explain_obstacle(with, found.what);
     page.kinds.push_back({name, std::move(found.what), since + with.clock_offset()});
   }
   return page;

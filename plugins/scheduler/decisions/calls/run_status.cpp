@@ -67,8 +67,15 @@ public:
     return reasons;
   }
 
-  /// Returns why no worker can take a READY task, however long it waits.
-  std::string lacking_worker() { return missing_worker(ready_class(), stored_obstacle()); }
+  /// Returns why no worker can take a READY task, even with a free slot.
+  std::string lacking_worker() {
+    const auto kind = stored_class();
+    auto reason = explain_missing_worker(with_, ready_class(), kind);
+    const auto until = with_.run(name_.job, name_.run)->patient_until;
+    if (kind.needs.is_patient && !reason.empty() && until > with_.elapsed())
+      reason += "; its patience lasts until " + local_time_text({}, until + with_.clock_offset());
+    return reason;
+  }
 
 private:
   [[nodiscard]] std::string end_of_wait() const {
@@ -103,7 +110,7 @@ private:
   std::string why_ready() {
     if (const auto closed = closures(); !closed.empty()) return closed.front();
     auto reason = lacking_worker();
-    if (reason.empty()) reason = stored_obstacle();
+    if (reason.empty()) reason = stored_class().obstacle;
     return troupe::formatted("{} waits for a worker{}", subject_,
                              reason.empty() ? "" : ": " + reason);
   }
@@ -114,12 +121,12 @@ private:
                                : parent_path(parent_path(parent_path(task_.place)));
   }
 
-  /// Returns what the last batch has found out about the task's class.
-  std::string stored_obstacle() {
+  /// Returns the task's class, with what the last batch has found out about it.
+  class_record stored_class() {
     if (task_.place.empty()) return {};
     const auto node = with_.tree().node(ready_class());
     const auto kind = node ? decode_class(node->data.view()) : std::nullopt;
-    return kind ? kind->obstacle : "";
+    return kind.value_or(class_record{});
   }
 
   book& with_;

@@ -62,7 +62,8 @@ class Job:
         a default. `max_attempts` is 3 by default, and `backoff`, 1 s by default, bounds the pause
         before the first retry. The bound doubles up to `max_backoff`, by default a minute or a
         longer `backoff`. Beyond `max_active` runs, up to `backlog` more can wait. Each tenant can
-        have `tenant_limit` active runs; its other runs wait, and delay no other tenant.
+        have `tenant_limit` active runs; its other runs wait, and delay no other tenant. A run for
+        which a task of its own job waits may exceed that limit.
 
         The task counts against the limit of `pool`, which `troupe tasks pool` sets. With
         `unique_keys`, a key starts no second run for 30 days. `on_failure` says where a failed run
@@ -118,6 +119,8 @@ class Job:
         Only a worker that has all `labels` gets the run. `costs` maps workers' labels to 0 to
         10,000, and replaces the costs of the run's tasks; other workers cost 10,000. For `patience`
         after it is due, the run waits for a worker of the lowest cost, and then takes any.
+        A job's waiting runs can have 32 combinations of `labels`, `costs` and `patience`; one more
+        raises JobFull. So state costs by region, not for each run.
         """
         try:
             return Run(run(self._core.start(parameters, key=key, priority=priority, tenant=tenant,

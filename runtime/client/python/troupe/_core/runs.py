@@ -32,6 +32,8 @@ class RunStatus:
     state: str  #: "active", "succeeded", "failed" or "cancelled".
     waiting: str  #: Why an active run executes no task. It is empty while a task executes.
     progress: bytes  #: The last progress that an executing task has reported.
+    #: For a run that waits in the job's backlog, about how many runs start before it.
+    runs_ahead: int | None = None
 
     def __eq__(self, other: object) -> bool:
         if isinstance(other, RunStatus):
@@ -43,12 +45,15 @@ class RunStatus:
 
     def __str__(self) -> str:
         detail = self.waiting or self.progress.decode(errors="replace")
+        if self.runs_ahead:
+            detail += f" (runs ahead of it: about {self.runs_ahead})"
         return f"{self.state}: {detail}" if detail else self.state
 
 
 def _status_of(described: Json) -> RunStatus:
+    ahead = described.get("runs_ahead", -1)
     return RunStatus(described["summary"]["state"], described["waiting"],
-                     bytes_in(described, "progress"))
+                     bytes_in(described, "progress"), None if ahead < 0 else ahead)
 
 
 @hinted("Run")

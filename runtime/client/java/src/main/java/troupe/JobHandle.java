@@ -76,7 +76,8 @@ public final class JobHandle {
 
     /**
      * Has 0 to 10,000 for each label of a worker, and replaces the costs of the run's tasks. Other
-     * workers cost 10,000.
+     * workers cost 10,000. A job's waiting runs can have 32 combinations of labels, costs and
+     * patience, so state costs by region, not for each run.
      */
     public StartOptions costs(Map<String, Integer> values) {
       placement = placement.withCosts(values);
