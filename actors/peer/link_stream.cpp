@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <chrono>
@@ -23,9 +24,10 @@ constexpr std::chrono::milliseconds farewell_time{500};
 
 kj::Own<kj::AsyncIoStream> with_short_send_queue(kj::Own<kj::AsyncIoStream> socket) {
   const int limit = max_kernel_backlog_bytes;
-  // A simulated socket has no options. Without this one, a link only delays pings for longer.
-  static_cast<void>(kj::runCatchingExceptions(
-      [&] { socket->setsockopt(IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit); }));
+  // A simulated socket has no descriptor. TLS passes on that of its connection.
+  KJ_IF_MAYBE (descriptor, socket->getFd()) {
+    ::setsockopt(*descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit);
+  }
   return socket;
 }
 
