@@ -6,14 +6,16 @@ to another member.
 """
 
 import contextlib
+import ipaddress
 import os
+import tempfile
 import time
 
+from cryptography import x509
 from kazoo.client import KazooClient
 
-from support import load, network, servers, wire
+from support import load, network, pki, servers, wire
 from support.case import main
-from support.holders import CommandHolder, KazooHolder
 from support.link_case import DEADLINE_S, MAX_SESSION_S, POLL_S, LinkCase
 from support.release import PREVIOUS_PROGRAM, PREVIOUS_RELEASE, upgrades_from
 from support.servers import wait_until
@@ -89,27 +91,39 @@ class SlowLeader(LinkCase):
         self.check_replacement(leader, "out", self.others(leader)[1:])
         self.assertEqual(self.count_logged("message_refused"), 0)
 
-    def test_a_write_of_1_mb_over_links_of_2_mbit(self):
-        self.prepare()
+    def check_large_write(self, settings):
+        self.prepare(settings)
         leader = self.start()
         members = self.ensemble.running
-        # A keepalive over HTTP needs the leader's answer, which waits behind the write.
-        holders = [holder for member in members
-                   for holder in self.hold_locks(member, SESSION_S, (CommandHolder, KazooHolder))]
-        client = KazooClient(self.ensemble.hosts_of(self.others(leader)[0]), timeout=MAX_SESSION_S)
-        client.start(DEADLINE_S)
-        self.addCleanup(load.end, client)
+        holders = [holder for member in members for holder in self.hold_locks(member, SESSION_S)]
         elections, began = self.count_logged("election_begins"), time.monotonic()
         with contextlib.ExitStack() as throttles:
             for member in members:
                 for direction in ("in", "out"):
                     throttles.enter_context(self.network.throttle(member, direction,
                                                                   THIN_BYTES_PER_S, SHORT_QUEUE_S))
-            client.create_async("/large", os.urandom(1_000_000)).get(timeout=DEADLINE_S)
+            self.create_with_kazoo(self.others(leader)[0], os.urandom(1_000_000))
             print(f"{self.id()}: the write took {time.monotonic() - began:.1f} s")
             self.ensemble.wait_until_durable()
         self.assertEqual(self.count_logged("election_begins"), elections)
         self.assertEqual(self.lost_locks(holders), [])
+
+    def create_with_kazoo(self, member, data):
+        client = KazooClient(self.ensemble.hosts_of(member), timeout=MAX_SESSION_S)
+        client.start(DEADLINE_S)
+        self.addCleanup(load.end, client)
+        client.create_async("/large", data).get(timeout=DEADLINE_S)
+
+    def test_a_write_of_1_mb_over_links_of_2_mbit(self):
+        self.check_large_write([])
+
+    def test_a_write_of_1_mb_over_tls_links_of_2_mbit(self):
+        authority = pki.Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
+        hosts = [x509.IPAddress(ipaddress.ip_address(network.Network.host(n))) for n in (1, 2, 3)]
+        member = authority.issue("member", names=hosts)
+        self.check_large_write(
+            ["peers.tls=required", f"peers.tls_certificate={member.pem}",
+             f"peers.tls_key={member.key_file}", f"peers.tls_ca={authority.pem}"])
 
 
 if __name__ == "__main__":
