@@ -395,7 +395,7 @@ func (c *command) handle(ctx context.Context, event string, line fields) ([]byte
 			return []byte(finish.Data), callInHandler(ctx, connected.Load(), name)
 		}
 		if name := strings.TrimPrefix(finish.Data, "many "); name != finish.Data {
-			_, err := c.startMany(ctx, connected.Load().Job(name), []runFields{{"a", "a", ""}, {"b", "b", ""}})
+			_, err := c.startMany(ctx, connected.Load().Job(name), []runFields{{Key: "a", Data: "a"}, {Key: "b", Data: "b"}})
 			return nil, err
 		}
 		if finish.Repeat != nil {
