@@ -11,25 +11,13 @@
 #include "codec/job_codec.hpp"
 #include "decisions/nodes/backlog_placements.hpp"
 #include "decisions/nodes/job_state.hpp"
+#include "decisions/nodes/stored_offers.hpp"
 #include "decisions/runs/backlog_runs.hpp"
 #include "decisions/runs/deferring.hpp"
 #include "decisions/tasks/life.hpp"
 
 namespace scheduler {
 namespace {
-
-/// The paths of a job's offers.
-using offer_set = std::set<std::string>;
-
-offer_set stored_offers(book& with, const std::string& job) {
-  offer_set offers;
-  const auto node = with.tree().node(with.paths().backlog(job));
-  if (!node) return offers;
-  const auto ready = with.paths().folder("ready") + "/";
-  for (const auto line : std::views::split(node->data.view(), '\n'))
-    if (!line.empty()) offers.insert(ready + std::string{line.begin(), line.end()});
-  return offers;
-}
 
 /// The class may go with its last offer, so the backlog keeps its `is_overtaken`.
 void withdraw_offer(book& with, const std::string& job, const std::string& path) {
@@ -170,16 +158,6 @@ bool may_have_stale_offers(book& with, const std::string& job) {
   const auto* trigger = with.trigger(job);
   if (trigger == nullptr || trigger->backlog.sequence == 0) return false;
   return trigger->backlog.has_line() || !stored_offers(with, job).empty();
-}
-
-bool are_offers_unmatched(book& with, const std::string& job) {
-  const auto offers = stored_offers(with, job);
-  return !offers.empty() && std::ranges::all_of(offers, [&](const std::string& offer) {
-    const std::string path{troupe::parent_path(offer)};
-    const auto node = with.tree().node(path);
-    const auto kind = node ? decode_class(node->data.view()) : std::nullopt;
-    return kind && !missing_worker(path, kind->obstacle).empty();
-  });
 }
 
 void list_offered_runs(book& with, waiting_class& kind, std::size_t limit) {

@@ -25,9 +25,6 @@ void withdraw_offers(book& with, const std::string& job);
 /// leader of 0.8.0 may have changed the backlog.
 bool may_have_stale_offers(book& with, const std::string& job);
 
-/// Whether the job has offers, and a batch has found for each that no worker matches its class.
-bool are_offers_unmatched(book& with, const std::string& job);
-
 /// Follows `list_first`. Adds up to `limit` placeholders per priority, and sets `places`.
 void list_offered_runs(book& with, waiting_class& kind, std::size_t limit);
 

@@ -85,8 +85,8 @@ TEST_CASE("each option of a tree request takes effect, or is refused") {
   CHECK(ephemeral.stat.ephemeral_owner == client.id());
   client.ok(znodes::create{.path = "/ttl", .kind = node_kind::ttl, .ttl = 1h});
   CHECK(client.error(znodes::create{.path = "/no", .ttl = 1h}).is(fault::bad_arguments));
-  CHECK(client.error(znodes::create{.path = "/no", .kind = node_kind::ttl})
-            .is(fault::bad_arguments));
+  CHECK(
+      client.error(znodes::create{.path = "/no", .kind = node_kind::ttl}).is(fault::bad_arguments));
 
   client.ok(znodes::create{.path = "/o/a", .parents = true, .acl = no_delete});
   CHECK(client.ok(znodes::get_acl{"/o"}).acl == no_delete);
