@@ -6,7 +6,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
-#include "decisions/nodes/ready_index.hpp"
+#include "core/assignment/placement.hpp"
 
 namespace scheduler {
 
