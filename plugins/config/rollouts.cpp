@@ -11,6 +11,7 @@ namespace {
 void require_confirming_subscriber(sdk::txn& txn, const key_store& key) {
   const auto parent = key.subscribers();
   const auto present = txn.children(parent, subscribers_limit);
+  if (present.empty()) return;  // A key's other readers cannot confirm a value.
   for (const auto& [name, stored] :
        sdk::read_valid_records<api::StoredSubscriber>(txn, parent, present))
     if (stored->getApplied() == key.state().staged) return;

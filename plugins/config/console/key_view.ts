@@ -92,7 +92,8 @@ function rollout(context: Context, key: string, status: Status): Child {
   const left = status.left_unconfirmed.length;
   const risk = left > 0
     ? `${left} of the subscribers received the staged value and left without confirming it`
-    : !status.subscribers.some(({ applied }) => applied === revision)
+    : status.subscribers.length > 0
+      && !status.subscribers.some(({ applied }) => applied === revision)
       && "No running subscriber has confirmed the staged value";
   return revision > 0 && ui.card("Staged rollout", ui.properties([
     ["Revision", ui.link(context.href("revision", String(revision), key), revision)],

@@ -36,8 +36,6 @@ CONFIG = (
            then="config show $N"),
     Effect("config abort $N [--revision 1]", REFUSED, before=ROLLOUT),
     Refused("config promote $N [--revision 0]", "--revision"),
-    Refused("config promote $N", "no subscriber has confirmed.* --force", code=3, before=ROLLOUT),
-    Effect("config promote $N [--force]", "third", before=ROLLOUT, then="config get $N"),
     Refused("config set [--message why] 'app /$N' a", "ends with a space", code=3),
 )
 GROUPS = (

@@ -287,7 +287,7 @@ TEST_CASE("recipe.config") {
       {"set_schema", adds, R"({"key": "size", "schema": "{\"type\": \"integer\"}"})"},
       {"stage", adds, R"({"key": "size", "data": "3", "percent": 10})"},
       {"retarget", updates, R"({"key": "size", "percent": 50})"},
-      {"promote", updates, R"({"key": "size", "force": true})"},
+      {"promote", updates, R"({"key": "size"})"},
       {"stage", adds, R"({"key": "size", "data": "4", "percent": 10})"},
       {"abort", frees, R"({"key": "size"})"},
       {"acknowledge", frees, R"({"key": "size", "subscriber": "app", "revision": 1})"},

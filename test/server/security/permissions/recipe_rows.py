@@ -25,7 +25,7 @@ def config():
         (WRITE,      key("stage", data=f'"{SECRET} 3"', percent=10)),
     ], [
         (WRITE,      key("retarget", percent=20)),
-        (WRITE,      key("promote", force=True)),
+        (WRITE,      key("promote")),
         (GIVEN,      key("stage", data=value, percent=10)),
         (WRITE,      key("abort")),
         (READ,       key("unsubscribe", subscriber=SECRET)),
@@ -47,7 +47,7 @@ def config():
         (WRITE,      Command("config rollback alpha 1")),
         (WRITE,      Command("config stage alpha 3 --percent 10")),
         (WRITE,      Command("config retarget alpha --percent 20")),
-        (WRITE,      Command("config promote alpha --force")),
+        (WRITE,      Command("config promote alpha")),
         (GIVEN,      key("stage", data="4", percent=10)),
         (WRITE,      Command("config abort alpha")),
         (ADMIN,      Command("config schema alpha schema.json")),
