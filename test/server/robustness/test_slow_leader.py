@@ -98,10 +98,9 @@ class SlowLeader(LinkCase):
         holders = [holder for member in members for holder in self.hold_locks(member, SESSION_S)]
         elections, began = self.count_logged("election_begins"), time.monotonic()
         with contextlib.ExitStack() as throttles:
-            for member in members:
-                for direction in ("in", "out"):
-                    throttles.enter_context(self.network.throttle(member, direction,
-                                                                  THIN_BYTES_PER_S, SHORT_QUEUE_S))
+            for member in members:  # Each follower has that rate for itself.
+                throttles.enter_context(self.network.throttle(member, "in", THIN_BYTES_PER_S,
+                                                              SHORT_QUEUE_S))
             self.create_with_kazoo(self.others(leader)[0], os.urandom(1_000_000))
             print(f"{self.id()}: the write took {time.monotonic() - began:.1f} s")
             self.ensemble.wait_until_durable()
