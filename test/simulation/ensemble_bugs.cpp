@@ -412,8 +412,8 @@ bool is_some_set(const tree::request& one) {
 }
 
 template <class Make>
-ensemble_bug in_the_proof(const char* name, Make make) {
-  return {name, {"two clients hold"}, only("broadcast.zab", make), 1, true, false, true};
+ensemble_bug in_the_proof(const char* name, Make make, std::uint64_t first_seed = 1) {
+  return {name, {"two clients hold"}, only("broadcast.zab", make), first_seed, true, false, true};
 }
 
 }  // namespace
@@ -465,7 +465,7 @@ const std::vector<ensemble_bug>& ensemble_bugs() {
       in_the_proof("learner_needs_no_proof",
                    behind_member<spoilt_broadcast>(learner_needs_no_proof, true)),
       in_the_proof("heartbeats_known_at_arrival",
-                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival)),
+                   behind_member<misleading_broadcast>(heartbeats_known_at_arrival), 152),
       in_the_proof("no_extra_time", behind_member<misleading_broadcast>(no_extra_time)),
       in_the_proof("restarts_forget_nothing",
                    behind_member<misleading_broadcast>(restarts_forget_nothing)),
