@@ -111,7 +111,11 @@ if(TARGET plugin_lock) # Only for the linter, which needs the compile commands.
   add_subdirectory(parts/application EXCLUDE_FROM_ALL)
   troupe_do_not_optimise(take_lock embed_lock)
 endif()
-troupe_process_test(cmake:parts parts/test_parts.py 300 BUSY ARGUMENTS Configure)
+troupe_process_test(cmake:parts parts/test_parts.py 300 BUSY ARGUMENTS Configure
+                    SPLIT long test_the_fuzz_preset_finds_its_libraries
+                               test_a_later_ccache_compiles_nothing_again
+                               test_a_mold_that_cannot_link_is_not_used
+                               test_the_deployments_follow_the_selection)
 troupe_process_test(cmake:parts_built parts/test_parts.py 3600 TIER long ARGUMENTS Build)
 troupe_process_test(cmake:case_names plugins/test_case_names.py 300 BUSY)
 troupe_process_test(package:host_libraries package/test_host_libraries.py 120)
@@ -122,6 +126,7 @@ troupe_process_test(compat:library_signatures compat/test_library_signatures.py 
 troupe_process_test(compat:installed_api compat/test_installed_api.py 900 BUSY TIER integration
                     SPLIT long test_the_task_pool_sends_work_to_the_actors_of_an_application
                                test_a_durable_entity_gets_its_requests_and_its_alarm
+                               test_the_embedder_sends_request_structs_to_its_session_actors
                     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR}"
                                 "TROUPE_COMPILER_ID=${CMAKE_CXX_COMPILER_ID}")
 if(TARGET plugin_scheduler)

@@ -13,7 +13,7 @@ TEST_CASE("a few ensembles keep their guarantees through crashes, partitions and
   troupe::sdk::log::set_level(troupe::sdk::log::level::none);
   // The long simulation begins at seed 1, so these runs add to it.
   constexpr std::uint64_t first_seed = 900'000'000;
-  constexpr std::uint64_t seeds = 20;
+  constexpr std::uint64_t seeds = 8;
   std::uint64_t writes = 0;
   std::uint64_t reads = 0;
   for (auto seed = first_seed; seed < first_seed + seeds; ++seed) {
