@@ -461,7 +461,7 @@ class Tasks(unittest.TestCase):
         self.assertIn("tasks jobs", self.refused(3, "show", "none"))
         self.assertIn("/elsewhere: no recipe is mounted",
                       self.refused(3, "runs", "none", "--mount", "/elsewhere"))
-        self.assertIn("--mount", self.refused(3, "jobs", "--mount", "/elsewhere"))
+        self.assertIn("troupe recipe list", self.refused(3, "jobs", "--mount", "/elsewhere"))
         self.assertIn("/tasks", self.refused(2, "jobs", "--mount", "elsewhere"))
         self.assertIn("TASK", self.refused(2, "pause", "a", "k-b"))
         self.assertIn("--all", self.refused(2, "pause"))
