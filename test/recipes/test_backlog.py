@@ -338,7 +338,8 @@ class Restore(BacklogCase):
             self.assertEqual(job.execute(1), ["a"])
             wait_until(lambda: is_active(job, "k-b"), "the pending run")
             self.assertIn("it is held", job.call("describe_run", run="k-b")["waiting"])
-            self.assertRegex(self.troupe("tasks", "jobs").stdout, rf"(?m)^{job.job}\s.*held runs")
+            problem = "failing" if job is repaired else "held runs"
+            self.assertRegex(self.troupe("tasks", "jobs").stdout, rf"(?m)^{job.job}\s.*{problem}")
             self.troupe("tasks", "release", job.job)
             self.assertEqual(job.execute(1), ["b"])
 
