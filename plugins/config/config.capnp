@@ -130,7 +130,7 @@ interface Config {
   promote @10 (call :Recipe.CallOptions, key :Text $Recipe.jsonRequired, revision :Int64,
                force :Bool $Recipe.addedIn(9)) -> (revision :Int64) $Recipe.sessionless;
   # Makes the staged revision the current one. Without `force`, it fails while a subscriber that got
-  # that revision has not acknowledged it, or while the key has subscribers and none has.
+  # that revision has not acknowledged it.
 
   abort @11 (call :Recipe.CallOptions, key :Text $Recipe.jsonRequired, revision :Int64)
         -> (revision :Int64) $Recipe.sessionless;

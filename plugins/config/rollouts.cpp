@@ -6,24 +6,6 @@
 #include <troupe/sdk/typed_recipe.hpp>
 
 namespace configuration {
-namespace {
-
-void require_confirming_subscriber(sdk::txn& txn, const key_store& key) {
-  const auto parent = key.subscribers();
-  const auto present = txn.children(parent, subscribers_limit);
-  if (present.empty()) return;  // A key's other readers cannot confirm a value.
-  for (const auto& [name, stored] :
-       sdk::read_valid_records<api::StoredSubscriber>(txn, parent, present))
-    if (stored->getApplied() == key.state().staged) return;
-  sdk::txn::refuse(
-      troupe::error_code::bad_arguments,
-      troupe::formatted("no subscriber has confirmed the staged revision {} of {} and is still "
-                        "running, so the value is untested; start one that the rollout selects, "
-                        "or promote with --force (in a call, `force`)",
-                        key.state().staged, key.key()));
-}
-
-}  // namespace
 
 void set_rollout_target(key_store& key, std::uint32_t percent, std::string_view label) {
   if (percent > 100 || (percent == 0 && label.empty()))
@@ -61,7 +43,7 @@ void change_rollout_target(sdk::txn& txn, key_store& key,
 void require_confirmed_rollout(sdk::txn& txn, const key_store& key) {
   constexpr std::size_t max_named = 5;
   const auto count = txn.child_count(key.unconfirmed());
-  if (count == 0) return require_confirming_subscriber(txn, key);
+  if (count == 0) return;
   std::string names;
   if (txn.allows(key.node(), troupe::permission_read, txn.caller()))
     names = troupe::formatted(" ({}{})",

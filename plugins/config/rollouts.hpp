@@ -18,7 +18,6 @@ void change_rollout_target(sdk::txn& txn, key_store& key,
                            api::Config::RetargetParams::Reader params);
 /// Refuses the call while a subscriber has received the staged value and has not confirmed it. A
 /// subscriber that has crashed can still have its session, so present subscribers count too.
-/// Also refuses it if subscribers are present, and none of them has confirmed the value.
 void require_confirmed_rollout(sdk::txn& txn, const key_store& key);
 
 }  // namespace configuration

@@ -472,7 +472,7 @@ void add_config_commands(cli::command_host& host) {
   subcommand promote{host, "promote", "Make the staged value current", promote_rollout};
   promote.key().staged().spec.add_flag(
       "--force", promote.given->force,
-      "Promote although no subscriber has confirmed the value, or one that received it has not");
+      "Promote although a subscriber has received the value and has not confirmed it");
   subcommand{host, "abort", "Withdraw the staged value", abort_rollout}.key().staged();
   subcommand{host, "show", "Show a key's revision, rollout and subscribers", show_status}
       .option("KEY", &arguments::key, "The key (default: show the revisions of all keys)")

@@ -90,20 +90,16 @@ function rollout(context: Context, key: string, status: Status): Child {
       }
     });
   const left = status.left_unconfirmed.length;
-  const risk = left > 0
-    ? `${left} of the subscribers received the staged value and left without confirming it`
-    : status.subscribers.length > 0
-      && !status.subscribers.some(({ applied }) => applied === revision)
-      && "No running subscriber has confirmed the staged value";
   return revision > 0 && ui.card("Staged rollout", ui.properties([
     ["Revision", ui.link(context.href("revision", String(revision), key), revision)],
     ["Sent to", [status.percent > 0 && `${status.percent}% of the subscribers`,
       status.label && `subscribers with the label ${status.label}`]
       .filter(Boolean).join(", and ") || "no subscriber"],
   ]), [
-    risk
-      ? end("Promote", "promote", `${risk}, so it may crash all clients.`, { force: true })
-      : end("Promote", "promote", "All clients receive the staged value."),
+    left === 0
+      ? end("Promote", "promote", "All clients receive the staged value.")
+      : end("Promote", "promote", `${left} of the subscribers received the staged value and left `
+        + "without confirming it, so it may crash all clients.", { force: true }),
     end("Abort", "abort", "All subscribers return to the current value."),
   ]);
 }
