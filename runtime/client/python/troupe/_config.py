@@ -150,8 +150,7 @@ class Config:
     def promote(self, key: str, revision: int | None = None, *, force: bool = False) -> None:
         """Makes the staged revision current. `revision`, if given, must be the staged one.
 
-        Without `force`, it fails while a subscriber has got that revision and not applied it, or
-        no running subscriber has applied it.
+        Without `force`, it fails while a subscriber has got that revision and not applied it.
         """
         self._change_rollout("promote", key, revision, force=force or None)
 
