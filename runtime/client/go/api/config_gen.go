@@ -60,7 +60,7 @@ func (c Config) List(ctx context.Context, p ConfigListParams) (ConfigListResult,
 }
 
 // Promote: Makes the staged revision the current one. Without `force`, it fails while a subscriber
-// that got that revision has not acknowledged it, or while the key has subscribers and none has.
+// that got that revision has not acknowledged it.
 func (c Config) Promote(ctx context.Context, p ConfigPromoteParams) (ConfigPromoteResult, error) {
 	return Send[ConfigPromoteResult](ctx, c.Caller, c.route("promote", false), p)
 }

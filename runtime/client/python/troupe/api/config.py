@@ -84,8 +84,7 @@ class Config(_api.Calls[_api.CallerT]):
     def promote(self, *, force: bool | None = None, key: str, revision: int | None = None,
                 wait_ms: int | None = None) -> _api.Request[PromoteResult]:
         """Makes the staged revision the current one. Without `force`, it fails while a subscriber
-        that got that revision has not acknowledged it, or while the key has subscribers and none
-        has.
+        that got that revision has not acknowledged it.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """

@@ -65,7 +65,7 @@ public final class Config {
 
   /**
    * Makes the staged revision the current one. Without `force`, it fails while a subscriber that
-   * got that revision has not acknowledged it, or while the key has subscribers and none has.
+   * got that revision has not acknowledged it.
    */
   public PromoteResult promote(PromoteParams params) {
     return route("promote", false).send(caller, params, PromoteResult.class);
