@@ -49,7 +49,7 @@ struct worker_options {
   std::vector<std::string> program, labels, resources, jobs, allowed_env;
   std::string name, mount, log_directory, secrets_directory;
   std::uint32_t slots = 1, load = 0;
-  std::int64_t log_limit = std::int64_t{1} << 30;
+  std::int64_t log_limit = -1;
   double kill_after_s = 10, max_outage_s = unlimited_outage;
 };
 
@@ -423,7 +423,7 @@ void add_worker_verb(command_host& host) {
       ->local_path();
   command
       .add_option("--log-dir-limit", options->log_limit,
-                  "Delete the oldest logs in DIR above this size; -1 keeps all (default: 1GiB)")
+                  "Delete the oldest logs in DIR above this size (default: -1, which keeps all)")
       ->bytes()
       ->or_unlimited()
       ->needs(command.get_option("--log-dir"));
