@@ -15,7 +15,7 @@ namespace scheduler::worker {
 /// counts or is deleted, and no symbolic link below the directory is followed.
 class log_pruner {
 public:
-  /// What a file counts beside its size, for the blocks that it and its directory take.
+  /// The bytes added to a file's size, for the blocks that it and its directory take.
   static constexpr std::uint64_t file_overhead = 8 << 10;
 
   /// The thread inherits the caller's signal mask.

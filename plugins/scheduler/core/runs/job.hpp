@@ -34,7 +34,7 @@ struct demand {
   bool operator==(const demand&) const = default;
 };
 
-/// What a start changes in the demands of its run's tasks.
+/// A start's changes to the demands of its run's tasks.
 struct run_placement {
   std::vector<std::string> labels = {};  ///< Added to the tasks' labels. Sorted, and distinct.
   resources costs = {};                  ///< Unless empty, they replace the tasks' costs.

@@ -1,4 +1,4 @@
-/// What the calls and the history say about a run and its tasks.
+/// The status of a run and its tasks, as the calls and the history report it.
 #pragma once
 
 #include <cstdint>

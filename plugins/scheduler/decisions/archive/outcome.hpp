@@ -37,7 +37,7 @@ run_facts summary_of(book& with, const std::string& job, const std::string& name
 /// The summary of an outcome in the history, in either format; nothing for other bytes.
 std::optional<run_facts> facts_in(std::string_view outcome);
 
-/// What the history keeps of a finished run. Its text may be incomplete.
+/// The history's record of a finished run. Its text may be incomplete.
 run_outcome outcome_to_archive(book& with, const std::string& job, const std::string& run);
 
 /// Describes a run from its znode in the history. A corrupt one gives no summary.

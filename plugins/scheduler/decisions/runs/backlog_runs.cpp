@@ -91,7 +91,7 @@ std::size_t places_by_admission(book& with, const std::string& job) {
   return line.rules.most_active - line.load.counted();
 }
 
-/// What leaves the backlog next without a slot.
+/// The kind of work that leaves the backlog next without a slot.
 enum class slotless_step : std::uint8_t { none, repair, next_in_turn, oldest_due };
 
 slotless_step step_without_room(book& with, const std::string& job) {

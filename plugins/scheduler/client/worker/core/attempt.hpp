@@ -24,7 +24,7 @@ struct stop_rules {
   bool needs_probe = false;
 };
 
-/// What a driver must do for its attempts.
+/// The actions that a driver must perform for its attempts.
 struct attempt_actions {
   /// The driver reads the inputs, and answers with `prepared`, `unreadable` or `session_lost`.
   std::vector<attempt_id> prepare;

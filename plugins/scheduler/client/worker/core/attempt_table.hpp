@@ -119,7 +119,7 @@ private:
     /// Replaces one attempt's share.
     void replace(const counts& before, const counts& after);
   };
-  /// What an attempt has put into the counters and the sets.
+  /// An attempt's contribution to the counters and the sets.
   struct index_entry {
     counts share = {};
     std::optional<instant> report_at = {}, deadline = {};
