@@ -4,8 +4,8 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 namespace troupe::peer {
@@ -14,21 +14,13 @@ namespace {
 using status = sdk::byte_stream::status;
 using phase = connection::phase;
 
-/// Bytes given to the socket at once: some sockets copy what they are given.
-constexpr std::size_t most_written_bytes = 64 * 1024;
-/// An urgent message cannot overtake the kernel's unsent bytes. The kernel takes a write while it
-/// has fewer than these, and a link that is backed up writes only so many at once.
-constexpr std::size_t max_kernel_backlog_bytes = chunk_backlog::max_chunk_bytes;
 /// How long the end of a conversation may take.
 constexpr std::chrono::milliseconds farewell_time{500};
 
-kj::Own<kj::AsyncIoStream> with_short_send_queue(kj::Own<kj::AsyncIoStream> socket) {
-  const int limit = max_kernel_backlog_bytes;
-  // A simulated socket has no descriptor. TLS passes on that of its connection.
-  KJ_IF_MAYBE (descriptor, socket->getFd()) {
-    ::setsockopt(*descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit);
-  }
-  return socket;
+/// A simulated socket has no descriptor. TLS passes on that of its connection.
+std::optional<int> descriptor_of(const kj::AsyncIoStream& socket) {
+  KJ_IF_MAYBE (descriptor, socket.getFd()) return *descriptor;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -37,7 +29,8 @@ link_stream::link_stream(const sdk::ports& ports, kj::Own<kj::AsyncIoStream> soc
                          std::unique_ptr<connection> state, std::shared_ptr<peer::intake> untaken,
                          stream_owner& owner)
     : state_(std::move(state)), intake_(std::move(untaken)), owner_(owner),
-      socket_(sdk::make_byte_stream(ports, with_short_send_queue(kj::mv(socket)),
+      descriptor_(descriptor_of(*socket)),
+      socket_(sdk::make_byte_stream(ports, kj::mv(socket),
                                     static_cast<sdk::byte_stream_events&>(*this))) {}
 
 link_stream::~link_stream() { intake_->close(); }
@@ -98,16 +91,26 @@ void link_stream::read() {
   owner_.changed(*this);
 }
 
+void link_stream::size_next_write() {
+  if (!descriptor_) return;
+  sizer_.advance_to(owner_.now());
+  write_bytes_ = sizer_.write_bytes();
+  const auto limit = static_cast<int>(sizer_.max_unsent_bytes());
+  if (std::exchange(max_unsent_bytes_, limit) != limit)
+    ::setsockopt(*descriptor_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, sizeof limit);
+}
+
 void link_stream::write() {
   while (!done() && !waits_to_write_ && !state_->output().empty()) {
-    const auto bytes = state_->offer(is_backed_up_ ? max_kernel_backlog_bytes : most_written_bytes);
-    const auto wrote = socket_->write(bytes);
+    // A write that follows a wait must begin with the same bytes.
+    if (!repeats_write_) size_next_write();
+    const auto wrote = socket_->write(state_->offer(write_bytes_));
+    repeats_write_ = wrote.what == status::wait;
     if (wrote.what == status::done) {
       state_->sent(wrote.bytes);
-      // Only here, because a write that follows a wait must begin with the same bytes.
-      is_backed_up_ = has_waited_ = has_waited_ && !state_->output().empty();
+      sizer_.wrote(wrote.bytes);
     } else if (wrote.what == status::wait) {
-      waits_to_write_ = has_waited_ = true;
+      waits_to_write_ = true;
     } else {
       state_->broken(socket_->error());
       owner_.changed(*this);

@@ -4,12 +4,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 
 #include <troupe/sdk/byte_stream.hpp>
 
 #include "actors/peer/intake.hpp"
 #include "actors/peer/link/connection.hpp"
+#include "actors/peer/link/write_sizer.hpp"
 
 namespace troupe::peer {
 
@@ -63,6 +65,7 @@ private:
   void writable() override;
   [[nodiscard]] bool wants_to_read();
   void read();
+  void size_next_write();
   void write();
 
   std::unique_ptr<connection> state_;
@@ -71,8 +74,11 @@ private:
   bool input_ended_ = false;
   bool output_ended_ = false;
   bool waits_to_write_ = false;
-  bool has_waited_ = false;    ///< A write has had to wait since the output was last empty.
-  bool is_backed_up_ = false;  ///< `has_waited_`, as it was after the last successful write.
+  bool repeats_write_ = false;  ///< The last write had to wait.
+  write_sizer sizer_;
+  std::size_t write_bytes_ = write_sizer::max_bytes / 4;  ///< A simulated socket keeps this size.
+  int max_unsent_bytes_ = 0;                              ///< The socket's `TCP_NOTSENT_LOWAT`.
+  const std::optional<int> descriptor_;                   ///< `socket_` owns it.
   std::optional<monotonic_time> closing_since_;
   std::unique_ptr<sdk::byte_stream> socket_;
 };

@@ -10,6 +10,7 @@
 
 #include "actors/peer/codec/frames.hpp"
 #include "actors/peer/link/output_queue.hpp"
+#include "actors/peer/link/write_sizer.hpp"
 
 namespace troupe::peer {
 
@@ -17,7 +18,7 @@ namespace troupe::peer {
 /// The backlog keeps the messages by reference, and copies only the chunks that leave next.
 class chunk_backlog {
 public:
-  static constexpr std::size_t max_chunk_bytes = std::size_t{16} * 1024;
+  static constexpr std::size_t max_chunk_bytes = std::size_t{4} * 1024;
 
   /// Adds one message, which consists of `head` and the parts of `tail`.
   void add(const blob& head, std::span<const blob> tail) {
@@ -29,7 +30,7 @@ public:
 
   /// Moves chunks to `output` until that has enough for one write.
   void refill(output_queue& output) {
-    while (!parts_.empty() && output.size() < 4 * max_chunk_bytes) {
+    while (!parts_.empty() && output.size() < write_sizer::max_bytes) {
       const auto& next = parts_.front();
       const auto chunk = next.bytes.view().substr(offset_, max_chunk_bytes);
       offset_ += chunk.size();

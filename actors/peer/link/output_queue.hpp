@@ -38,7 +38,7 @@ public:
 
 private:
   /// The distance between gaps. An urgent frame overtakes nothing in a shorter queue.
-  static constexpr std::size_t min_overtaken_bytes = std::size_t{16} * 1024;
+  static constexpr std::size_t min_overtaken_bytes = std::size_t{4} * 1024;
 
   void add_gap();
   [[nodiscard]] bool sends_urgent() const noexcept {

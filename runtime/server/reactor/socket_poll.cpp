@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
@@ -26,6 +27,8 @@ constexpr std::size_t worth_a_ring = 3;
 constexpr std::size_t sockets_read_together = 32;
 /// While its owner does not read, a connection holds so much beside what the owner counts.
 constexpr std::size_t bytes_read_ahead = 4096;
+/// Smaller writes may share a packet.
+constexpr std::size_t min_record_bytes = 1024;
 
 // On Linux the same as EWOULDBLOCK.
 bool would_block(long error) noexcept { return error == EAGAIN; }
@@ -51,6 +54,12 @@ bool is_local(int fd) noexcept {
   if (::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &own_size) != 0) return false;
   const auto own_host = host_of(own);
   return std::memcmp(&peer_host, &own_host, sizeof own_host) == 0;
+}
+
+bool limits_unsent_bytes(int fd) noexcept {
+  int limit = 0;
+  socklen_t size = sizeof limit;
+  return ::getsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &limit, &size) == 0 && limit > 0;
 }
 
 /// Leaves the set by itself. Closing the descriptor would not do while a child process has it too,
@@ -92,8 +101,12 @@ public:
   }
 
   outcome write(std::string_view bytes) override {
-    return have_written(
-        result_of([&] { return ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL); }));
+    const int flags = MSG_NOSIGNAL | (ends_record(bytes.size()) ? MSG_EOR : 0);
+    const auto written =
+        have_written(result_of([&] { return ::send(fd_, bytes.data(), bytes.size(), flags); }));
+    record_bytes_ =
+        (flags & MSG_EOR) != 0 && written.bytes == bytes.size() ? 0 : record_bytes_ + written.bytes;
+    return written;
   }
   outcome have_written(long result) {
     if (result > 0) return {status::done, static_cast<std::size_t>(result)};
@@ -131,6 +144,13 @@ public:
 private:
   static bool concerns_input(std::uint32_t what) noexcept {
     return (what & ~static_cast<std::uint32_t>(EPOLLOUT)) != 0;
+  }
+  /// The kernel checks `TCP_NOTSENT_LOWAT` only when it begins a new buffer, and appends up to
+  /// 64 KiB to the last one. `MSG_EOR` ends that buffer, so the owner's limit holds.
+  bool ends_record(std::size_t bytes) {
+    if (record_bytes_ + bytes < min_record_bytes) return false;
+    if (!limits_unsent_) limits_unsent_ = limits_unsent_bytes(fd_);
+    return *limits_unsent_;
   }
   std::size_t take_ahead(std::span<char> to) {
     const auto size = std::min(to.size(), ahead_.size());
@@ -178,6 +198,8 @@ private:
   std::span<const char> ahead_;  ///< received and not read yet
   std::string kept_;             ///< holds that if nobody wanted it at once
   std::optional<outcome> end_;   ///< the end, or an error, that was received ahead
+  std::size_t record_bytes_ = 0;       ///< Written since the last `MSG_EOR`.
+  std::optional<bool> limits_unsent_;  ///< The owner sets the limit before its first write.
   int error_ = 0;
   bool may_read_ = false;  ///< there may be more than what was received ahead
   bool at_end_ = false;

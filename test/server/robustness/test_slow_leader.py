@@ -98,8 +98,8 @@ class SlowLeader(LinkCase):
         holders = [holder for member in members for holder in self.hold_locks(member, SESSION_S)]
         elections, began = self.count_logged("election_begins"), time.monotonic()
         with contextlib.ExitStack() as throttles:
-            for member in members:  # Each follower has that rate for itself.
-                throttles.enter_context(self.network.throttle(member, "in", THIN_BYTES_PER_S,
+            for member in members:  # The followers share the rate out of the leader.
+                throttles.enter_context(self.network.throttle(member, "out", THIN_BYTES_PER_S,
                                                               SHORT_QUEUE_S))
             self.create_with_kazoo(self.others(leader)[0], os.urandom(1_000_000))
             print(f"{self.id()}: the write took {time.monotonic() - began:.1f} s")

@@ -6,6 +6,7 @@
 #include <troupe/base/prng.hpp>
 
 #include "actors/peer/link/output_queue.hpp"
+#include "actors/peer/link/write_sizer.hpp"
 
 namespace troupe::peer::urgent_frames {
 namespace {
@@ -82,6 +83,26 @@ TEST_CASE("peer output: frames stay whole, and each kind keeps its order") {
   }
   CHECK(sent_urgent == urgent);
   CHECK((sent_normal == normal));
+}
+
+TEST_CASE("peer output: the size of a write follows the rate of the link") {
+  write_sizer sizer;
+  monotonic_time now;
+  const auto send = [&](std::size_t total, std::size_t mbit_per_s) {
+    for (std::size_t sent = 0; sent < total;) {
+      sizer.advance_to(now);
+      const auto bytes = sizer.write_bytes();
+      sizer.wrote(bytes);
+      sent += bytes;
+      now += nanoseconds{bytes * 8000 / mbit_per_s};
+    }
+  };
+  send(1'200'000, 10'000);
+  CHECK(sizer.write_bytes() == write_sizer::max_bytes);
+  CHECK(sizer.max_unsent_bytes() == 16 * 1024);
+  send(200'000, 2);
+  CHECK(sizer.write_bytes() == write_sizer::min_bytes);
+  CHECK(sizer.max_unsent_bytes() == 2 * 1024);
 }
 
 }  // namespace troupe::peer::urgent_frames
