@@ -16,17 +16,26 @@ namespace {
 
 constexpr std::size_t spares = 2;
 
-constexpr std::uint64_t zeros_per_step = 1024 * 1024;
+/// A segment of this size takes one sync, so a start waits for no more than one.
+constexpr std::uint64_t first_step_zeros = 1024 * 1024;
+constexpr std::uint64_t zeros_per_step = 256 * 1024;
 
 /// Syncs are quicker in a part that was written before. Under a load that outruns the zeros, a wait
-/// for the segment would cost far more than that gains.
+/// for the segment would cost far more than that gains. A commit's sync flushes the device's whole
+/// cache, so it waits for all the zeros that have not been synced yet.
 sdk::io_status fill_with_zeros(sdk::file& file, std::uint64_t begin, std::uint64_t end,
-                               const housekeeper::urgency& is_urgent) {
-  do {
-    const auto bytes = std::min(zeros_per_step, end - begin);
+                               const housekeeper::urgency& current_haste) {
+  using enum housekeeper::haste;
+  for (auto step = first_step_zeros;; step = zeros_per_step) {
+    const auto bytes = std::min(step, end - begin);
     if (auto bad = file.write_zeros(begin, bytes)) return bad;
     begin += bytes;
-  } while (begin < end && !(is_urgent && is_urgent()));
+    if (begin == end) break;
+    const auto wanted = current_haste ? current_haste() : quick;
+    if (wanted == urgent) break;
+    if (wanted == quick) continue;
+    if (auto bad = file.sync()) return bad;
+  }
   if (begin < end) {
     if (auto bad = file.allocate(begin, end - begin)) return bad;
   }
@@ -43,13 +52,13 @@ housekeeper::housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t sn
 }
 
 sdk::io_result<prepared_segment> housekeeper::prepare(const preparation& wanted,
-                                                      const urgency& is_urgent) {
-  auto made = try_prepare(wanted, is_urgent);
+                                                      const urgency& current_haste) {
+  auto made = try_prepare(wanted, current_haste);
   if (made || !made.error().no_space()) return made;
   // The free space does not show a quota, so retention may not have seen this coming.
   const auto has_yielded = yield_history();
   if (!has_yielded) return has_yielded.error();
-  return *has_yielded ? try_prepare(wanted, is_urgent) : made;
+  return *has_yielded ? try_prepare(wanted, current_haste) : made;
 }
 
 void housekeeper::resize(log_sizes sizes, bool is_reduced) {
@@ -58,7 +67,7 @@ void housekeeper::resize(log_sizes sizes, bool is_reduced) {
 }
 
 sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wanted,
-                                                          const urgency& is_urgent) {
+                                                          const urgency& current_haste) {
   if (wanted.grow) return grow(wanted);
   for (auto spare = spare_.begin(); spare != spare_.end(); ++spare) {
     const auto reader = segment_reader::open(disk_, instance_, *spare);
@@ -69,7 +78,7 @@ sdk::io_result<prepared_segment> housekeeper::try_prepare(const preparation& wan
     extra_spare_bytes_ -= std::min(extra_spare_bytes_, reader->size());
     return recycle(old, wanted.number);
   }
-  auto made = create(wanted, is_urgent);
+  auto made = create(wanted, current_haste);
   if (!made && made.error().no_space()) {
     if (auto bad = make_room()) return *bad;
   }
@@ -103,10 +112,10 @@ sdk::io_result<prepared_segment> housekeeper::settle(std::uint64_t number) {
 }
 
 sdk::io_result<prepared_segment> housekeeper::create(const preparation& wanted,
-                                                     const urgency& is_urgent) {
+                                                     const urgency& current_haste) {
   auto file = disk_.open(unfinished_segment, sdk::disk::mode::create);
   if (!file) return file.error();
-  if (auto bad = fill_with_zeros(**file, 0, wanted.bytes, is_urgent)) return *bad;
+  if (auto bad = fill_with_zeros(**file, 0, wanted.bytes, current_haste)) return *bad;
   if (auto bad = disk_.rename(unfinished_segment, segment_path(wanted.number))) return *bad;
   return settle(wanted.number);
 }

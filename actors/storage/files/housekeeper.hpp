@@ -35,8 +35,14 @@ struct retention_review {
 /// Works beside the log's writer and never touches a segment that it writes. One thread at a time.
 class housekeeper {
 public:
-  /// Returns true once the log is about to need the segment that is being prepared.
-  using urgency = std::function<bool()>;
+  /// How a new segment gets the rest of its space.
+  enum class haste : std::uint8_t {
+    gentle,  ///< Zeros in small steps, each of which is synced.
+    quick,   ///< Zeros with one sync at the end.
+    urgent,  ///< No more zeros, because the log is about to need the segment.
+  };
+  /// Is asked after each step. An empty function stands for `quick`.
+  using urgency = std::function<haste()>;
 
   housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,
               shared_keys keys = {}, retention_settings retention = {});
@@ -45,7 +51,7 @@ public:
   /// zeros. What is left of a failed attempt is removed. Retained history yields to it.
   /// Once a new segment is urgent, the rest of its space is only reserved.
   sdk::io_result<prepared_segment> prepare(const preparation& wanted,
-                                           const urgency& is_urgent = {});
+                                           const urgency& current_haste = {});
   /// The volume allows only `sizes`, or again the configured ones. Retention leaves room for them.
   void resize(log_sizes sizes, bool is_reduced);
 
@@ -83,9 +89,10 @@ public:
   sdk::io_result<disk_usage> usage();
 
 private:
-  sdk::io_result<prepared_segment> try_prepare(const preparation& wanted, const urgency& is_urgent);
+  sdk::io_result<prepared_segment> try_prepare(const preparation& wanted,
+                                               const urgency& current_haste);
   sdk::io_result<prepared_segment> recycle(std::uint64_t old, std::uint64_t number);
-  sdk::io_result<prepared_segment> create(const preparation& wanted, const urgency& is_urgent);
+  sdk::io_result<prepared_segment> create(const preparation& wanted, const urgency& current_haste);
   /// Opens a segment under its new name, once that is durable.
   sdk::io_result<prepared_segment> settle(std::uint64_t number);
   sdk::io_result<prepared_segment> grow(const preparation& wanted);

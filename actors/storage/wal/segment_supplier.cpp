@@ -1,18 +1,32 @@
 #include "actors/storage/wal/segment_supplier.hpp"
 
+#include <chrono>
+
 namespace troupe::storage {
+namespace {
+
+/// Snapshots and transfers wait for a preparation, and a slow disk takes long for many syncs.
+constexpr std::chrono::seconds max_gentle_time{2};
+
+}  // namespace
 
 void segment_supplier::prepare(const preparation& wanted) {
-  *is_urgent_ = directory_.log.needs_segment_soon();
+  using enum housekeeper::haste;
+  haste_ = std::make_shared<std::atomic<housekeeper::haste>>(
+      directory_.log.needs_segment_soon() ? urgent : gentle);
+  gentle_timer_ = context_.jobs.after(max_gentle_time, [haste = haste_] {
+    if (*haste == gentle) *haste = quick;
+  });
   context_.jobs.run(
       lane::files,
-      [keeper = directory_.keeper, wanted, is_urgent = is_urgent_] {
-        return keeper->prepare(wanted, [&] { return is_urgent->load(); });
+      [keeper = directory_.keeper, wanted, haste = haste_] {
+        return keeper->prepare(wanted, [&] { return haste->load(); });
       },
       [this](sdk::io_result<prepared_segment>& segment) { on_prepared(segment); });
 }
 
 void segment_supplier::on_prepared(sdk::io_result<prepared_segment>& segment) {
+  gentle_timer_ = {};
   if (segment) {
     directory_.log.prepared(std::move(*segment));
     error_.clear();

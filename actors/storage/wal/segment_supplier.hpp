@@ -16,7 +16,7 @@ public:
 
   void prepare_if_needed() {
     if (const auto wanted = directory_.log.take_preparation()) prepare(*wanted);
-    if (directory_.log.needs_segment_soon()) *is_urgent_ = true;
+    if (directory_.log.needs_segment_soon()) *haste_ = housekeeper::haste::urgent;
   }
   /// Reports that the log has run out of space, or has space again, if that has happened.
   void report_space() {
@@ -36,8 +36,10 @@ private:
   disk_monitor& monitor_;
   std::string error_;  ///< The latest lack of space; empty once a segment was prepared after it.
   sdk::timer retry_timer_;
-  /// Tells the running preparation to write no more zeros.
-  const std::shared_ptr<std::atomic<bool>> is_urgent_ = std::make_shared<std::atomic<bool>>();
+  sdk::timer gentle_timer_;
+  /// Of the latest preparation. The actor writes it, and the job reads it.
+  std::shared_ptr<std::atomic<housekeeper::haste>> haste_ =
+      std::make_shared<std::atomic<housekeeper::haste>>();
 };
 
 }  // namespace troupe::storage

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "actors/storage/core/journal.hpp"
 #include "actors/storage/core/volume_fit.hpp"
@@ -61,6 +62,25 @@ TEST_CASE("with the default options, the log never fills a small volume", "[stor
   }
 }
 
+TEST_CASE("a new segment leaves few zeros for a commit's sync to flush", "[storage][volume]") {
+  testing::sim_disk disk{1};
+  REQUIRE_FALSE(disk.make_directory(log_directory));
+  housekeeper keeper{disk, 7, 1};
+  std::uint64_t written = 0, synced = 0, syncs = 0;
+  const auto segment = keeper.prepare({1, 8 * volume_mib, {}}, [&] {
+    if (std::exchange(syncs, disk.syncs()) != disk.syncs()) synced = written;
+    written = disk.used_bytes();
+    if (written > 6 * volume_mib) return housekeeper::haste::quick;
+    CHECK(written - synced <= (synced == 0 ? volume_mib : volume_mib / 4));
+    return housekeeper::haste::gentle;
+  });
+  REQUIRE(segment);
+  CHECK(synced == 6 * volume_mib);
+  CHECK(disk.syncs() == syncs + 1);
+  disk.crash();
+  CHECK(disk.content(segment_path(1)).size() == 8 * volume_mib);
+}
+
 TEST_CASE("an urgent segment gets no more zeros, but all its space", "[storage][volume]") {
   testing::sim_disk disk{1};
   REQUIRE_FALSE(disk.make_directory(log_directory));
@@ -68,7 +88,7 @@ TEST_CASE("an urgent segment gets no more zeros, but all its space", "[storage][
   std::uint64_t zeros = 0;
   const auto segment = keeper.prepare({1, 8 * volume_mib, {}}, [&] {
     zeros = disk.used_bytes();
-    return zeros >= 2 * volume_mib;
+    return zeros >= 2 * volume_mib ? housekeeper::haste::urgent : housekeeper::haste::gentle;
   });
   REQUIRE(segment);
   CHECK(zeros == 2 * volume_mib);
@@ -87,7 +107,10 @@ TEST_CASE("a reused segment gets zeros to its end, however urgent it is", "[stor
   segment.capacity = 0;
   // A real file system would only reserve the rest, which the simulated disk does not imitate.
   bool has_asked = false;
-  REQUIRE(keeper.prepare({1, 4 * volume_mib, segment}, [&] { return has_asked = true; }));
+  REQUIRE(keeper.prepare({1, 4 * volume_mib, segment}, [&] {
+    has_asked = true;
+    return housekeeper::haste::urgent;
+  }));
   CHECK_FALSE(has_asked);
   CHECK(disk.content(segment_path(1)).find_first_not_of('\0') == std::string::npos);
 }
