@@ -42,6 +42,13 @@ std::vector<write_op> writes_of(const std::string& path) {
 
 }  // namespace
 
+TEST_CASE("policy: the denial of a create-or-set names the permission to write", "[policy]") {
+  governed_tree server;
+  const choose_op put{{{check_absent_op{"/x"}}}, {{create("/x")}}, {{set("/x", "2")}}};
+  const auto result = server.write(as_script({put}), alice, server.ann).back();
+  CHECK_THAT(std::string{denial_of(result)}, Catch::Contains("lacks the permission write on /x"));
+}
+
 TEST_CASE("policy: without a grant, an existing znode and a missing one look the same",
           "[policy]") {
   governed_tree server;

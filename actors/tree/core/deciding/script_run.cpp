@@ -52,6 +52,14 @@ std::string path_in(const script_step& one) {
                     one.what);
 }
 
+/// The step with which `choice` sets a znode if `condition` finds that it exists, or null.
+const set_data_op* guarded_set(const script_step& condition, const choose_op& choice) {
+  const auto* absent = std::get_if<check_absent_op>(&condition.what);
+  if (!absent || choice.otherwise.empty()) return nullptr;
+  const auto* set = std::get_if<set_data_op>(&choice.otherwise.front().what);
+  return set && set->path == absent->path ? set : nullptr;
+}
+
 }  // namespace
 
 error_code script_run::run(script_op& script) {
@@ -256,7 +264,11 @@ error_code script_run::choose(choose_op& op, std::size_t depth) {
     const auto error = test(condition);
     if (error == error_code::bad_arguments || error == error_code::session_expired) return error;
     // With access control on, a denial must not choose the other branch silently.
-    if (error == error_code::no_auth && !in_.pending.denial().empty()) return error;
+    if (error == error_code::no_auth && !in_.pending.denial().empty()) {
+      // A create-or-set needs no permission to read, so its denial names the one to write.
+      if (const auto* set = guarded_set(condition, op)) (void)may_see(set->path, permission_write);
+      return error;
+    }
     if (error != error_code::ok) holds = false;
   }
   (void)noted(holds ? 1 : 0);
