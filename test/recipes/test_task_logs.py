@@ -107,6 +107,18 @@ class OneServer(LogCase):
         self.assertEqual(self.result("c"), "42\n")
         self.assertIn("result: none", self.troupe("tasks", "show", self.job).stdout)
 
+    def test_the_log_directory_keeps_every_log_by_default(self):
+        old = self.home / "logs/j/k-1/t.1.log"
+        old.parent.mkdir(parents=True)
+        old.touch()
+        os.truncate(old, 1 << 40)  # A sparse file, which takes no space.
+        os.utime(old, (1000, 1000))
+        self.prepare({"name": "a", "command": "seq 20000"}, options=("--log-dir", "logs"))
+        self.start("--wait")
+        self.assertEqual((self.home / "logs" / self.job / "k-1/a.1.log").read_text(), NUMBERS)
+        self.assertTrue(old.exists())
+        old.unlink()
+
     def test_the_log_directory_loses_its_oldest_logs_and_no_other_file(self):
         logs = self.home / "logs"
         old, older = logs / "j/k-2/t~0.1.log", logs / "j/k-1/t.1.log"
