@@ -13,7 +13,8 @@ call() {
     kill -0 $$ 2>/dev/null || exit # A subshell must not outlive the script.
     response=$(curl -s -w '%{http_code}' "${members[attempt % ${#members[@]}]}/v1/$1" "${@:2}" \
       "${retry[@]}") || response=000
-    retry=(-H 'Troupe-Retry: 1') # A delayed earlier attempt must not act after the next answer.
+    # A delayed earlier attempt must not act after the next answer.
+    if [[ $* == *Idempotency-Key:* ]]; then retry=(-H 'Troupe-Retry: 1'); fi
     case ${response: -3} in
       000 | 429 | 503 | 504) sleep 0.05 ;;
       2??) echo "${response%???}" && return ;;

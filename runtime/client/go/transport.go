@@ -243,9 +243,9 @@ func (t *transport) exchange(ctx context.Context, pool *http.Transport, member r
 		// With the canonical spelling, net/http would repeat the write by itself when a reused
 		// connection breaks, and that repetition would lack Troupe-Retry.
 		out.Header["idempotency-key"] = []string{r.key}
-	}
-	if r.isRetry {
-		out.Header.Set("Troupe-Retry", "1")
+		if r.isRetry {
+			out.Header.Set("Troupe-Retry", "1")
+		}
 	}
 	in, err := pool.RoundTrip(out)
 	if err != nil {

@@ -39,6 +39,29 @@ class Keys(MessagingCase):
         self.assertEqual(self.keyed.call("queues", "put", data="once", queue=self.name).json, first)
         self.assertEqual(self.ready(), 1)
 
+    def test_the_retry_header_is_1_beside_a_key(self):
+        for api, value in ((self.api, "1"), *((self.keyed, v) for v in ("0", "2", "true", ""))):
+            with self.subTest(value):
+                marked = api.with_headers({"Troupe-Retry": value})
+                for refused in (marked.put(self.tree, b"a"),
+                                marked.call("queues", "put", queue=self.name, data="a")):
+                    self.assertEqual(refused.outcome, (400, "bad_request"))
+                    self.assertIn("Troupe-Retry", refused.json["detail"])
+        self.assertEqual(self.keyed.put(self.tree, b"a", {"Troupe-Retry": "1"}).status, 201)
+
+    def test_a_denied_repetition_says_that_its_outcome_is_unknown(self):
+        self.api.put(self.tree).ok()
+        acl = {"acl": [{"scheme": "world", "id": "anyone", "permissions": "ra"}]}
+        self.api.put(self.tree + "?acl", acl).ok()
+        marked = {"Troupe-Retry": "1"}
+        for api, status in ((self.keyed, 401), (self.keyed.as_user("ann:secret"), 403)):
+            self.assertNotIn("in_doubt", api.put(self.tree, b"a").json)
+            denied = api.put(self.tree, b"a", marked)
+            self.assertEqual((denied.status, denied.json.get("in_doubt")), (status, True))
+            self.assertIn("the outcome is unknown", denied.json["detail"])
+        recorded = self.keyed.put(self.tree + "-missing/child", b"a", marked)
+        self.assertEqual((recorded.status, recorded.json.get("in_doubt")), (404, None))
+
     def test_a_key_belongs_to_one_request(self):
         self.keyed.call("queues", "put", queue=self.name, data="a").ok()
         for other in ({"queue": "billing", "data": "a"}, {"queue": self.name, "data": "b"}):

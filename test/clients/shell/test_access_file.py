@@ -67,7 +67,8 @@ class Applying(FileCase):
             return api.call("queues", "purge", queue="billing-a")
         self.apply(TEAMS)
         marked = {"Troupe-Retry": "1"}
-        self.assertEqual(purge("search", marked).status, 403)
+        denied = purge("search", marked)
+        self.assertEqual((denied.status, denied.json.get("in_doubt")), (403, True))
         self.assertEqual(purge("billing", marked).status, 404)
         self.access.troupe("queue", "put", "billing-a", "x")
         self.assertEqual(purge("billing").status, 404)  # Each call has a new token of the team.

@@ -135,6 +135,7 @@ void api_record::dispatch() {
   if (auto refusal = gateway_.access.guard_origin(request_)) return fail(*std::move(refusal));
   if (is_console_asset(path)) return respond(console_asset(request_));
   request_.caller = connection_.identity.identify(request_.headers);
+  check_retry_header(request_.headers);
   if (path == "/v1/identity") {
     const auto& access = gateway_.access;
     return respond(identity_response(request_, *access.state().policy, access.requires_admin(),
@@ -291,6 +292,8 @@ void api_record::on_stop() {
 
 void api_record::fail(api_error error) {
   connection_.identity.explain_denial(error);
+  if (request_.headers.retry && request_.headers.idempotency_key && request_.method != "GET")
+    note_unsettled_repetition(error);
   auto response = problem_response(std::move(error), request_.caller.has_credentials());
   if (response.status == 401 && request_.headers.requested_with) {
     std::erase_if(response.headers, [](const auto& header) {

@@ -170,6 +170,16 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   return error;
 }
 
+void note_unsettled_repetition(api_error& error) {
+  constexpr unsigned statuses[] = {401, 403, 408, 423, 429, 500, 501, 503};
+  constexpr std::string_view codes[] = {"session_expired", "unknown_recipe", "unknown_method"};
+  if (!std::ranges::contains(statuses, error.status) && !std::ranges::contains(codes, error.code))
+    return;
+  error.in_doubt = true;
+  error.detail += "; the outcome is unknown, because an earlier attempt with this Idempotency-Key "
+                  "may have taken effect, or may still do so";
+}
+
 std::string problem_json(const api_error& error) {
   json problem = {{"title", status_text(error.status)},
                   {"status", error.status},
@@ -181,6 +191,7 @@ std::string problem_json(const api_error& error) {
   if (error.limit != 0) problem["limit"] = error.limit;
   if (error.size != 0) problem["size"] = error.size;
   if (error.result_gone) problem["result_gone"] = true;
+  if (error.in_doubt) problem["in_doubt"] = true;
   return dump(problem);
 }
 

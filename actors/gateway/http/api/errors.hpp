@@ -18,6 +18,10 @@ api_error creation_error(const write_result& result, std::string path);
 /// `path` is used if the reply names no znode.
 api_error error_of(const role::api::reply& reply, const std::string& path);
 
+/// Says that the outcome is unknown if `error` refuses a repeated write without a retry record.
+/// A denial has none, so that a caller without permission can add nothing to the log or the store.
+void note_unsettled_repetition(api_error& error);
+
 /// Returns the problem document (RFC 9457) on one line.
 std::string problem_json(const api_error& error);
 /// An ACL's refusal of a request without credentials becomes a challenge, with status 401.

@@ -100,6 +100,15 @@ void check_json_content_type(const api_request& request) {
                   "the body must have the Content-Type application/json; with curl, use --json"};
 }
 
+void check_retry_header(const api_headers& headers) {
+  if (!headers.retry) return;
+  if (*headers.retry != "1")
+    throw bad_request("the header Troupe-Retry must be 1; omit it from a first attempt");
+  if (!headers.idempotency_key)
+    throw bad_request("the header Troupe-Retry needs the Idempotency-Key of the first attempt; "
+                      "send a key with every attempt, or omit Troupe-Retry");
+}
+
 std::optional<std::string> basic_credentials(const api_headers& headers) {
   if (!headers.authorization) return std::nullopt;
   constexpr std::string_view scheme = "Basic ";

@@ -21,6 +21,8 @@ std::optional<api_error> origin_refusal(const api_request& request,
 bool lists_etag(std::string_view list, std::string_view etag);
 /// Refuses a body that is not declared as JSON.
 void check_json_content_type(const api_request& request);
+/// Refuses a Troupe-Retry that is not 1, or that has no Idempotency-Key beside it.
+void check_retry_header(const api_headers& headers);
 
 /// Returns `user:password` of HTTP Basic, or nothing without an Authorization header.
 std::optional<std::string> basic_credentials(const api_headers& headers);

@@ -73,6 +73,7 @@ struct api_error {
   troupe::zxid zxid = {};
   std::string allow = {};    ///< The allowed methods, with status 405.
   bool result_gone = false;  ///< With status 504: a further retry gets the same error.
+  bool in_doubt = false;     ///< An earlier attempt may have taken effect, or may still do so.
 };
 
 /// The document of the admin command `watches`. If that is not available, it has no such list.

@@ -126,7 +126,7 @@ class Attempts:
         if not self._is_first:
             request = request.waiting_only(self._wait_end - time.monotonic())
         self._is_first = False
-        if not self._in_doubt:
+        if not self._in_doubt or "Idempotency-Key" not in request.headers:
             return request
         return dataclasses.replace(request, headers=request.headers | RETRY)
 
