@@ -91,8 +91,8 @@ class SlowLeader(LinkCase):
         self.check_replacement(leader, "out", self.others(leader)[1:])
         self.assertEqual(self.count_logged("message_refused"), 0)
 
-    def check_large_write(self, settings):
-        self.prepare(settings)
+    def check_large_write(self, settings, voters=3):
+        self.prepare(settings, f"ensemble-{voters}.yaml", range(1, voters + 1))
         leader = self.start()
         members = self.ensemble.running
         holders = [holder for member in members for holder in self.hold_locks(member, SESSION_S)]
@@ -115,6 +115,9 @@ class SlowLeader(LinkCase):
 
     def test_a_write_of_1_mb_over_links_of_2_mbit(self):
         self.check_large_write([])
+
+    def test_a_write_of_1_mb_to_four_followers_that_share_2_mbit(self):
+        self.check_large_write([], voters=5)
 
     def test_a_write_of_1_mb_over_tls_links_of_2_mbit(self):
         authority = pki.Authority(self.enterContext(tempfile.TemporaryDirectory()), "ca")
