@@ -111,6 +111,7 @@ void link_stream::write() {
       sizer_.wrote(wrote.bytes);
     } else if (wrote.what == status::wait) {
       waits_to_write_ = true;
+      sizer_.waited();
     } else {
       state_->broken(socket_->error());
       owner_.changed(*this);

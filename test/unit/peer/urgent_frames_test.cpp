@@ -93,12 +93,17 @@ TEST_CASE("peer output: the size of a write follows the rate of the link") {
       sizer.advance_to(now);
       const auto bytes = sizer.write_bytes();
       sizer.wrote(bytes);
+      sizer.waited();
       sent += bytes;
-      now += nanoseconds{bytes * 8000 / mbit_per_s};
+      now = now + nanoseconds{static_cast<std::int64_t>(bytes * 8000 / mbit_per_s)};
     }
   };
   send(1'200'000, 10'000);
   CHECK(sizer.write_bytes() == write_sizer::max_bytes);
+  sizer.advance_to(now);
+  now = now + milliseconds{100};  // The sender pauses.
+  sizer.advance_to(now);
+  CHECK(sizer.write_bytes() > write_sizer::max_bytes / 2);
   CHECK(sizer.max_unsent_bytes() == 16 * 1024);
   send(200'000, 2);
   CHECK(sizer.write_bytes() == write_sizer::min_bytes);
