@@ -128,6 +128,8 @@ member_status::entries member_status::report(const role::broadcast::inspection& 
     add("leader", view.leader ? std::to_string(view.leader->value) : "none");
     add("leader_for_ms", std::to_string(view.leader_for.count()));
     add("leader_silence_ms", std::to_string(view.leader_silence.count()));
+    if (overview.slow_leader != server_id{})
+      add("slow_leader", std::to_string(overview.slow_leader.value));
     if (uses_lease_) add("lease", overview.holds_lease ? "held" : "not held");
     add("accepted_epoch", std::to_string(core->on_disk().accepted));
     add("epoch", std::to_string(view.epoch));

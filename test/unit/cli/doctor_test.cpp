@@ -131,6 +131,12 @@ TEST_CASE("doctor judges the quorum", "[doctor]") {
        "only 2 of 3 voters"},
       {"one of five is down", 5, [](patient& p) { p.stop(3); }, "warning member 3",
        "has no link to it at host-3"},
+      {"a slow leader was replaced", 5,
+       [](patient& p) {
+         p.set(1, "broadcast", "slow_leader", "3");
+         p.stop(3);
+       },
+       "warning member 3", "because it was slow"},
       {"an observer is down", 4,
        [](patient& p) {
          p.set(1, "broadcast", "member_weight:4", "0");

@@ -475,6 +475,7 @@ overview member::look_around() const {
   all.leader = leader_id();
   all.epoch = epochs_.current;
   all.pinned_leader = for_good_;
+  all.slow_leader = slow_leader_.replaced();
   all.logs = has_space_ && !disk_lags_;
   all.has_space = has_space_;
   for (const auto voter : founding_.awaited)

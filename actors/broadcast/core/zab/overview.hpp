@@ -68,6 +68,7 @@ struct overview {
   /// The age of the newest question to which the leader, or the leader's quorum, has answered.
   nanoseconds round_trip{0};
   std::vector<host_overview> hosts = {};        ///< Of an established leader, by id.
+  server_id slow_leader = {};                   ///< A leader that was replaced as slow, or zero.
 };
 
 /// How many transactions a history with these `ends` has after `from` and up to `to`. In an epoch

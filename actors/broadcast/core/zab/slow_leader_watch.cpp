@@ -29,6 +29,7 @@ bool slow_leader_watch::tick(const standing& own) {
   if (was_paused() || own.leader == shared_.fixed.self) restart_wait();
   ticked_at_ = now;
   if (now >= doubled_until_) doublings_ = 0;
+  if (doublings_ == 0 && links_.contains(replaced_)) replaced_ = {};
   if (const auto prompt_until = own.answered_at + max_pong_age(); now <= prompt_until)
     slow_since_ = std::max(slow_since_, prompt_until);
   if (now <= slow_since_ || own.leader == server_id{}) {
@@ -142,7 +143,7 @@ void slow_leader_watch::avoid(server_id leader) {
                formatted("round trips to server {} take longer than half of sync_limit, and a "
                          "quorum elects another leader; check that server and its network",
                          leader.value));
-  avoided_ = leader;
+  replaced_ = avoided_ = leader;
   avoided_until_ = shared_.now + 2 * shared_.fixed.sync_limit;
   restart_wait();
 }

@@ -35,6 +35,8 @@ public:
 
   /// The replaced leader, which must not win the current election, or zero.
   [[nodiscard]] server_id avoided() const noexcept { return avoided_; }
+  /// The last replaced leader, until the ensemble is calm and has a link to it again, or zero.
+  [[nodiscard]] server_id replaced() const noexcept { return replaced_; }
   /// Returns true if the avoidance ends now. It ends after twice `sync_limit` at the latest,
   /// because the quorum may have become unable to elect one of its own members.
   [[nodiscard]] bool ends_avoidance(bool is_useful) noexcept;
@@ -86,6 +88,7 @@ private:
   std::map<server_id, prompt_voter> prompt_voters_;  ///< Empty unless the leader is slow.
   std::uint8_t doublings_ = 0;
   monotonic_time doubled_until_;
+  server_id replaced_;
   server_id avoided_;
   monotonic_time avoided_until_;
 };

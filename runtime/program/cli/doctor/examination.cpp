@@ -1,6 +1,7 @@
 #include "runtime/program/cli/doctor/examination.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,6 +17,8 @@
 
 namespace troupe::cli::doctor {
 namespace {
+
+using std::chrono::steady_clock;
 
 constexpr milliseconds connection_poll{50};
 /// A third of it, the limit of one attempt, outlasts the server's wait for reports.
@@ -83,7 +86,9 @@ void ask_reports(client::blocking_session& session, ensemble_state& state) {
   state.members_gap = gap_of(reports.why);
 }
 
-examination examine_server(const client::settings& connection) {
+/// Without a session, the server gets only one of `shares` of the time that is left.
+examination examine_server(const client::settings& connection, steady_clock::time_point deadline,
+                           std::ptrdiff_t shares) {
   client::blocking_session session{connection};
   examination result;
   auto& state = result.state;
@@ -98,8 +103,10 @@ examination examine_server(const client::settings& connection) {
                  text_in(handshake, "access_control") == "on"};
   result.mounts = session.call([](client::session& inner) { return inner.mounts(); });
 
+  if (state.session_gap) deadline -= (deadline - steady_clock::now()) * (shares - 1) / shares;
   const wakeup pause;
   for (int round = 0; round < max_report_rounds; ++round) {
+    const auto began = steady_clock::now();
     if (round > 0) pause.wait(measurement_pause * round);
     state.members.clear();
     if (state.session_gap)
@@ -107,6 +114,8 @@ examination examine_server(const client::settings& connection) {
     else
       ask_reports(session, state);
     if (std::ranges::none_of(state.members, &member_state::lacks_disk_measurement)) break;
+    // A round is long while the server waits for a slow member, and the next would be as long.
+    if (const auto now = steady_clock::now(); now + (now - began) > deadline) break;
   }
   state.quarantines_gap = state.members_gap;
   if (!state.members_gap && state.session_gap && state.leader() == nullptr)
@@ -126,9 +135,12 @@ auto knowledge_of(const ensemble_state& state) {
 examination examine(client::settings connection) {
   examination best;
   std::vector<std::string> reasons;
+  const auto deadline = steady_clock::now() + connection.session_timeout;
+  auto remaining = std::ssize(connection.servers);
   for (const auto& server : std::exchange(connection.servers, {})) {
+    if (!best.state.members.empty() && steady_clock::now() >= deadline) break;
     connection.servers = {server};
-    auto result = examine_server(connection);
+    auto result = examine_server(connection, deadline, remaining--);
     if (!result.state.session_gap) return result;
     reasons.push_back(result.state.session_gap->reason);
     if (!best.state.session_gap || knowledge_of(result.state) > knowledge_of(best.state))

@@ -16,6 +16,7 @@ struct examination {
 
 /// Tries each server once, in order, until one gives a session. If none does, the result comes from
 /// the server that has said the most. A failure becomes a `gap` of the state.
+/// Once it has any reports, it asks for no more after `session_timeout`.
 examination examine(client::settings connection);
 
 }  // namespace troupe::cli::doctor

@@ -148,6 +148,14 @@ private:
           "member_waiting");
       return;
     }
+    if (number_in(view_, "slow_leader") == member.id.value) {
+      add(severity::warning, check::member, {member.id},
+          "was replaced as the leader because it was slow, and " + link,
+          "look for a congested link to that member, and check that it runs. See "
+          "docs/concepts/guarantees.md#a-slow-leader",
+          "link_down");
+      return;
+    }
     add(severity::warning, check::member, {member.id}, "is down or cut off: " + link,
         "start it with its own data directory. If it runs, check the network, and look for "
         "`peer_not_reached` and `peer_refused` in the logs of both members",
