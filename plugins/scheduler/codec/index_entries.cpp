@@ -1,6 +1,7 @@
 #include "codec/index_entries.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <span>
 
@@ -9,10 +10,11 @@
 namespace scheduler {
 namespace {
 
-void append_with_length(std::string& bytes, std::string_view text) {
+/// Returns the end of what it has written.
+char* write_with_length(char* to, std::string_view text) {
   TROUPE_CHECK(text.size() <= UINT8_MAX, "a byte holds the length of an index's key or value");
-  bytes += static_cast<char>(text.size());
-  bytes += text;
+  *to++ = static_cast<char>(text.size());
+  return to + text.copy(to, text.size());
 }
 
 bool take_with_length(std::string_view& bytes, std::string_view& text) {
@@ -26,7 +28,7 @@ bool take_with_length(std::string_view& bytes, std::string_view& text) {
 
 /// For valid bytes, in which `offset` is that of a length.
 std::string_view text_at_offset(std::string_view bytes, std::size_t offset) {
-  return bytes.substr(offset + 1, static_cast<unsigned char>(bytes[offset]));
+  return {bytes.data() + offset + 1, static_cast<unsigned char>(bytes[offset])};
 }
 
 }  // namespace
@@ -54,9 +56,9 @@ std::size_t index_entries::find(std::string_view key) const {
 }
 
 void index_entries::set(std::string_view key, std::string_view value) {
-  std::string encoded_entry;
-  append_with_length(encoded_entry, key);
-  append_with_length(encoded_entry, value);
+  std::array<char, 2 * (1 + UINT8_MAX)> buffer;  // NOLINT(*-member-init): it is written next.
+  const std::string_view encoded_entry{
+      buffer.data(), write_with_length(write_with_length(buffer.data(), key), value)};
   const auto position = lower_bound(key);
   splice(position, position < size() && at(position).first == key ? 1 : 0, encoded_entry);
 }
@@ -73,6 +75,8 @@ index_entries index_entries::take_first(std::size_t count) {
 bool index_entries::assign(std::string_view stored) {
   bytes_.clear();
   offsets_.clear();
+  constexpr std::size_t small_entry_bytes = 16;
+  offsets_.reserve(stored.size() / small_entry_bytes);
   std::string_view previous;
   for (auto rest = stored; !rest.empty();) {
     offsets_.push_back(stored.size() - rest.size());
@@ -84,6 +88,7 @@ bool index_entries::assign(std::string_view stored) {
     }
     previous = key;
   }
+  bytes_.reserve(stored.size() + 8 * small_entry_bytes);  // A new entry then needs no copy.
   bytes_ = stored;
   return true;
 }
@@ -93,8 +98,8 @@ void index_entries::splice(std::size_t position, std::size_t count,
   TROUPE_CHECK(position + count <= size(), "the replaced entries exist");
   const auto start = offset_of(position);
   const auto removed = offset_of(position + count) - start;
-  bytes_.erase(start, removed);
-  bytes_.insert(start, encoded_entry);
+  bytes_.replace(start, removed, encoded_entry);
+  if (count == 1 && removed == encoded_entry.size()) return;
   for (auto& offset : std::span{offsets_}.subspan(position + count))
     offset = offset - removed + encoded_entry.size();
   const auto first = offsets_.begin() + static_cast<std::ptrdiff_t>(position);

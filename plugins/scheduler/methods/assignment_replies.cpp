@@ -108,8 +108,8 @@ void assignment_writer::put_stored(const inbox_entry& entry, wire::Assignment::B
 
 void assignment_writer::put_next_task(const task_name& name, wire::NextTask::Builder to) {
   put_new(details_.new_assignment(name).value(), to.initAssignment());
-  details_.add(name, caller_, to);
   bytes_ += to.totalSize().wordCount * sizeof(capnp::word);
+  bytes_ += details_.add(name, caller_, to);
 }
 
 void assignment_writer::put_inbox(const std::vector<inbox_entry>& inbox,
@@ -129,8 +129,8 @@ void assignment_writer::put_inbox(const std::vector<inbox_entry>& inbox,
     else
       put_stored(entry, list[i]);
     if (!delivers) continue;
-    if (task) details_.add(*task, caller_, list[i]);
     bytes_ += list[i].totalSize().wordCount * sizeof(capnp::word);
+    if (task) bytes_ += details_.add(*task, caller_, list[i]);
   }
 }
 
@@ -145,11 +145,15 @@ std::optional<task_details> details_writer::read(const task_name& name,
   if (is_full()) return std::nullopt;
   ++tasks_;
   // After a corrupt record, a book must not commit, so this one is separate.
-  std::optional<book> separate;
-  auto& reader =
-      source_ == source::book ? with_ : separate.emplace(with_.tree(), with_.common(), 0);
+  const auto separate =
+      source_ == source::book ? nullptr : std::make_unique<book>(with_.tree(), with_.common(), 0);
+  auto& reader = separate ? *separate : with_;
   try {
-    demand_right(reader.tree(), reader.paths(), caller, right::to_look, {"jobs", name.job});
+    if (visible_job_ != name.job || viewer_ != caller) {
+      demand_right(reader.tree(), reader.paths(), caller, right::to_look, {"jobs", name.job});
+      visible_job_ = name.job;
+      viewer_ = caller;
+    }
     auto details = details_of(reader, name, caller);
     details.definition.payload.clear();
     details.record.item.clear();

@@ -40,11 +40,14 @@ public:
   details_writer(book& with, source records) : with_(with), source_(records) {}
 
   /// Adds nothing if `describe_task` would refuse the caller. `to` has a field `details`.
-  void add(const task_name& name, const troupe::identities& caller, auto to) {
+  /// Returns the added bytes.
+  std::size_t add(const task_name& name, const troupe::identities& caller, auto to) {
     const auto details = read(name, caller);
-    if (!details) return;
+    if (!details) return 0;
     put_fields(*details, to.initDetails());
-    bytes_ += to.getDetails().totalSize().wordCount * sizeof(capnp::word);
+    const auto added = to.getDetails().totalSize().wordCount * sizeof(capnp::word);
+    bytes_ += added;
+    return added;
   }
   [[nodiscard]] bool is_full() const noexcept { return tasks_ >= max_tasks || bytes_ >= max_bytes; }
   /// Returns the assignment of a task that the decision has assigned, and else nothing.
@@ -58,6 +61,8 @@ private:
   book& with_;
   const source source_;
   std::size_t tasks_ = 0, bytes_ = 0;
+  std::string visible_job_;  ///< `viewer_` has the right to look at it.
+  troupe::identities viewer_;
 };
 
 /// Writes the assignments of one reply. With brief polls, a reply delivers only about as much as

@@ -24,7 +24,12 @@ struct run_name {
 /// The name of an assignment, and of a task in the indexes: job.run.task. Also the key by which a
 /// worker makes its outside effects idempotent.
 inline std::string entry_of(const task_name& task) {
-  return task.job + "." + task.run + "." + task.task;
+  std::string entry;
+  entry.reserve(task.job.size() + task.run.size() + task.task.size() + 2);
+  entry.append(task.job).push_back('.');
+  entry.append(task.run).push_back('.');
+  entry.append(task.task);
+  return entry;
 }
 /// Nothing for other texts.
 std::optional<task_name> task_of(std::string_view entry);

@@ -27,6 +27,10 @@ std::string znode_at(std::initializer_list<std::string_view> parts) {
 
 }  // namespace
 
+layout::layout(std::string root)
+    : root_(std::move(root)), backlogs_(troupe::private_znodes::data_child(root_, backlogs_znode)) {
+}
+
 std::string layout::folder(std::string_view name) const { return znode_at({root_, name}); }
 
 std::string layout::job(std::string_view job) const { return znode_at({root_, "jobs", job}); }
@@ -79,12 +83,10 @@ std::string layout::history(std::string_view job) const {
   return znode_at({root_, "history", job});
 }
 
-std::string layout::backlog(std::string_view job) const {
-  return znode_at({troupe::private_znodes::data_child(root_, backlogs_znode), job});
-}
+std::string layout::backlog(std::string_view job) const { return znode_at({backlogs_, job}); }
 
 std::string layout::backlog_run(std::string_view job, std::string_view run) const {
-  return znode_at({backlog(job), "runs", run});
+  return znode_at({backlogs_, job, "runs", run});
 }
 
 timer_owner owner_of(std::string_view entry) {

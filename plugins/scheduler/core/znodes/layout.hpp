@@ -55,7 +55,7 @@ inline constexpr std::string_view backlogs_znode = "backlog";
 /// The paths below a root, which is the mount of the recipe.
 class layout {
 public:
-  explicit layout(std::string root) : root_(std::move(root)) {}
+  explicit layout(std::string root);
 
   [[nodiscard]] const std::string& root() const noexcept { return root_; }
   [[nodiscard]] std::string folder(std::string_view name) const;
@@ -78,7 +78,7 @@ public:
   [[nodiscard]] std::string backlog_run(std::string_view job, std::string_view run) const;
 
 private:
-  std::string root_;
+  std::string root_, backlogs_;
 };
 
 /// Whose entry it is: exactly one of them.

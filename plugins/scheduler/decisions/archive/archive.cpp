@@ -161,6 +161,7 @@ std::optional<archived_run> find_archived(book& with, const std::string& job,
   const folder_range range{days};
   auto folders = key_index{with, job}.find(run);
   if (!folders) {
+    if (!with.tree().node(with.paths().history(job))) return found;
     folders.emplace();
     visit_archive_folders(with, job, range, [&](const std::string& folder) {
       folders->push_back(folder);

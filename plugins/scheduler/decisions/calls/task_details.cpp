@@ -42,13 +42,17 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   const auto parameters_path = with.parameters_znode(name.job, name.run);
   // A record that this decision has added has no znode yet, and inherits its ACL.
   auto task_path = with.task_znode(name);
+  const bool has_own_parameters = parameters_path != task_path;
   while (!with.tree().node(task_path))
     task_path.resize(troupe::parent_path(task_path).size());
-  for (const auto& path :
-       {task_path, parameters_path, with.paths().definition(name.job, run->revision)})
-    if (with.tree().node(path))
-      with.tree().require(with.paths().job(name.job), path, troupe::permission_read, caller);
+  const auto job_path = with.paths().job(name.job);
+  const auto require_read = [&](const std::string& path) {
+    with.tree().require(job_path, path, troupe::permission_read, caller);
+  };
+  require_read(task_path);
+  if (has_own_parameters && with.tree().node(parameters_path)) require_read(parameters_path);
   const auto& known = with.definition(name.job, run->revision);
+  require_read(with.paths().definition(name.job, run->revision));
   const auto& job = known.job;
   task_details details{*task, with.definition(name, *task), with.run_parameters(name.job, name.run),
                        job.grace};

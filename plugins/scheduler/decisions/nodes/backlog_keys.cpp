@@ -1,5 +1,8 @@
 #include "decisions/nodes/backlog_keys.hpp"
 
+#include <array>
+#include <bit>
+
 #include "core/znodes/stable_hash.hpp"
 
 namespace scheduler::backlog_keys {
@@ -21,8 +24,8 @@ placement_id id_of(const run_placement& placement) {
 }
 
 void append(std::string& bytes, std::uint64_t field) {
-  for (auto left = number_bytes; left > 0; --left)
-    bytes += static_cast<char>(field >> (8U * (left - 1)) & 0xffU);
+  if constexpr (std::endian::native == std::endian::little) field = std::byteswap(field);
+  bytes.append(std::bit_cast<std::array<char, number_bytes>>(field).data(), number_bytes);
 }
 
 bool take(std::string_view& bytes, std::uint64_t& field) {

@@ -231,6 +231,8 @@ public:
   decision_events events;
   /// The lists of the ready index. `commit` does not flush them.
   list_buffer ready_lists;
+  /// The last result of `class_for`. Its znode may be gone.
+  std::optional<std::pair<class_record, std::string>> last_class;
 
   /// Writes all records that have changed.
   void commit();

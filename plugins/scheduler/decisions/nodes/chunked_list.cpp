@@ -55,10 +55,14 @@ open_chunk last_chunk_of(troupe::decision_tree& tree, const std::string& list) {
 void remove_entry(troupe::decision_tree& tree, const std::string& path, std::string_view stop) {
   const auto error = tree.remove(path, troupe::any_version);
   if (error != troupe::error_code::no_node) must(error, "remove", path);
-  for (auto above = troupe::parent_path(path); above != stop; above = troupe::parent_path(above)) {
-    const auto facts = tree.node(above);
+  remove_if_empty(tree, troupe::parent_path(path), stop);
+}
+
+void remove_if_empty(troupe::decision_tree& tree, std::string_view path, std::string_view stop) {
+  for (; path != stop; path = troupe::parent_path(path)) {
+    const auto facts = tree.node(path);
     if (!facts || facts->stat.num_children > 0) return;
-    must(tree.remove(above, troupe::any_version), "remove", above);
+    must(tree.remove(path, troupe::any_version), "remove", path);
   }
 }
 

@@ -25,6 +25,8 @@ open_chunk last_chunk_of(troupe::decision_tree& tree, const std::string& list);
 
 /// Removes an entry by its path, and what is empty above it, up to but without `stop`.
 void remove_entry(troupe::decision_tree& tree, const std::string& path, std::string_view stop);
+/// Removes an empty znode, and then its ancestors in the same way. Ends at a missing one.
+void remove_if_empty(troupe::decision_tree& tree, std::string_view path, std::string_view stop);
 
 /// The paths of the first entries of a list, chunk by chunk, at most `most`; within a chunk by
 /// name. What it looks at is added to `accesses`.

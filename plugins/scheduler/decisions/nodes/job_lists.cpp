@@ -104,7 +104,7 @@ std::size_t job_lists::packed_size(job_list list) {
 void job_lists::set_packed_size(job_list list, std::size_t entries) {
   const auto* const key = count_key_of_list(list);
   if (entries > 0) return index_.set(key, std::to_string(entries));
-  if (index_.find(key)) index_.erase(key);
+  index_.try_erase(key);
 }
 
 std::size_t job_lists::size(job_list list) {
@@ -125,8 +125,7 @@ bool job_lists::insert(job_list list, const std::string& key, const std::string&
 
 void job_lists::erase(job_list list, const std::string& key) {
   first_keys_.erase(list);
-  if (const auto packed = packed_list_key(list, key); has_chunks() && index_.find(packed)) {
-    index_.erase(packed);
+  if (has_chunks() && index_.try_erase(packed_list_key(list, key))) {
     if (is_counted_list(list))
       set_packed_size(list, std::max<std::size_t>(packed_size(list), 1) - 1);
     return;

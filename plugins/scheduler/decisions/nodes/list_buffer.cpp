@@ -48,20 +48,19 @@ void list_buffer::remove(const std::string& path, std::string_view stop) {
   if (tails_.empty()) return remove_entry(tree_, path, stop);
   const auto chunk = troupe::parent_path(path);
   const auto list = troupe::parent_path(chunk);
-  auto stored = std::string_view{path};
-  if (const auto found = tails_.find(list); found != tails_.end()) {
-    auto& names = found->second.names;
-    if (found->second.chunk != chunk) return remove_entry(tree_, path, list);
-    const auto name = names.find(troupe::base_name(path));
-    if (name == names.end()) return remove_entry(tree_, path, chunk);
-    names.erase(name);
-    if (!names.empty()) return;
-    tails_.erase(found);
-    // `remove_entry` stops at a missing ancestor, so it must begin below one that is stored.
-    if (!tree_.node(chunk)) stored = tree_.node(list) ? chunk : list;
-  }
   const auto parent = troupe::parent_path(list);
-  remove_entry(tree_, std::string{stored}, unwritten_below(parent) > 0 ? parent : stop);
+  const auto limit = [&] { return unwritten_below(parent) > 0 ? parent : stop; };
+  const auto found = tails_.find(list);
+  if (found == tails_.end()) return remove_entry(tree_, path, limit());
+  auto& names = found->second.names;
+  if (found->second.chunk != chunk) return remove_entry(tree_, path, list);
+  const auto name = names.find(troupe::base_name(path));
+  if (name == names.end()) return remove_entry(tree_, path, chunk);
+  names.erase(name);
+  if (!names.empty()) return;
+  tails_.erase(found);
+  const auto last_stored = !tree_.node(list) ? parent : tree_.node(chunk) ? chunk : list;
+  remove_if_empty(tree_, last_stored, limit());
 }
 
 std::vector<std::string> list_buffer::first_of(const std::string& list, std::size_t limit,

@@ -11,8 +11,18 @@ namespace {
 
 constexpr const char* unbounded_chunk = "z";
 
-/// Keeps the order of the keys.
-std::string chunk_name_of(std::string_view key) { return troupe::to_hex(key); }
+/// Exceeds every key.
+const std::string no_chunk_bound(256, '\xff');
+
+/// Keeps the order of the bounds.
+std::string chunk_name_of(std::string_view bound) {
+  return bound == no_chunk_bound ? unbounded_chunk : troupe::to_hex(bound);
+}
+
+std::optional<std::string> bound_of_chunk(const std::string& name) {
+  if (name == unbounded_chunk) return no_chunk_bound;
+  return troupe::is_lower_hex(name) ? troupe::from_hex(name) : std::nullopt;
+}
 
 }  // namespace
 
@@ -21,33 +31,30 @@ void create_closed_node(troupe::decision_tree& tree, const std::string& path, tr
   must(tree.create(std::move(op), {}).error, "create", path);
 }
 
-packed_index::chunk_map::iterator packed_index::chunk_after(const std::string& name) {
-  if (name == unbounded_chunk) return chunks_.end();
-  auto next = chunks_.upper_bound(name);
+packed_index::chunk_map::iterator packed_index::chunk_of(std::string_view key) {
+  auto next = chunks_.upper_bound(key);
   const bool is_known = next != chunks_.end();
-  if (is_known && next->second.first_after && *next->second.first_after <= name) return next;
-  const auto names = tree_.children_after(parent_, name, 1);
-  if (!names.empty() && (!is_known || names.front() < next->first)) {
+  if (is_known && next->second.first_after && *next->second.first_after <= key) return next;
+  if (is_known && !next->second.entries.empty() && next->second.entries.at(0).first <= key)
+    return next;
+  if (key == no_chunk_bound) return next;
+  if (const auto names = tree_.children_after(parent_, chunk_name_of(key), 1); !names.empty()) {
     const auto path = parent_ + "/" + names.front();
-    const auto node = tree_.node(path);
-    chunk stored{.is_stored = true};
-    if (!node || !decode(node->data.view(), stored.entries)) refuse_unreadable(path);
-    next = chunks_.emplace_hint(next, names.front(), std::move(stored));
+    auto bound = bound_of_chunk(names.front());
+    if (!bound) refuse_unreadable(path);
+    if (!is_known || *bound < next->first) {
+      const auto node = tree_.node(path);
+      chunk stored{.is_stored = true};
+      if (!node || !decode(node->data.view(), stored.entries)) refuse_unreadable(path);
+      next = chunks_.emplace_hint(next, std::move(*bound), std::move(stored));
+    }
   }
-  if (next != chunks_.end()) next->second.first_after = name;
+  if (next != chunks_.end()) next->second.first_after = key;
   return next;
 }
 
-packed_index::chunk_map::iterator packed_index::chunk_of(std::string_view key) {
-  const auto name = chunk_name_of(key);
-  const auto known = chunks_.upper_bound(name);
-  const bool is_within = known != chunks_.end() && !known->second.entries.empty() &&
-                         known->second.entries.at(0).first <= key;
-  return is_within ? known : chunk_after(name);
-}
-
-packed_index::chunk_map::iterator packed_index::add_chunk(const std::string& name) {
-  const auto added = chunks_.try_emplace(name).first;
+packed_index::chunk_map::iterator packed_index::add_chunk(std::string_view bound) {
+  const auto added = chunks_.try_emplace(std::string{bound}).first;
   mark_changed(added->second);
   return added;
 }
@@ -63,8 +70,7 @@ void packed_index::split_if_full(chunk& full) {
   // The bound is the shortest prefix that still exceeds the lower half.
   const auto bound = upper.at(middle).first, below = upper.at(middle - 1).first;
   const auto common = std::ranges::mismatch(bound, below).in1 - bound.begin();
-  const auto name = chunk_name_of(bound.substr(0, static_cast<std::size_t>(common) + 1));
-  auto& lower = add_chunk(name)->second;
+  auto& lower = add_chunk(bound.substr(0, static_cast<std::size_t>(common) + 1))->second;
   lower.entries = upper.take_first(middle);
 }
 
@@ -82,7 +88,7 @@ std::vector<packed_index::entry> packed_index::scan(std::string_view prefix, std
   const auto first = std::string{prefix}.append(from);
   std::vector<entry> found;
   if (limit == 0) return found;
-  for (auto next = chunk_of(first); next != chunks_.end(); next = chunk_after(next->first)) {
+  for (auto next = chunk_of(first); next != chunks_.end(); next = chunk_of(next->first)) {
     const auto& entries = next->second.entries;
     for (auto position = entries.lower_bound(first); position < entries.size(); ++position) {
       const auto [key, value] = entries.at(position);
@@ -102,8 +108,8 @@ std::size_t packed_index::estimate(std::string_view from, std::string_view until
       std::ranges::count_if(sample, [&](const entry& found) { return found.first < until; }));
   if (exact < sample_size) return exact;
   std::size_t sampled_chunks = 0, sampled_entries = 0;
-  const auto sample_end = chunks_.upper_bound(chunk_name_of(sample.back().first));
-  for (auto next = chunks_.upper_bound(chunk_name_of(from)); next != sample_end; ++next) {
+  const auto sample_end = chunks_.upper_bound(sample.back().first);
+  for (auto next = chunks_.upper_bound(from); next != sample_end; ++next) {
     ++sampled_chunks;
     sampled_entries += next->second.entries.size();
   }
@@ -121,31 +127,39 @@ std::size_t packed_index::estimate(std::string_view from, std::string_view until
 
 void packed_index::set(std::string_view key, std::string_view value) {
   auto owner = chunk_of(key);
-  if (owner == chunks_.end()) owner = add_chunk(unbounded_chunk);
+  if (owner == chunks_.end()) owner = add_chunk(no_chunk_bound);
   owner->second.entries.set(key, value);
   mark_changed(owner->second);
   split_if_full(owner->second);
 }
 
-void packed_index::erase(std::string_view key) {
+bool packed_index::try_erase(std::string_view key) {
   const auto owner = chunk_of(key);
-  if (owner == chunks_.end()) refuse_unreadable(parent_);
+  if (owner == chunks_.end()) return false;
   auto& entries = owner->second.entries;
   const auto position = entries.find(key);
-  if (position == entries.size()) refuse_unreadable(parent_);
+  if (position == entries.size()) return false;
   entries.erase(position);
-  if (!entries.empty()) return mark_changed(owner->second);
+  if (!entries.empty()) {
+    mark_changed(owner->second);
+    return true;
+  }
   if (owner->second.is_stored) {
-    const auto path = parent_ + "/" + owner->first;
+    const auto path = parent_ + "/" + chunk_name_of(owner->first);
     must(tree_.remove(path, troupe::any_version), "remove", path);
   }
   chunks_.erase(owner);
+  return true;
+}
+
+void packed_index::erase(std::string_view key) {
+  if (!try_erase(key)) refuse_unreadable(parent_);
 }
 
 void packed_index::commit() {
-  for (auto& [name, cached] : chunks_) {
+  for (auto& [bound, cached] : chunks_) {
     if (!std::exchange(cached.is_changed, false)) continue;
-    const auto path = parent_ + "/" + name;
+    const auto path = parent_ + "/" + chunk_name_of(bound);
     if (std::exchange(cached.is_stored, true))
       must(tree_.set_data(path, encode(cached.entries), troupe::any_version), "write", path);
     else

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -45,6 +46,8 @@ public:
                                      std::size_t& allowance);
   /// Keys and values have at most 255 bytes.
   void set(std::string_view key, std::string_view value);
+  /// Returns false if the key is missing.
+  bool try_erase(std::string_view key);
   /// Refuses the decision if the key is missing.
   void erase(std::string_view key);
   void commit();
@@ -54,22 +57,21 @@ private:
     index_entries entries = {};
     bool is_stored = false;  ///< Its znode exists.
     bool is_changed = false;
-    /// No chunk lies between this name and the chunk, apart from those in `chunks_`.
+    /// No chunk lies between this key and the chunk, apart from those in `chunks_`.
     std::optional<std::string> first_after = {};
   };
-  using chunk_map = std::map<std::string, chunk>;
+  using chunk_map = std::map<std::string, chunk, std::less<>>;
 
-  /// These return `chunks_.end()` if there is no such chunk.
-  chunk_map::iterator chunk_after(const std::string& name);
+  /// Returns the first chunk whose bound exceeds the key, or `chunks_.end()`.
   chunk_map::iterator chunk_of(std::string_view key);
-  chunk_map::iterator add_chunk(const std::string& name);
+  chunk_map::iterator add_chunk(std::string_view bound);
   void mark_changed(chunk& changed);
   void split_if_full(chunk& full);
 
   troupe::decision_tree& tree_;
   const std::string parent_;
   work_budget& budget_;
-  chunk_map chunks_;  ///< The chunks that this decision has read or added, by name.
+  chunk_map chunks_;  ///< The chunks that this decision has read or added, by their bounds.
 };
 
 }  // namespace scheduler

@@ -31,17 +31,7 @@ std::string entry_name(book& with, instant since, const task_name& name) {
   return troupe::formatted("{:015}-{}.", since, troupe::hex_number(sequence, 12)) + entry_of(name);
 }
 
-}  // namespace
-
-class_record class_of_task(const known_job& known, std::uint32_t task,
-                           const run_placement& placement, bool is_patient) {
-  class_record what{known.job.name, placed_demand(known.demands[task], placement, is_patient),
-                    known.job.tasks[task].weight, {}};
-  what.has_placement = !placement.empty();
-  return what;
-}
-
-std::string class_for(book& with, const class_record& what) {
+std::string find_or_create_class(book& with, const class_record& what) {
   const auto folder = with.paths().folder("ready");
   const auto bytes = encode(what);
   for (auto hash = stable_hash(bytes.view());; ++hash) {
@@ -63,6 +53,25 @@ std::string class_for(book& with, const class_record& what) {
     with.common().touched->kinds.emplace(troupe::base_name(path));
     return path;
   }
+}
+
+}  // namespace
+
+class_record class_of_task(const known_job& known, std::uint32_t task,
+                           const run_placement& placement, bool is_patient) {
+  class_record what{known.job.name,
+                    placed_demand(known.demands[task], placement, is_patient),
+                    known.job.tasks[task].weight,
+                    {}};
+  what.has_placement = !placement.empty();
+  return what;
+}
+
+std::string class_for(book& with, const class_record& what) {
+  auto& last = with.last_class;
+  if (!last || last->first != what || last->second.empty() || !with.tree().node(last->second))
+    last.emplace(what, find_or_create_class(with, what));
+  return last->second;
 }
 
 std::string add_ready(book& with, const task_name& name, const task_record& task) {

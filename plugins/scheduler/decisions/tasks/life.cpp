@@ -171,7 +171,7 @@ void rearm(book& with, const task_name& name, task_record& task) {
     if (patient_until > with.elapsed()) not_after(patient_until);
   }
   if (task.behind) not_after(with.elapsed());
-  arm(with, timer_of(name), at, task.timer);
+  if (at != 0 || !task.timer.empty()) arm(with, timer_of(name), at, task.timer);
 }
 
 void move(book& with, const task_name& name, task_record& task, task_state to, reason why) {
