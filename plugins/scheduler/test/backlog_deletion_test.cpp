@@ -92,7 +92,7 @@ TEST_CASE("no deleted run starts before the clean-up reaches it", "[backlog][del
 
 TEST_CASE("deleting a small tenant reads no run of a large one", "[backlog][deletion]") {
   deletion_desk f;
-  f.submit("a", 2'000);
+  f.submit("a", 2'000, GENERATE(0, 30'000));
   f.submit("z", 1, GENERATE(0, 60'000));
   f.budget.accesses = 200;
   CHECK(f.delete_runs("z") == 1);

@@ -244,6 +244,8 @@ void for_each_record(F f) {
   f("backlog-run-4",
     backlog_run{.time = 1, .sequence = 2, .inputs = {.placement = sample_placement()}});
   f("backlog-chunk-2", placed_index_entries());
+  f("backlog-chunk-3",
+    index_entries{{backlog_keys::encode_key(backlog_keys::booked_of_tenant{{"acme"}, 2}), "k-1"}});
   run_record placed{3, 1, 2};
   placed.placement = sample_placement();
   placed.patient_until = 60'001;

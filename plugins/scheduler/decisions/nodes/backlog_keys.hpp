@@ -93,6 +93,16 @@ struct tenant_of_run {
   auto fields() { return std::tie(run); }
 };
 
+/// From level 9: each tenant's scheduled and held runs, which no lane has. A run that has got its
+/// state at an earlier level lacks this entry.
+struct booked_of_tenant {
+  static constexpr char tag = 'c';
+  using value = std::string;
+  terminated tenant = {};
+  std::uint64_t sequence = 0;
+  auto fields() { return std::tie(tenant, sequence); }
+};
+
 /// A postponed run that a restore has held is due at this time plus the date at which it was due.
 /// So it stays behind its lane's other runs, and the lane never wakes for it.
 inline constexpr instant held_due_base = instant{1} << 60U;
@@ -245,8 +255,9 @@ bool parse_fields(std::string_view bytes, Fields&... fields) {
 
 template <class Key>
 std::string encode_key(Key key) {
-  const auto encode_all = [](const auto&... fields) { return encode_fields(fields...); };
-  return Key::tag + std::apply(encode_all, key.fields());
+  std::string bytes(1, Key::tag);
+  std::apply([&](const auto&... fields) { (append(bytes, fields), ...); }, key.fields());
+  return bytes;
 }
 
 template <class Key>
@@ -282,6 +293,12 @@ public:
   template <class Key>
   void erase(const Key& key) {
     entries_.erase(encode_key(key));
+  }
+
+  /// Returns false if the key is missing.
+  template <class Key>
+  bool try_erase(const Key& key) {
+    return entries_.try_erase(encode_key(key));
   }
 
   template <class Key>

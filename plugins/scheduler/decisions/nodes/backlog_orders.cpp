@@ -19,6 +19,10 @@ void use_start_key(const backlog_run& run, Use use) {
   use(backlog_keys::delayed{start});
 }
 
+backlog_keys::booked_of_tenant booked_key(const backlog_run& run) {
+  return {{run.inputs.tenant}, run.sequence};
+}
+
 backlog_keys::in_line key_in_line(const backlog_run& run) {
   return {{{run.rank, backlog_keys::id_of(run.inputs.placement)}, run.inputs.tenant},
           {run.time, run.sequence}};
@@ -58,8 +62,10 @@ backlog_orders::backlog_orders(book& with, const std::string& job)
 void backlog_orders::insert(const backlog_run& run) {
   ++count_of(run.state);
   if (run.was_in_line) ++record_.held_in_line;
-  if (run.state != backlog_state::in_line)
+  if (run.state != backlog_state::in_line) {
+    if (with_.tree().has_level(troupe::feature_level::v0_9)) index_.set(booked_key(run), run.run);
     return use_start_key(run, [&](const auto& key) { index_.set(key, run.run); });
+  }
   const auto key = key_in_line(run);
   const auto head = first_age(key.owner);
   index_.set(key, run.run);
@@ -70,8 +76,10 @@ void backlog_orders::insert(const backlog_run& run) {
 void backlog_orders::erase(const backlog_run& run) {
   if (count_of(run.state)-- == 0) refuse_unreadable(index_.path());
   if (run.was_in_line && record_.held_in_line > 0) --record_.held_in_line;
-  if (run.state != backlog_state::in_line)
+  if (run.state != backlog_state::in_line) {
+    index_.try_erase(booked_key(run));
     return use_start_key(run, [&](const auto& key) { index_.erase(key); });
+  }
   const auto key = key_in_line(run);
   index_.erase(key);
   const auto head = first_age(key.owner);
@@ -128,10 +136,11 @@ bool backlog_orders::wake_next_lane() {
 }
 
 void backlog_orders::end_turn(const backlog_keys::lane& owner) {
-  if (!index_.find(backlog_keys::turn_of_lane{owner})) return;  // That was the lane's last run.
+  const auto turn = index_.find(backlog_keys::turn_of_lane{owner});
+  if (!turn) return;  // That was the lane's last run.
   const auto now = static_cast<std::uint64_t>(with_.elapsed()) << backlog_keys::turn_time_shift;
   record_.sequence = std::max(record_.sequence, now);
-  leave_ring(owner);
+  erase_turn(owner, *turn);
   enter_ring(owner);
 }
 
@@ -204,12 +213,13 @@ void backlog_orders::enter_ring(const lane& owner) {
 
 void backlog_orders::leave_ring(const lane& owner) {
   const backlog_keys::turn_of_lane key{owner};
-  const backlog_keys::ring place{owner.rank, index_.find(key).value_or(0)};
-  if (index_.find(place))
-    index_.erase(place);
-  else
-    index_.erase(backlog_keys::parked_lane{{owner.tenant}, owner.rank});
+  erase_turn(owner, index_.find(key).value_or(0));
   index_.erase(key);
+}
+
+void backlog_orders::erase_turn(const lane& owner, std::uint64_t turn) {
+  if (!index_.try_erase(backlog_keys::ring{owner.rank, turn}))
+    index_.erase(backlog_keys::parked_lane{{owner.tenant}, owner.rank});
 }
 
 }  // namespace scheduler

@@ -51,6 +51,8 @@ private:
   void replace_postponed_head(const lane& owner, std::optional<age> before);
   void enter_ring(const lane& owner);
   void leave_ring(const lane& owner);
+  /// Erases the lane's entry in the ring, or among the parked lanes.
+  void erase_turn(const lane& owner, std::uint64_t turn);
 
   book& with_;
   backlog_keys::typed_index index_;

@@ -332,7 +332,12 @@ std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::stri
 std::vector<run_in_line> first_runs_of_tenant(book& with, const std::string& job,
                                               const std::string& tenant, std::size_t limit) {
   std::vector<run_in_line> runs;
-  for (auto& run : list_postponed(with, job, limit, tenant))
+  auto index = index_of_backlog(with, job);
+  for (const auto& [key, run] :
+       index.scan<backlog_keys::booked_of_tenant>(limit, backlog_keys::terminated{tenant}))
+    if (is_cut_off(trigger_of(with, job).deletion, tenant, key.sequence))
+      runs.emplace_back(indexed_run(with, job, run));
+  for (auto& run : list_postponed(with, job, limit - runs.size(), tenant))
     runs.emplace_back(std::move(run));
   for (const auto& entry : scan_lanes(with, job, tenant, {}, limit - runs.size()))
     runs.emplace_back(indexed_run(with, job, entry.second));

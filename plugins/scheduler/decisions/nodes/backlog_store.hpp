@@ -100,7 +100,8 @@ backlog_page list_backlog(book& with, const std::string& job, const std::string&
                           std::size_t limit, const std::optional<std::string>& tenant);
 
 std::uint32_t runs_of_tenant(book& with, const std::string& job, const std::string& tenant);
-/// Returns up to `limit` runs from the tenant's lanes, which lack its held and scheduled runs.
+/// Returns up to `limit` runs: the tenant's deleted ones that have a `booked_of_tenant`, and then
+/// the first of its lanes.
 std::vector<run_in_line> first_runs_of_tenant(book& with, const std::string& job,
                                               const std::string& tenant, std::size_t limit);
 

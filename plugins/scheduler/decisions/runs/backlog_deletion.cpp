@@ -96,8 +96,8 @@ bool begin_deletion_page(book& with, const std::string& job) {
   return true;
 }
 
-/// Takes a tenant's deleted runs from the front of its lanes, and reads no other tenant's run.
-void remove_from_lanes(book& with, const std::string& job, const std::string& tenant) {
+/// Takes a tenant's deleted runs from the front of its own orders, and reads no other tenant's run.
+void remove_tenant_runs(book& with, const std::string& job, const std::string& tenant) {
   for (bool has_removed = true; has_removed && begin_deletion_page(with, job);) {
     const auto before = with.budget.spent(work_kind::backlog_deletion);
     for (const auto& run : first_runs_of_tenant(with, job, tenant, deletion_page_runs))
@@ -117,9 +117,9 @@ std::uint32_t delete_backlog_runs(book& with, const std::string& job,
   }
   const auto runs = tenant ? cut_off_tenant(with, job, *tenant) : cut_off_all(with, job);
   if (runs == 0) return 0;
-  // A tenant's lanes need no walk, so that begins with the runs that are in no lane.
+  // A tenant needs the walk only for runs that were scheduled or held below level 9.
   trigger_of(with, job).deletion.cursor.assign(tenant ? 1 : 0, backlog_keys::held::tag);
-  if (tenant) remove_from_lanes(with, job, *tenant);
+  if (tenant) remove_tenant_runs(with, job, *tenant);
   continue_backlog_deletion(with, job);
   with.events.freed_jobs.push_back(job);  // This arms the job's timer.
   with.seen.notices.push_back(
@@ -133,7 +133,7 @@ void continue_backlog_deletion(book& with, const std::string& job) {
   auto& trigger = trigger_of(with, job);
   // One tenant in a decision, so that the walk gets a part of the budget.
   if (const auto& cutoffs = trigger.deletion.cutoffs; !cutoffs.empty()) {
-    if (const auto tenant = cutoffs.front().tenant) remove_from_lanes(with, job, *tenant);
+    if (const auto tenant = cutoffs.front().tenant) remove_tenant_runs(with, job, *tenant);
   }
   while (begin_deletion_page(with, job)) {
     // A run that comes due moves before the cursor, so the walk starts again after the last page.
