@@ -91,6 +91,8 @@ TEST_CASE("a free slot takes the run that the rules of dispatch name", "[model][
       check_dispatch(history, [&] { scenario(history); });
     }
   }
+  dispatch_history history{level_plan{}};  // A placement needs level 9.
+  check_dispatch(history, [&] { patient_runs_behind_late_ones(history); });
 }
 
 TEST_CASE("a backlog loses, repeats and strands no run, and starts none early",

@@ -75,6 +75,8 @@ struct waiting_class {
   std::size_t listed = 0;  ///< names of the tree that `list_first` has looked at, about
   std::vector<std::string> offers = {};  ///< Their paths; set by `list_first`.
   std::size_t places = 0;  ///< With placeholders: how many runs may leave the backlog.
+  /// It exists only in a batch, and `path` is that of the late runs; see `runs_behind_late_ones`.
+  bool is_behind_late_runs = false;
 };
 
 /// Classes in the order of their names, from the one after `after` on and around, at most `most`.

@@ -51,6 +51,37 @@ std::vector<task_name> start_for_class(book& with, const std::string& job, const
   return tasks;
 }
 
+/// The run may be late or patient, so its class is unknown. The slot's worker fits both.
+std::vector<task_name> start_for_cheapest_worker(book& with, const std::string& job,
+                                                 const lane_run& next) {
+  if (!start_from_lane(with, job, next)) return {};
+  const auto first_task = with.definition(job, with.job(job)->revision).first_task;
+  auto tasks = ready_tasks_of(with, {job, next.run});
+  std::erase_if(tasks, [&](const task_name& name) {
+    const auto& task = *with.task(name);
+    return task.definition != first_task || task.place.empty();
+  });
+  return tasks;
+}
+
+/// Adds those of the ring's next `limit` runs that are patient, in a lane that begins late.
+void add_patient_runs(book& with, waiting_class& patient, const lane_group& late,
+                      std::int32_t priority, std::size_t limit) {
+  const auto& job = patient.what.job;
+  const lane_group whole_ring{late.placement};
+  std::set<std::string> late_tenants;
+  instant since = 0;  // No run ages faster than the one that is ahead of it.
+  for (const auto& run : backlog_lanes{with, job}.next_runs(whole_ring, priority, limit)) {
+    since = std::max(since, run.since.time);
+    if (run.since.time + late.patience <= with.elapsed()) {
+      late_tenants.insert(run.owner.tenant);
+    } else if (late_tenants.contains(run.owner.tenant)) {
+      patient.first.push_back(
+          {{job, {}, {}}, priority, since, {}, run.waits, whole_ring, run.owner.tenant});
+    }
+  }
+}
+
 /// One pass over the lanes of a job that has a free place.
 class offer_renewal {
 public:
@@ -176,15 +207,37 @@ void list_offered_runs(book& with, waiting_class& kind, std::size_t limit) {
   if (kind.first.size() == tasks) with.events.backlog_jobs.insert(job);
 }
 
+std::optional<waiting_class> runs_behind_late_ones(book& with, const waiting_class& late,
+                                                   std::size_t slots) {
+  const auto limit = std::min(slots, late.places);
+  std::optional<waiting_class> patient;
+  const auto is_same_ring = [](const waiting_class::one& a, const waiting_class::one& b) {
+    return a.lanes == b.lanes && a.priority == b.priority;
+  };
+  for (const auto ring : std::views::chunk_by(late.first, is_same_ring)) {
+    const auto& head = ring.front();
+    if (!head.lanes || !head.lanes->is_late || ring.size() >= limit) continue;
+    if (!patient) patient = waiting_class{late.path, late.what, {}, 0, {}, late.places, true};
+    add_patient_runs(with, *patient, *head.lanes, head.priority, limit);
+  }
+  if (!patient || patient->first.empty()) return std::nullopt;
+  patient->what.needs.is_patient = !late.what.needs.costs.empty();
+  return patient;
+}
+
 std::vector<task_name> start_offered_run(book& with, const std::string& kind,
                                          const waiting_class::one& placeholder) {
   const auto& job = placeholder.name.job;
   std::vector<task_name> tasks;
   on_behalf_of(with.paths().job(job), [&] {
     backlog_lanes lanes{with, job};
-    const auto next = lanes.next_run(placeholder.lanes.value(), placeholder.priority);
+    const auto& group = placeholder.lanes.value();
+    const auto next = lanes.next_run(group, placeholder.priority);
     lanes.park_limited_lanes();
-    if (next) tasks = start_for_class(with, job, kind, *next);
+    if (!next) return;
+    const bool is_whole_ring = backlog_keys::has_patience(group.placement) && group.patience == 0;
+    tasks = is_whole_ring ? start_for_cheapest_worker(with, job, *next)
+                          : start_for_class(with, job, kind, *next);
   });
   return tasks;
 }

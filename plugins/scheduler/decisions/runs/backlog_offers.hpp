@@ -28,6 +28,13 @@ bool may_have_stale_offers(book& with, const std::string& job);
 /// Follows `list_first`. Adds up to `limit` placeholders per priority, and sets `places`.
 void list_offered_runs(book& with, waiting_class& kind, std::size_t limit);
 
+/// A lane is offered only in the class of its first run. If fewer late runs wait than there are
+/// `slots`, the patient runs behind them may start in the same batch. This returns placeholders for
+/// those, with the patient demand, or nothing if there are none.
+/// @param late a class after `list_offered_runs`
+std::optional<waiting_class> runs_behind_late_ones(book& with, const waiting_class& late,
+                                                   std::size_t slots);
+
 /// Starts the run whose turn it is in the placeholder's ring, and returns its READY tasks in the
 /// class. Returns none if no run can start in this decision.
 std::vector<task_name> start_offered_run(book& with, const std::string& kind,

@@ -68,19 +68,6 @@ std::string_view obstacle_name(const kind_verdict& verdict) {
   return reason == obstacle::none ? "" : to_string(reason);
 }
 
-std::string explanation_of(const std::vector<alternative>& all,
-                           const std::vector<open_worker>& workers) {
-  std::string text;
-  for (const auto& one : all) {
-    if (one.why_not == obstacle::job) continue;  // It may be the worker of another team.
-    text += text.empty() ? "" : "; ";
-    text += workers[one.worker].id + ": ";
-    text += one.why_not == obstacle::none ? std::to_string(one.score)
-                                          : std::string{to_string(one.why_not)};
-  }
-  return text;
-}
-
 /// Examines the queued kinds, assigns their first tasks, and records why the others wait.
 /// It reads an unchanged kind only if that may get one of the free slots.
 class assignment_batch {
@@ -104,7 +91,7 @@ public:
     for (const auto& [id, tasks] : receivers_)
       cache_.refresh_worker(with_, id);
     for (const auto& kind : fitting_)
-      examine_again(kind);
+      if (!kind.is_behind_late_runs) examine_again(kind);
     for (const auto* kind : unread_)
       examine_again(*kind);
     return assigned_;
@@ -258,7 +245,8 @@ private:
   }
 
   std::vector<candidate> candidates() {
-    std::ranges::sort(fitting_, {}, &waiting_class::path);  // Ties do not depend on the turns.
+    // Ties do not depend on the turns.
+    std::ranges::stable_sort(fitting_, {}, &waiting_class::path);
     return candidates_of(with_, fitting_);
   }
 
@@ -318,7 +306,11 @@ private:
                  cache_.workers().totals().free_slots);
     listed_ += kind.listed;
     cache_.set_queue(name, with_.aside().scopes().empty() ? queue_of(kind) : std::nullopt);
+    auto patient =
+        runs_behind_late_ones(with_, kind, std::min(limits_.tasks, verdict.closest.free_slots));
     fitting_.push_back(std::move(kind));
+    if (patient && judge(patient->what, 1).state == kind_state::fitting)
+      fitting_.push_back(std::move(*patient));
   }
 
   /// A leader before 0.6.0 put tasks with and without a command in one class. Once a worker
@@ -355,6 +347,7 @@ private:
   /// goes by priority. Classes that compete for other slots keep their own turns.
   void record_overtaking() {
     for (auto& kind : fitting_) {
+      if (kind.is_behind_late_runs) continue;
       const bool is_overtaken = std::ranges::any_of(
           overtaken_, [&](const auto& waiting) { return waiting.second == &kind; });
       if (std::exchange(kind.what.is_overtaken, is_overtaken) == is_overtaken) continue;
@@ -435,7 +428,8 @@ private:
     const auto& given = plan.given;
     const auto count = std::min(chosen.size(), limits_.tasks);  // The others only reserve slots.
     const auto occupied = workers_with(plan.tasks, plan.workers, given);
-    for (std::size_t i = 0; i < count && with_.budget.may_write(); ++i) {
+    for (const auto i : order_of_handing_out(chosen, count)) {
+      if (!with_.budget.may_write()) break;
       if (!given[i]) continue;
       const auto name = chosen[i].which->lanes ? task_for(chosen[i]) : chosen[i].which->name;
       if (name.run.empty()) continue;

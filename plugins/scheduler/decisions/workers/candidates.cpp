@@ -270,4 +270,14 @@ bool prefer_cheaper_work(book& with, const std::vector<candidate>& all, start_pl
   return std::ranges::any_of(plan.tasks, has_costs) && slot_exchange{with, all, plan}.run();
 }
 
+std::vector<std::size_t> order_of_handing_out(const std::vector<candidate>& chosen,
+                                              std::size_t count) {
+  std::vector<std::size_t> order;
+  order.reserve(count);
+  for (const bool is_behind : {false, true})
+    for (std::size_t i = 0; i < count; ++i)
+      if (chosen[i].of->is_behind_late_runs == is_behind) order.push_back(i);
+  return order;
+}
+
 }  // namespace scheduler

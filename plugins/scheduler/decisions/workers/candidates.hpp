@@ -44,4 +44,9 @@ bool drop_work_without_slot(book& with, std::vector<candidate>& open, const star
 /// @param all the result of `candidates_of`
 bool prefer_cheaper_work(book& with, const std::vector<candidate>& all, start_plan& plan);
 
+/// Returns the first `count` positions in `chosen`. The patient runs behind late ones come last,
+/// because a lane's runs leave in their order.
+std::vector<std::size_t> order_of_handing_out(const std::vector<candidate>& chosen,
+                                              std::size_t count);
+
 }  // namespace scheduler

@@ -178,6 +178,19 @@ std::string near_whom(book& with, const waiting_class::one& waiting) {
                                                        : before->attempts.back().worker;
 }
 
+std::string explanation_of(const std::vector<alternative>& all,
+                           const std::vector<open_worker>& workers) {
+  std::string text;
+  for (const auto& one : all) {
+    if (one.why_not == obstacle::job) continue;  // It may be the worker of another team.
+    text += text.empty() ? "" : "; ";
+    text += workers[one.worker].id + ": ";
+    text += one.why_not == obstacle::none ? std::to_string(one.score)
+                                          : std::string{to_string(one.why_not)};
+  }
+  return text;
+}
+
 assignment place(book& with, const std::vector<candidate>& chosen,
                  const std::vector<open_task>& tasks, const std::vector<open_worker>& workers) {
   auto given = best_places(with, chosen, tasks, workers);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <vector>
 
 #include "core/assignment/assignment.hpp"
@@ -34,6 +35,10 @@ void trim_lookahead(std::vector<candidate>& chosen, std::size_t batch);
 
 /// The worker that did the task upstream that this one wants to be near; empty: none.
 std::string near_whom(book& with, const waiting_class::one& waiting);
+
+/// Describes the workers that a task could have gone to, for its record.
+std::string explanation_of(const std::vector<alternative>& all,
+                           const std::vector<open_worker>& workers);
 
 /// Tasks for which it matters where they are done go where it costs least; then those that are
 /// spread to zones that have few of them; then all others, so that Σ importance × load is small.

@@ -70,4 +70,18 @@ inline void expensive_run_behind_a_cheap_backlog(dispatch_history& history) {
   history.finish();
 }
 
+/// One batch has slots for a lane's late runs, and for the patient ones behind them.
+inline void patient_runs_behind_late_ones(dispatch_history& history) {
+  history.define("j", costs_near("north"));
+  auto urgent = ordinary("j", 8);
+  urgent.inputs.placement = {.costs = costs_near("east"), .patience = 3'000};
+  history.submit(ordinary("j", 4), 4);
+  history.submit(urgent, 2);
+  for (int second = 0; second < 4; ++second)
+    history.step();
+  history.submit(urgent, 3);
+  history.add_worker("at-east", {.labels = {"east"}, .slots = 4});
+  history.finish();
+}
+
 }  // namespace scheduler_model::scenarios
