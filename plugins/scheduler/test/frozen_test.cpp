@@ -14,6 +14,7 @@
 #include "codec/record_codec.hpp"
 #include "codec/rerun_codec.hpp"
 #include "decisions/nodes/backlog_keys.hpp"
+#include "decisions/nodes/ready_index.hpp"
 #include "desk.hpp"
 
 using namespace scheduler;
@@ -338,6 +339,20 @@ TEST_CASE("frozen records are read as they were written, and written the same", 
   CHECK(encode(fuller_class).view() == kind);
   CHECK(decode_class(file("class-3")) == overtaken_class);
   CHECK(encode(overtaken_class).view() == file("class-3"));
+}
+
+TEST_CASE("an offer of a backlog's lanes keeps its stored form", "[codec]") {
+  const lane_offer offer{{0x1234'5679, 600'000, true}, 1'766'000'000'000};
+  const std::string stored = "/tasks/eu/ready/~1-late", written = "/tasks/eu/ready/~2-late";
+  scheduler_tests::desk mount;
+  mount.put_node(stored, file("offer-1"));
+  mount.decide([&](book& with) {
+    const auto back = read_offer(with, stored).value();
+    CHECK((back.lanes == offer.lanes && back.since == offer.since));
+    add_offer(with, written, offer);
+    CHECK(with.tree().node(written).value().data.view() == file("offer-1"));
+  });
+  CHECK(offer_path("j.1", offer.lanes) == "j.1/~12345679-late");
 }
 
 TEST_CASE("a repeated call finds the answer that release 0.2.0 has stored", "[asked]") {
