@@ -116,10 +116,12 @@ TEST_CASE("runs that no worker can take block nothing, and have at most 32 place
   dispatch_desk f{1};
   for (std::size_t i = 0; i < max_placements; ++i) {
     const auto label = "van" + std::to_string(i);
-    f.start_in("j", label + "-", 2, {.placement = {.labels = {label}}});
+    f.start_in("j", label + "-", i == 9 ? 3 : 2, {.placement = {.labels = {label}}});
   }
   CHECK_THROWS_WITH(f.start_in("j", "more", 1, {.placement = {.labels = {"bike"}}}),
-                    Contains("job \"j\" has 32 different placements"));
+                    Contains("job \"j\" has 32 different placements") &&
+                        Contains("(3 runs with label=van9, 2 runs with label=van") &&
+                        Contains(" more placements); use one of them"));
   f.start("plain");
   CHECK(f.execute(9) == run_keys{"plain"});
   f.worker("w", 1, "slots: 1\nlabels: van7");

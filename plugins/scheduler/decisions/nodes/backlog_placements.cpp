@@ -1,5 +1,7 @@
 #include "decisions/nodes/backlog_placements.hpp"
 
+#include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -17,6 +19,35 @@ std::string path_of_placement(book& with, const std::string& job, backlog_keys::
   return with.paths().backlog(job) + "/placements/" + troupe::hex_number(id, 16);
 }
 
+std::string describe_placement(const run_placement& placement) {
+  std::string text;
+  for (const auto& label : placement.labels)
+    text += " label=" + label;
+  for (const auto& [label, amount] : placement.costs)
+    text += troupe::formatted(" cost={}:{}", label, amount);
+  if (placement.patience > 0) text += troupe::formatted(" patience={}ms", placement.patience);
+  return text;
+}
+
+/// Lists the placements with the most runs, as far as they fit an error message.
+std::string describe_waiting_placements(book& with, const std::string& job) {
+  constexpr std::size_t max_length = 600;
+  auto sizes = index_of_backlog(with, job).scan<backlog_keys::size_of_placement>(max_placements);
+  std::ranges::stable_sort(sizes, std::greater{}, [](const auto& size) { return size.value; });
+  std::string text;
+  auto left = sizes.size();
+  for (const auto& [key, runs] : sizes) {
+    if (text.size() >= max_length)
+      return text + troupe::formatted(", and {} more placements", left);
+    const auto placement = describe_placement(stored_placement(with, job, key.placement));
+    text += troupe::formatted("{}{} {} with{}{}", text.empty() ? "" : ", ", runs,
+                              runs == 1 ? "run" : "runs", placement.substr(0, max_length),
+                              placement.size() > max_length ? "..." : "");
+    --left;
+  }
+  return text;
+}
+
 }  // namespace
 
 void add_placement(book& with, const std::string& job, const run_placement& placement) {
@@ -26,10 +57,13 @@ void add_placement(book& with, const std::string& job, const run_placement& plac
   const auto runs = index.find(key).value_or(0);
   if (runs == 0) {
     if (waiting_placements(with, job).size() > max_placements) {
-      refuse_as_full(job, troupe::formatted(
-                              "{} different placements in its backlog, which is the limit; use the "
-                              "labels, costs and patience of a waiting run, or try again later",
-                              max_placements));
+      refuse_as_full(
+          job,
+          troupe::formatted("{} different placements in its backlog, which is the limit for all "
+                            "tenants together ({}); use one of them or none, or try again when "
+                            "all runs of one have started or are cancelled; `troupe tasks explain "
+                            "{}` shows why they wait",
+                            max_placements, describe_waiting_placements(with, job), job));
     }
     const auto path = path_of_placement(with, job, key.placement);
     const std::string parent{troupe::parent_path(path)};
