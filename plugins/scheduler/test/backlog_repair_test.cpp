@@ -66,6 +66,30 @@ TEST_CASE("repairs do not wait for a line that no worker can take", "[backlog]")
   CHECK(repaired == 3);
 }
 
+TEST_CASE("repairs pass those that no worker can take, which get half of the places", "[backlog]") {
+  const int unfit = GENERATE(3, 9);
+  backlog_desk f{8};
+  f.worker("w", 1, "slots: 1\nlabels: van");
+  const auto fail_all = [&] {
+    for (task_name name; !(name = f.take()).job.empty();)
+      f.decide([&, by = f.claim_of(name)](book& with) { fail(with, name, by, "", "", true); });
+  };
+  f.start_many("van", unfit, {"j", {.placement = {.labels = {"van"}}}});
+  fail_all();
+  f.start_many("plain", 2);
+  fail_all();
+  f.worker("w", 1, "slots: 1");
+  f.decide([](book& with) { rerun_failed(with, "j", false, ""); });
+  f.ring();
+  f.assign();
+  CHECK(f.execute(9).size() == (unfit == 3 ? 2 : 0));
+  CHECK(f.trigger().active_count() == (unfit == 3 ? 3 : 4));
+  f.start("new");
+  CHECK(f.execute(9) == run_keys{"new"});
+  f.worker("w", 1, "slots: 1\nlabels: van");
+  CHECK(f.execute(99).size() == (unfit == 3 ? 3 : 11));
+}
+
 TEST_CASE("repairs fill the free slots", "[backlog]") {
   failed_backlog f;
   f.worker("large", 2, "slots: 20");

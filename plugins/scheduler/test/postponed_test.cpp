@@ -90,6 +90,43 @@ TEST_CASE("a postponed run that is due goes ahead of its tenant's backlog", "[po
   CHECK(f.record({"j", "k-r0", "a"}).attempts.size() == 3);
 }
 
+TEST_CASE("postponed runs that no worker can take block no other run", "[postponed]") {
+  postponing_job f{4};
+  run_request unfit{"j", {}};
+  std::size_t tasks = 1;
+  const auto postpone_until = [&](instant until) { f.postpone(until - f.tree.now().ms - 1); };
+  f.worker("w", 1, "slots: 1\nlabels: van");
+  SECTION("because of their placement") {
+    unfit.inputs.placement.labels = {"van"};
+    f.start("later");
+  }
+  SECTION("because of the job's first task") {
+    f.definition.tasks[0].needs.labels = {"van"};
+    f.definition.tasks.push_back(task("b"));
+    f.definition.tasks[1].upstream = {"a"};
+    f.define();
+    tasks = 2;
+    f.start("later");
+    f.execute(1);
+  }
+  postpone_until(f.due + 500);
+  f.start_many("van", 9, unfit);
+  for (int i = 0; i < 9; ++i)
+    postpone_until(f.due + i);
+  f.worker("w", 1, "slots: 1");
+  f.ring_at(f.due + 10);
+  f.assign();
+  f.ring_at(f.due + 500);
+  f.assign();
+  CHECK(f.execute(9) == run_keys{"later"});
+  CHECK(f.trigger().placed_count() == 2);
+  f.worker("w", 1, "slots: 1\nlabels: van");
+  f.assign();
+  f.ring_at(f.due + 60'000);
+  CHECK(f.execute(99).size() == 9 * tasks);
+  f.check_nothing_is_left();
+}
+
 TEST_CASE("postponed runs lock no start out of a job without a backlog", "[postponed]") {
   postponing_job f{2, 0};
   f.postpone_many("acme", 10, f.due);

@@ -55,11 +55,15 @@ std::string_view to_string(obstacle what) noexcept {
   return "?";
 }
 
-std::string missing_worker(std::string_view ready_class, const std::string& stored_obstacle) {
+bool is_unmet_demand(std::string_view stored_obstacle) {
   const auto is = [&](obstacle reason) { return stored_obstacle == to_string(reason); };
-  if (is(obstacle::label) || is(obstacle::needs_shell) || is(obstacle::needs_handler) ||
-      is(obstacle::feature))
-    return stored_obstacle;
+  return is(obstacle::label) || is(obstacle::needs_shell) || is(obstacle::needs_handler) ||
+         is(obstacle::feature);
+}
+
+std::string missing_worker(std::string_view ready_class, const std::string& stored_obstacle) {
+  if (is_unmet_demand(stored_obstacle)) return stored_obstacle;
+  const auto is = [&](obstacle reason) { return stored_obstacle == to_string(reason); };
   if (!is(obstacle::no_worker) && !is(obstacle::job)) return {};
   const auto needed = kind_of_class(ready_class).value_or(worker_kind::any);
   if (needed == worker_kind::any) return stored_obstacle;

@@ -81,6 +81,8 @@ constexpr obstacle kind_obstacle(worker_kind needed) noexcept {
 /// Describes the worker that a class of the ready index lacks, given its path and its stored
 /// obstacle. Returns "" unless that obstacle is a mismatch.
 std::string missing_worker(std::string_view ready_class, const std::string& stored_obstacle);
+/// Whether a class's stored obstacle says that its job has workers, but none for this demand.
+bool is_unmet_demand(std::string_view stored_obstacle);
 
 /// Returns a task's demand in a run with this placement.
 /// @param is_patient whether the run's patience still lasts

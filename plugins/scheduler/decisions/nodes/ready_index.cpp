@@ -6,6 +6,7 @@
 #include <troupe/base/znode_path.hpp>
 
 #include "codec/job_codec.hpp"
+#include "core/assignment/placement.hpp"
 #include "core/znodes/stable_hash.hpp"
 #include "decisions/nodes/chunked_list.hpp"
 #include "decisions/nodes/held_runs.hpp"
@@ -280,6 +281,31 @@ std::size_t count_ready(book& with, const std::string& job, std::size_t enough) 
     if (!is_outdated_class(with, job, path)) count += count_in_class(with, path, enough - count);
   }
   return count;
+}
+
+unfit_work unfit_work_of(book& with, const std::string& job) {
+  const auto places = with.definition(job, with.job(job)->revision).job.overlap.most_active;
+  const auto limit = std::max<std::size_t>(places / 2, 1);
+  const auto parent = with.paths().folder("ready"), prefix = job + ".";
+  unfit_work found;
+  std::size_t new_tasks = 0;
+  for (auto after = prefix;;) {
+    const auto next = with.tree().children_after(parent, after, 1);
+    if (next.empty() || !next.front().starts_with(prefix)) break;
+    after = next.front();
+    const auto path = std::string{parent}.append("/").append(after);
+    const auto node = with.tree().node(path).value();
+    auto kind = decode_class(node.data.view());
+    if (kind && kind->obstacle.empty() && node.stat.czxid == with.tree().next_zxid())
+      new_tasks += count_in_class(with, path, limit);
+    if (!kind || !is_unmet_demand(kind->obstacle) || is_outdated_class(with, job, path)) continue;
+    kind->needs.kind = kind_of_class(path).value_or(worker_kind::any);
+    found.demands.push_back(std::move(kind->needs));
+    if (found.tasks < limit) found.tasks += count_in_class(with, path, limit - found.tasks);
+  }
+  found.is_at_limit = found.tasks >= limit;
+  found.needs_verdict = new_tasks > 0 && found.tasks + new_tasks >= limit;
+  return found;
 }
 
 queue_age queue_age_after(book& with, std::string_view after) {

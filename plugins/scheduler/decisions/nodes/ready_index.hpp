@@ -98,6 +98,18 @@ bool is_outdated_class(book& with, const std::string& job, const std::string& pa
 /// because those do not show that workers are short for new runs.
 std::size_t count_ready(book& with, const std::string& job, std::size_t enough);
 
+/// The work of a job that no worker can take, although one may take its other work: a batch has
+/// found that a label, a feature or the kind of worker is missing. Outdated classes do not count.
+struct unfit_work {
+  std::vector<demand> demands;  ///< Also those of classes that have only offers.
+  std::size_t tasks = 0;        ///< The READY ones. The number is exact unless `is_at_limit`.
+  /// The tasks are as many as half of the job's places. The other half stays for work that fits.
+  bool is_at_limit = false;
+  /// They may be, with those of the classes that this decision has created and no batch has judged.
+  bool needs_verdict = false;
+};
+unfit_work unfit_work_of(book& with, const std::string& job);
+
 /// How long tasks have waited, of all classes after `after`, or of as many as one decision can look
 /// at.
 struct queue_age {

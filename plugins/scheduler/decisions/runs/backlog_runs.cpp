@@ -72,7 +72,7 @@ void create_from_backlog(book& with, const std::string& job, const backlog_run& 
 void start_taken_run(book& with, const std::string& job, run_in_line taken) {
   if (const auto* run = std::get_if<backlog_run>(&taken))
     create_from_backlog(with, job, *run, due_at_start(with, *run), {run_source::backlog_run});
-  else
+  else if (!put_back_if_unfit(with, job, std::get<postponed_run>(taken)))
     continue_postponed(with, job, std::get<postponed_run>(std::move(taken)));
   trigger_of(with, job).backlog.repaired_last = false;
 }
@@ -119,7 +119,17 @@ bool is_repair_next(book& with, const std::string& job, std::size_t free_slots, 
   if (has_line && is_contested && trigger_of(with, job).backlog.repaired_last &&
       !are_offers_unmatched(with, job) && !is_line_in_paused_pool(with, job))
     return false;
-  return !has_ready_tasks(with, job, std::max<std::size_t>(free_slots / (has_line ? 2 : 1), 1));
+  const auto unfit = unfit_work_of(with, job);
+  const auto share = std::max<std::size_t>(free_slots / (has_line ? 2 : 1), 1);
+  return !has_ready_tasks(with, job, share + (unfit.is_at_limit ? 0 : unfit.tasks));
+}
+
+/// A postponed run waits for a slot of its lane's class if it has that demand. But while no worker
+/// can take it, it would hide the runs behind it that continue with another task.
+bool continues_without_slot(book& with, const run_name& name) {
+  if (!fits_its_lane(with, name)) return true;
+  return newest_definition(with, name.job).tasks.size() > 1 &&
+         is_unfit(with, name, unfit_work_of(with, name.job));
 }
 
 slotless_step next_slotless_step(book& with, const std::string& job, std::size_t free_slots) {
@@ -134,9 +144,9 @@ slotless_step next_slotless_step(book& with, const std::string& job, std::size_t
                                                         : slotless_step::next_in_turn;
   }
   const auto due = oldest_due_run(with, job);
-  return due && room_of_tenant(with, job, due->tenant) > 0 && !fits_its_lane(with, {job, due->run})
-             ? slotless_step::oldest_due
-             : slotless_step::none;
+  if (!due || room_of_tenant(with, job, due->tenant) == 0) return slotless_step::none;
+  return continues_without_slot(with, {job, due->run}) ? slotless_step::oldest_due
+                                                       : slotless_step::none;
 }
 
 void continue_oldest_due(book& with, const std::string& job) {
@@ -222,6 +232,12 @@ bool has_backlog_line(book& with, const std::string& job) {
   return trigger_of(with, job).backlog.has_line() || has_repairs_in_line(with, job);
 }
 
+bool may_pass_unfit_work(book& with, const std::string& job) {
+  if (is_rerunning_failed(with, job)) return true;
+  const auto* trigger = with.aside().has(with.paths().trigger(job)) ? nullptr : with.trigger(job);
+  return trigger != nullptr && trigger->backlog.due_lanes > 0;
+}
+
 std::size_t free_places(book& with, const std::string& job) {
   if (!trigger_of(with, job).backlog.has_line() || is_backlog_stopped(with, job)) return 0;
   const auto places = places_by_admission(with, job);
@@ -232,6 +248,9 @@ std::size_t free_places(book& with, const std::string& job) {
 
 bool start_from_lane(book& with, const std::string& job, const lane_run& next) {
   if (!may_leave_in_decision(with, job) || free_places(with, job) == 0) return false;
+  if (next.is_postponed && unfit_work_of(with, job).needs_verdict &&
+      !fits_its_lane(with, {job, next.run}))
+    return false;
   start_taken_run(with, job, take_from_lane(with, job, next));
   with.events.backlog_jobs.insert(job);
   return true;
@@ -247,6 +266,9 @@ bool release_from_backlog(book& with, const std::string& job, std::size_t free_s
     const auto step = next_slotless_step(with, job, free_slots);
     if (step == slotless_step::none) return has_room;
     if (!may_leave_in_decision(with, job)) return false;
+    // A burst would otherwise take all places before a batch finds that no worker fits it.
+    if (has_room && step != slotless_step::next_in_turn && unfit_work_of(with, job).needs_verdict)
+      return false;
     if (step == slotless_step::repair) {
       with.budget.spend(work_kind::backlog_start);
       if (!repair_next_in_line(with, job)) return false;

@@ -20,6 +20,8 @@ enum class reserve_use : std::uint8_t {
 
 /// Whether runs in line, due postponed runs, or repairs of `rerun_failed`, wait for a place.
 bool has_backlog_line(book& with, const std::string& job);
+/// Whether the job has repairs or due postponed runs, which pass work that no worker can take.
+bool may_pass_unfit_work(book& with, const std::string& job);
 
 /// Returns how many runs may leave the backlog now, if they get slots. It evicts to make room.
 std::size_t free_places(book& with, const std::string& job);

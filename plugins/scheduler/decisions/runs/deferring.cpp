@@ -22,6 +22,7 @@ constexpr std::uint32_t max_postponed_tasks = 100;
 /// A decision reads the tasks of so small a run whatever it has read before.
 constexpr std::uint32_t max_cheap_tasks = 8;
 constexpr duration quarantined_run_delay = 60'000;
+constexpr duration min_unfit_delay = 1'000, max_unfit_delay = 60'000;
 
 using task_list = std::vector<std::pair<task_name, task_record*>>;
 
@@ -147,6 +148,35 @@ bool fits_its_lane(book& with, const run_name& name) {
            task.definition < own.job.tasks.size() &&
            class_of_task(own, task.definition, run->placement, false) == offered;
   });
+}
+
+bool is_unfit(book& with, const run_name& name, const unfit_work& unfit) {
+  const auto* run = unfit.demands.empty() ? nullptr : readable_run(with, name.job, name.run);
+  if (run == nullptr || !run->is_postponed()) return false;
+  const auto& own = with.definition(name.job, run->revision);
+  bool has_due_task = false;
+  for (const auto& [task_id, task] : read_tasks(with, name, *run)) {
+    if (!task->deferred || task->until > with.elapsed()) continue;
+    if (task->definition >= own.job.tasks.size()) return false;
+    const auto kind =
+        class_of_task(own, task->definition, run->placement, with.elapsed() < run->patient_until);
+    if (!std::ranges::contains(unfit.demands, kind.needs)) return false;
+    has_due_task = true;
+  }
+  return has_due_task;
+}
+
+bool put_back_if_unfit(book& with, const std::string& job, postponed_run entry) {
+  if (with.aside().has_run(with.paths(), job, entry.run)) return false;
+  const run_name name{job, entry.run};
+  const auto unfit = unfit_work_of(with, job);
+  if (!unfit.is_at_limit || !is_unfit(with, name, unfit)) return false;
+  with.budget.spend(work_kind::backlog_start);
+  auto& run = *with.run(job, entry.run);
+  const auto overdue = with.elapsed() - postponement_of(list_task_records(with, name, run)).until;
+  entry.place.until = with.elapsed() + std::clamp(overdue, min_unfit_delay, max_unfit_delay);
+  run.postponed = add_postponed(with, job, entry);
+  return true;
 }
 
 std::vector<task_name> ready_tasks_of(book& with, const run_name& name) {

@@ -10,6 +10,7 @@
 
 #include "decisions/nodes/backlog_store.hpp"
 #include "decisions/nodes/book.hpp"
+#include "decisions/nodes/ready_index.hpp"
 
 namespace scheduler {
 
@@ -19,6 +20,13 @@ void review_deferral(book& with, const run_name& name);
 /// Whether a postponed run continues with the task that the class of its lane stands for, or with
 /// one of the same demand. A slot for that class could otherwise not take it.
 bool fits_its_lane(book& with, const run_name& name);
+
+/// Whether all due tasks of a postponed run have one of these demands.
+bool is_unfit(book& with, const run_name& name, const unfit_work& unfit);
+
+/// Returns a postponed run that has been taken from the backlog to it for up to a minute, if no
+/// worker can take the run, and such work has its share of the places. Returns whether it has.
+bool put_back_if_unfit(book& with, const std::string& job, postponed_run entry);
 
 /// Returns the READY tasks of a run that this decision has created or continued.
 std::vector<task_name> ready_tasks_of(book& with, const run_name& name);

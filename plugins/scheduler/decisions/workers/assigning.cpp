@@ -16,7 +16,7 @@
 #include "decisions/nodes/job_state.hpp"
 #include "decisions/nodes/ready_index.hpp"
 #include "decisions/runs/backlog_offers.hpp"
-#include "decisions/runs/rerun_failed.hpp"
+#include "decisions/runs/backlog_runs.hpp"
 #include "decisions/sources/backlog_source.hpp"
 #include "decisions/tasks/life.hpp"
 #include "decisions/workers/candidates.hpp"
@@ -126,9 +126,9 @@ private:
     auto record = kind.what;
     record.obstacle = obstacle_name(verdict);
     note_obstacle(with_, kind, record.obstacle);
-    // A repair may have left the job's last place to the lanes of this class.
+    // Repairs and postponed runs may wait behind the work of this class.
     if (verdict.state == kind_state::unmatched && record != kind.what &&
-        is_rerunning_failed(with_, record.job))
+        may_pass_unfit_work(with_, record.job))
       with_.events.backlog_jobs.insert(record.job);
     cache_.record(name, record, verdict, verdict.state == kind_state::fitting && progressed_);
   }
