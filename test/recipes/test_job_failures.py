@@ -125,6 +125,16 @@ class JobFailures(MessagingCase):
         self.assertIn("write the whole URL", self.refusal(self.name, webhook=masked))
         self.troupe("trigger", "delete", f"on_failure:tasks:{self.name}")
 
+    def test_a_new_tenant_limit_keeps_a_masked_url(self):
+        self.define(self.name, FAILING, backlog=10, on_failure={"webhook": self.receiver.url})
+        tasks = self.client.recipe("tasks")
+        limited = {**tasks.describe_job(job=self.name)["definition"], "tenant_limit": 2}
+        with self.assertRaisesRegex(KazooException, "write the whole URL"):
+            tasks.define_job(job={**limited, "backlog": 20})
+        tasks.define_job(job=limited)
+        self.assertEqual(tasks.describe_job(job=self.name)["definition"]["tenant_limit"], 2)
+        self.assertIn(self.receiver.url, self.troupe("tasks", "show", self.name, "--json").stdout)
+
     def test_define_refuses_what_could_not_be_delivered(self):
         self.assertIn("webhook_hosts", self.refusal(self.name, webhook="http://127.0.0.1:1/"))
         self.assertIn('no job "absent"', self.refusal(self.name, job="absent"))

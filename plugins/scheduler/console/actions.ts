@@ -41,9 +41,7 @@ export function tenantLimitButton(context: Context, { summary, definition }: Job
   const { job } = summary;
   const source = summary.by_program ? "its program defines it again"
     : definition.job_set && "its files are applied again";
-  // The console gets the URL of a webhook masked, so it cannot define such a job again.
-  const canLimit = definition.backlog > 0 && !definition.on_failure?.webhook;
-  return canLimit && ui.button("Tenant limit", () => ui.form({
+  return definition.backlog > 0 && ui.button("Tenant limit", () => ui.form({
     title: `Limit the tenants of ${job}`, action: "Set limit",
     body: "A tenant's further runs wait in the backlog. Active runs continue." +
       (source ? ` The job keeps this limit until ${source}.` : ""),
@@ -51,6 +49,8 @@ export function tenantLimitButton(context: Context, { summary, definition }: Job
         value: `${definition.tenant_limit}`, help: "0 means no limit." }], async ({ limit }) => {
     // The page's copy can be old.
     const current = await context.call<JobDetails>("describe_job", { job });
+    // The copy has a webhook's URL masked, which the server only accepts with another limit.
+    if (current.definition.tenant_limit === Number(limit)) return;
     // Without `by_program`, the job's workers would fail to define it at their next start.
     await context.call("define_job", {
       job: { ...current.definition, tenant_limit: Number(limit) },

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/masked_url.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
@@ -77,12 +78,27 @@ void refuse_misleading_schedule(book& with, const job_definition& job) {
                    "a future time");
 }
 
+/// A client of the JSON interface, such as the console, only has the masked URL of a webhook. So
+/// the mask stands for the stored URL in a definition that changes `tenant_limit` and nothing else.
+void unmask_webhook(book& with, job_definition& job) {
+  const auto* const record =
+      !job.on_failure.webhook.empty() && is_name(job.name) ? with.job(job.name) : nullptr;
+  if (record == nullptr || record->deleted) return;
+  const auto* const known = readable_definition(with, job.name, record->revision);
+  if (known == nullptr || known->job.overlap.tenant_limit == job.overlap.tenant_limit) return;
+  auto shown = known->job;
+  shown.overlap.tenant_limit = job.overlap.tenant_limit;
+  shown.on_failure.webhook = troupe::masked_url(shown.on_failure.webhook);
+  if (shown == job) job.on_failure.webhook = known->job.on_failure.webhook;
+}
+
 job_definition definition_param(call_context& in, wire::Job::Reader from) {
   auto job = job_of(from);
   if (!job) {
     throw bad_call("the job uses a rule or policy that this server does not know; remove it, or "
                    "upgrade the server");
   }
+  unmask_webhook(in.with, *job);
   normalize_schedule(job->schedule, job->zone);
   require_references(in, *job);
   raise_max_backoffs(in.with, *job);
