@@ -14,7 +14,7 @@ from support.api import Api
 from support.case import main
 from support.messaging import MessagingCase, drain
 from support.ports import free_port
-from support.python_package import DEADLINE_S
+from support.python_package import DEADLINE_S, troupe
 from support.servers import Troupe, troupe_config, troupe_program, wait_until
 from support.webhooks import Receiver
 
@@ -129,7 +129,7 @@ class JobFailures(MessagingCase):
         self.define(self.name, FAILING, backlog=10, on_failure={"webhook": self.receiver.url})
         tasks = self.client.recipe("tasks")
         limited = {**tasks.describe_job(job=self.name)["definition"], "tenant_limit": 2}
-        with self.assertRaisesRegex(KazooException, "write the whole URL"):
+        with self.assertRaisesRegex(troupe.Error, "write the whole URL"):
             tasks.define_job(job={**limited, "backlog": 20})
         tasks.define_job(job=limited)
         self.assertEqual(tasks.describe_job(job=self.name)["definition"]["tenant_limit"], 2)
