@@ -112,13 +112,16 @@ void check_history(const lockstep& both, const std::function<void()>& history) {
   }
 }
 
+void check_random_history(std::uint64_t seed) {
+  CAPTURE(seed);
+  troupe::prng random{seed};
+  lockstep both{random_jobs(random), level_plan::of_seed(seed, 200)};
+  check_history(both, [&] { random_history{both, random}.run(); });
+}
+
 void check_random_histories(std::uint64_t count) {
-  for (const auto seed : scheduler_tests::simulated::seeds_wanted(1, count)) {
-    CAPTURE(seed);
-    troupe::prng random{seed};
-    lockstep both{random_jobs(random), level_plan::of_seed(seed, 200)};
-    check_history(both, [&] { random_history{both, random}.run(); });
-  }
+  for (const auto seed : scheduler_tests::simulated::seeds_wanted(1, count))
+    check_random_history(seed);
 }
 
 void check_histories_with_backlogs(std::uint64_t count) {
@@ -149,6 +152,7 @@ void check_all_histories(const std::vector<task_graph>& graphs, int commands) {
 
 TEST_CASE("the scheduler agrees with its model in random histories", "[model]") {
   check_random_histories(80);
+  check_random_history(1183);  // A run outlasts its period while the job's quota is full.
 }
 
 TEST_CASE("the scheduler agrees with its model for 2000 seeds", "[model][long]") {

@@ -292,6 +292,8 @@ admission offer_in_line(book& with, const std::string& job, const run_offer& off
     if (verdict == admission::backlog) join_backlog(with, job, offer);
     return verdict;
   }
+  // An overrun ends the catching up even if this run has to wait for room.
+  if (offer.request.is_overrun) apply_admission(with, job, line, offer.request);
   // The tree itself refuses a call for which it has no room, and the backlog has its own rule.
   const auto room = cause_of(offer.request.source) == run_cause::request ? run_room::fits
                                                                          : room_for_run(with, job);
