@@ -167,11 +167,14 @@ interface Scheduler {
   # that the caller may read all workers, so that the page hides none.
 
   readLog @16 (job :Text $Recipe.jsonRequired, run :Text $Recipe.jsonRequired,
-               task :Text $Recipe.jsonRequired, attempt :UInt32, offset :UInt64)
-      -> (page :LogPage $Recipe.jsonInline) $Recipe.sessionless;
+               task :Text $Recipe.jsonRequired, attempt :UInt32, offset :UInt64,
+               moreTasks :List(Text) $Recipe.addedIn(9))
+      -> (page :LogPage $Recipe.jsonInline, morePages :List(LogPage) $Recipe.addedIn(9))
+      $Recipe.sessionless;
   # Returns the stored end of an attempt's stdout and stderr, from the byte `offset` on. Attempt 0
   # is the newest one. To follow a log, call again twice a second with the returned `attempt`, and
-  # with `next_offset` as `offset`, until `complete` is true.
+  # with `next_offset` as `offset`, until `complete` is true. `more_pages` has the first page of the
+  # newest attempt for the first of `more_tasks`, as many as fit into the reply.
 
   appendLogs @17 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired,
                   chunks :List(LogChunk)) -> () $Recipe.needsSession;
@@ -257,6 +260,32 @@ interface Scheduler {
   # Lists a run's tasks by name. Unlike `describe_run`, it reaches all tasks of a large run, and cuts
   # no error message. Pass a non-empty `next` as `after` for more. Fails once the run has moved to
   # the history.
+
+  readResults @29 (job :Text $Recipe.jsonRequired, runs :List(Text) $Recipe.jsonRequired,
+                   task :Text, items :Bool, offset :UInt32, upstream :Bool)
+              -> (outcomes :List(Outcome), total :UInt32) $Recipe.sessionless;
+  # Returns the outcome of `task`, or else of the only final task, for each of up to 1,000 runs. It
+  # does not wait. With `items`, it takes one run, and returns an outcome for each item of a
+  # fanned-out task, or one for any other task. A page omits the first `offset` of `total` outcomes.
+  # A missing run or task ends the page, and fails the call that begins with it.
+  # With `upstream`, the run may be active, and a task that has not succeeded has an empty result.
+}
+
+struct Outcome {                # A task's result, or the reason why there is none.
+  code @0 :OutcomeCode;
+  task @1 :Text;                # The task that has the result or the error, if there is one.
+  result @2 :Data;
+  message @3 :Text;             # For people. It explains every code but `ok`.
+  error @4 :Text;               # With `run_failed`, the error of the task's last attempt.
+}
+
+enum OutcomeCode {
+  ok @0;
+  active @1;                    # The run has not ended, or is being repaired.
+  runFailed @2;
+  runCancelled @3;
+  noResult @4;                  # For example, the task was skipped, or the run is in the history.
+  incompleteResult @5;          # The worker has cut the result, or masked a secret in it.
 }
 
 struct PoolFacts {
@@ -297,8 +326,10 @@ struct EndedRun {
   job @0 :Text;
   run @1 :Text;                 # The name as the caller has given it.
   summary @2 :RunFacts;         # Absent if the run is missing or unreadable; `describe_run` says why.
-  task @3 :Text;                # The only final task of a successful run, if `details` is set.
-  details @4 :TaskDetails;      # Its state and result. If this is absent, call `describe_task`.
+  task @3 :Text;                # Retired: see `outcome`.
+  details @4 :TaskDetails;      # Retired: see `outcome`.
+  outcome @5 :Outcome $Recipe.addedIn(9);
+  # That of the only final task. If it is absent, call `read_results`.
 }
 
 struct BacklogFacts {
