@@ -16,7 +16,6 @@ import (
 const (
 	maxLogBytes      = 64 << 10 // The scheduler keeps no more of one attempt.
 	maxProgressBytes = 4 << 10  // The scheduler keeps less.
-	progressInterval = time.Second
 )
 
 // Task is one attempt of a task, with its Payload, Item, FireTime, Date and fencing token. As an
@@ -38,13 +37,15 @@ type Task struct {
 	progress progress
 	mask     mask
 
-	resultUse  string // As in the task's details; empty if they cannot be read.
-	hasCommand bool
+	resultUse   string // As in the task's details; empty if they cannot be read.
+	hasCommand  bool
+	cameInDrain bool
 
 	parameters     []byte
 	parametersErr  error
 	unsentProgress atomic.Pointer[[]byte]
 
+	logCall   sync.Mutex // Held while output is on its way, which keeps the chunks in order.
 	logMutex  sync.Mutex
 	logStream maskedStream
 	unsent    []byte
@@ -143,6 +144,9 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 		t.Key = t.Run[len("k-"):] // The worker may not be allowed to read the details.
 	}
 	t.hasCommand = details.Command != ""
+	if t.cameInDrain && details.State == "assigned" { // Returning a started task would count as a failure.
+		return t.reportUnstarted()
+	}
 	select {
 	case w.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -154,13 +158,14 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 	}
 	w.turns.acquire(ctx, t)
 	defer w.turns.release(t) // After the report, because a late outcome counts only until the retry starts.
-	t.progress.reportedIn.Store(w.session.Load())
-	if err = nil; ctx.Err() == nil {
-		err = t.report(w.ctx, w, api.TasksReport{State: "running"})
+	err = nil
+	if started := t.progress.reportedIn.Load(); ctx.Err() == nil && (started == nil || started.Err() != nil) {
+		t.progress.reportedIn.Store(w.session.Load())
+		err = t.report(api.TasksReport{State: "running"})
 	}
 	if ctx.Err() != nil {
 		t.releaseSlot()
-		return t.report(w.ctx, w, api.TasksReport{State: "cancelled"})
+		return t.reportUnstarted()
 	} else if err != nil {
 		t.releaseSlot()
 		return err
@@ -181,11 +186,11 @@ func (t *Task) run(ctx context.Context, given *api.TasksTaskDetails) error {
 }
 
 func (t *Task) reportUnstarted() error {
-	w, report := t.worker, api.TasksReport{State: "cancelled"}
+	report := api.TasksReport{State: "cancelled"}
 	if t.progress.stage.Load() == stageReturned {
 		report.Note = noSlotNote
 	}
-	return t.report(w.ctx, w, report)
+	return t.report(report)
 }
 
 // cancel ends the attempt. Unless it is revoked, a handler that does not notice keeps its outcome.
@@ -209,11 +214,8 @@ func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksRepor
 		t.worker.client.options.Logf("troupe: task %s failed: %v", t.logName(), err)
 		return t.failure(err), false
 	}
-	running, stop := context.WithCancel(t.worker.ctx)
-	isGraceOver, logSent := make(chan bool), make(chan struct{})
 	handlerCtx := newHandlerContext(context.WithValue(t.wanted, ownTaskKey{}, t), ctx.Done())
-	go func() { isGraceOver <- t.supervise(running, handlerCtx, grace) }()
-	go func() { t.sendLog(running); close(logSent) }()
+	endSupervision := t.worker.supervise(t, handlerCtx, grace)
 	var result []byte
 	t.progress.stage.Store(stageRunning)
 	err := t.worker.client.protect(func() (err error) {
@@ -231,9 +233,10 @@ func (t *Task) execute(ctx context.Context, grace time.Duration) (api.TasksRepor
 		outcome = t.outcome(result, err)
 	}
 	t.releaseSlot()
-	stop()
-	<-logSent
-	return outcome, <-isGraceOver
+	isGraceOver := endSupervision()
+	t.logCall.Lock()
+	t.sendLog(true)
+	return outcome, isGraceOver
 }
 
 // maskPanic keeps secrets out of the client's own log, which shows the value of a panic.
@@ -243,61 +246,27 @@ func (t *Task) maskPanic() {
 	}
 }
 
-// supervise sends heartbeats with the progress; the first one in a new session reclaims the task. When
-// the worker has had no session for grace, it ends the handler's context, and retracts that if it can
-// reclaim the task before the handler has noticed. It returns true if that end stands.
-func (t *Task) supervise(ctx context.Context, handler *handlerContext, grace time.Duration) (isGraceOver bool) {
-	interval := orDefault(time.Duration(t.HeartbeatTimeoutMs)*time.Millisecond/3, 1<<63-1)
-	for reported, lost := time.Now(), (time.Time{}); sleep(ctx, shorter(checkInterval, interval/4)); {
-		if s, now := t.worker.session.Load(), time.Now(); s.Err() != nil {
-			if lost = orDefault(lost, now); since(lost) >= grace {
-				isGraceOver = true
-				handler.setPending(true)
-			}
-		} else if isGraceOver && handler.Context.Err() != nil {
-			break
-		} else if unsent := t.unsentProgress.Load(); s != t.progress.reportedIn.Load() ||
-			since(reported) >= interval || unsent != nil && since(reported) >= progressInterval {
-			report := api.TasksReport{State: "running", Output: *orDefault(unsent, new([]byte))}
-			if t.report(ctx, workerSession{s}, report) == nil {
-				t.unsentProgress.CompareAndSwap(unsent, nil)
-				t.progress.reportedIn.Store(s)
-				reported, lost, isGraceOver = now, time.Time{}, isGraceOver && handler.setPending(false)
-			}
-		}
+func (t *Task) sendLogInBackground() {
+	if t.logCall.TryLock() {
+		go t.sendLog(false)
 	}
-	return isGraceOver
 }
 
-// report cancels the attempt if the scheduler's reply asks for that.
-func (t *Task) report(ctx context.Context, caller api.Caller, report api.TasksReport) error {
-	report.Name, report.Attempt, report.Fence = t.Name, &t.Attempt, &t.Fence
-	result, err := t.worker.calls(caller).Report(ctx,
-		api.TasksReportParams{Worker: t.worker.name, Reports: []api.TasksReport{report}})
-	if err == nil && (result.Replies[0] == "cancel" || result.Replies[0] == "stale") {
-		t.cancel(result.Replies[0] == "cancel")
+// sendLog sends the new output, and unlocks logCall.
+func (t *Task) sendLog(isLast bool) {
+	defer t.logCall.Unlock()
+	t.logMutex.Lock()
+	t.appendLog(nil, isLast)
+	chunk := api.TasksLogChunk{Name: t.Name, Attempt: &t.Attempt, Fence: &t.Fence, Data: t.unsent,
+		Offset: api.Ptr(t.written - uint64(len(t.unsent)))}
+	t.unsent = nil
+	t.logMutex.Unlock()
+	if len(chunk.Data) == 0 {
+		return
 	}
-	t.worker.continued(t.TasksAssignment, result.Next)
-	return err
-}
-
-// sendLog sends the new output every second, and once more when ctx ends.
-func (t *Task) sendLog(ctx context.Context) {
-	for w, goesOn := t.worker, true; goesOn; {
-		goesOn = sleep(ctx, time.Second)
-		t.logMutex.Lock()
-		t.appendLog(nil, !goesOn)
-		chunk := api.TasksLogChunk{Name: t.Name, Attempt: &t.Attempt, Fence: &t.Fence, Data: t.unsent,
-			Offset: api.Ptr(t.written - uint64(len(t.unsent)))}
-		t.unsent = nil
-		t.logMutex.Unlock()
-		if len(chunk.Data) == 0 {
-			continue
-		}
-		err := w.calls(w).AppendLogs(w.ctx,
-			api.TasksAppendLogsParams{Worker: w.name, Chunks: []api.TasksLogChunk{chunk}})
-		if err != nil && w.ctx.Err() == nil {
-			w.client.options.Logf("troupe: output of task %s is not stored: %v", t.Name, err)
-		}
+	w := t.worker
+	err := w.calls(w).AppendLogs(w.ctx, api.TasksAppendLogsParams{Worker: w.name, Chunks: []api.TasksLogChunk{chunk}})
+	if err != nil && w.ctx.Err() == nil {
+		w.client.options.Logf("troupe: output of task %s is not stored: %v", t.Name, err)
 	}
 }

@@ -91,10 +91,9 @@ func (t *Task) failure(err error) api.TasksReport {
 
 // reportOutcome replaces an outcome that the server refuses by one that it takes.
 func (t *Task) reportOutcome(outcome api.TasksReport) error {
-	w := t.worker
-	err := t.report(w.ctx, w, outcome)
+	err := t.report(outcome)
 	if !errors.Is(err, &Error{Code: "limit_exceeded"}) {
 		return err
 	}
-	return t.report(w.ctx, w, t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err}))
+	return t.report(t.failure(&TaskError{Class: "result-too-large", Permanent: true, Err: err}))
 }

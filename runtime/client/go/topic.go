@@ -69,8 +69,8 @@ func (t *Topic) PublishMessages(ctx context.Context, messages ...api.TopicsNewMe
 }
 
 // Consume waits until it is the group's active consumer, and then calls handler for each message,
-// in order and in the calling goroutine. A nil result commits the message. After an error or a
-// panic, Consume returns that error, and the group's next consumer begins with the same message.
+// in order and in the calling goroutine. A nil result commits the message, within 100 ms. After an error
+// or a panic, Consume returns that error, and the group's next consumer begins with the same message.
 //
 // After a lost session or a restore, the consumer joins again and continues at the group's cursor.
 // It returns ErrFenced if another client takes the group over or moves the cursor.

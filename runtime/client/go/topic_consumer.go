@@ -9,7 +9,10 @@ import (
 	"troupe.example/troupe/api"
 )
 
-const maxFetch = 100
+const (
+	maxFetch       = 100
+	commitInterval = 100 * time.Millisecond
+)
 
 // topicConsumer is the state of one call of Topic.Consume. The Python and Java libraries have the
 // same rules.
@@ -23,31 +26,39 @@ type topicConsumer struct {
 	joined    *Session // The session of token. Nil while the consumer is a standby.
 	token     uint64
 	fetched   []api.TopicsMessage
-	position  int64 // The first message that is neither handled nor skipped.
-	committed int64 // A commit is due while this is below position.
+	position  int64     // The first message that is neither handled nor skipped.
+	committed int64     // A commit is due while this is below position.
+	commitAt  time.Time // Handled messages wait for their commit until then, at the latest.
 }
 
 func (c *topicConsumer) String() string {
 	return fmt.Sprintf("the consumer of the group %s of the topic %s", c.group, c.topic.Name)
 }
 
-func (c *topicConsumer) run(ctx context.Context, handler func(context.Context, Record) error) error {
-	client := c.topic.client
-	for ctx.Err() == nil {
-		if c.joined != nil && c.joined.Err() == nil && len(c.fetched) > 0 {
-			if err := c.handleNext(ctx, handler); err != nil {
-				return err
-			}
-		} else if err := client.retry(ctx, c.String(), func() error {
-			return c.poll(ctx)
-		}); err != nil && ctx.Err() == nil {
-			return err
+func (c *topicConsumer) run(ctx context.Context, handler func(context.Context, Record) error) (err error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer func() {
+		stop() // The last commit waits for an outage only as long as a drain does.
+		if last := c.commit(ctx); err == nil {
+			err = last
+		} else if last != nil {
+			c.warn("could not commit: %v", last)
 		}
-		if err := c.commit(ctx); err != nil {
-			return err
+	}()
+	for err == nil && ctx.Err() == nil {
+		hasWork := c.joined != nil && c.joined.Err() == nil && len(c.fetched) > 0
+		if c.position == c.committed {
+			c.commitAt = time.Now().Add(commitInterval)
+		}
+		if c.joined != nil && c.position != c.committed && (!hasWork || !time.Now().Before(c.commitAt)) {
+			err = c.commit(ctx)
+		} else if hasWork {
+			err = c.handleNext(ctx, handler)
+		} else if err = c.topic.client.retry(ctx, c.String(), func() error { return c.poll(ctx) }); ctx.Err() != nil {
+			return nil
 		}
 	}
-	return nil
+	return err
 }
 
 // close ends the consumer's sessions, which lets a standby become active.
@@ -58,16 +69,32 @@ func (c *topicConsumer) close() {
 	c.own.close()
 }
 
-func (c *topicConsumer) handleNext(parent context.Context, handler func(context.Context, Record) error) error {
+// handleNext commits the earlier messages beside a slow handler.
+func (c *topicConsumer) handleNext(parent context.Context, handler func(context.Context, Record) error) (err error) {
 	ctx, cancel := join(detached{parent}, c.topic.client.ctx)
 	defer cancel()
-	next := c.fetched[0]
+	next, isHandled := c.fetched[0], false
 	record := Record{Offset: next.Offset, Data: next.Data, TimeMs: next.TimeMs, Token: c.token}
-	if err := c.topic.client.protect(func() error { return handler(ctx, record) }); err != nil {
-		return err
-	}
-	c.fetched, c.position = c.fetched[1:], next.Offset+1
-	return nil
+	committing, stopCommitting := context.WithCancel(parent)
+	defer stopCommitting()
+	committed := make(chan error, 1)
+	timer := time.AfterFunc(time.Until(c.commitAt), func() { committed <- c.commit(committing) })
+	defer func() { // Also if the handler calls runtime.Goexit.
+		if !isHandled {
+			stopCommitting()
+		}
+		if !timer.Stop() {
+			if failure := <-committed; err == nil {
+				err = failure
+			}
+		}
+		if isHandled {
+			c.fetched, c.position = c.fetched[1:], next.Offset+1
+		}
+	}()
+	err = c.topic.client.protect(func() error { return handler(ctx, record) })
+	isHandled = err == nil
+	return err
 }
 
 // poll makes the next call on the way to a message.
@@ -140,7 +167,7 @@ func (c *topicConsumer) fetch(ctx context.Context) error {
 
 // commit waits for an outage to end, but in a drain only for one session timeout.
 func (c *topicConsumer) commit(parent context.Context) error {
-	if c.position == c.committed {
+	if c.position == c.committed || c.joined == nil { // After a fence, the next join sets both.
 		return nil
 	}
 	ctx, cancel := linger(parent, c.topic.client.options.SessionTimeout)
@@ -153,10 +180,10 @@ func (c *topicConsumer) commit(parent context.Context) error {
 		return c.recoverFromFence(ctx, outcome)
 	})
 	if err != nil && ctx.Err() != nil {
-		return newError(ErrOutcomeUnknown, "%v has stopped in an outage, so the message at offset %d "+
+		return newError(ErrOutcomeUnknown, "%v has stopped in an outage, so the messages from offset %d "+
 			"may be delivered again: %v", c, c.committed, err)
 	} else if err == nil && outcome != nil {
-		c.warn("could not commit, so the message at offset %d may be delivered again", c.committed)
+		c.warn("could not commit, so the messages from offset %d may be delivered again", c.committed)
 	}
 	c.committed = c.position
 	return err

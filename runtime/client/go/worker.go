@@ -14,6 +14,9 @@ import (
 	"troupe.example/troupe/api"
 )
 
+// While all slots are taken, a poll can only bring a cancellation, so a short task needs no poll.
+const fullPause = 50 * time.Millisecond
+
 // WorkerOptions select the tasks of a worker.
 type WorkerOptions struct {
 	Labels    []string
@@ -75,6 +78,7 @@ func (c *Client) Work(ctx context.Context, options WorkerOptions, handler TaskHa
 	w := &worker{client: c, options: options, handler: handler, own: c.newRenewedSession(true),
 		name:  uniqueWorkerName(prefix),
 		turns: taskTurns{holders: map[string]*Task{}},
+		timer: workerTimer{running: map[*Task]*supervision{}}, hasRoom: make(chan struct{}, 1),
 		slots: make(chan struct{}, options.Slots), inbox: map[attemptKey]*Task{}}
 	var cancel context.CancelFunc
 	w.ctx, cancel = join(detached{ctx}, c.ctx)
@@ -113,6 +117,9 @@ type worker struct {
 	own     *renewedSession
 	slots   chan struct{} // A cancelled handler keeps its slot until it returns.
 	turns   taskTurns
+	reports reportQueue
+	timer   workerTimer
+	hasRoom chan struct{} // A report has left a slot without a task.
 
 	session    atomic.Pointer[Session] // In which the worker has last registered.
 	goroutines sync.WaitGroup
@@ -124,6 +131,8 @@ type worker struct {
 	inboxMutex sync.Mutex
 	inbox      map[attemptKey]*Task // Each attempt starts once, in whichever session.
 	withdrawn  []*Task              // They may still hold a slot, or owe a report. The oldest is first.
+
+	polledTasks atomic.Int64 // The number of new attempts that polls have brought.
 
 	// Only the goroutine of Work uses the following fields.
 	isDraining   bool  // As the scheduler knows it.
@@ -213,7 +222,13 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	if err != nil {
 		return err
 	}
-	w.isInboxFinal = w.polled(known, result.Assignments, isDraining) && isDraining
+	isComplete, isFull := w.polled(known, result.Assignments, isDraining)
+	if w.isInboxFinal = isComplete && isDraining; isFull && !isDraining {
+		select {
+		case <-w.hasRoom:
+		case <-time.After(fullPause):
+		}
+	}
 	return nil
 }
 
@@ -226,18 +241,20 @@ func (w *worker) warnIfBlocked() {
 	}
 }
 
-// polled withdraws an attempt that the poll omits only if it was known before the poll. It returns
-// false if a new attempt is brief; the next poll delivers that one, because it is still unknown.
-func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment, isDraining bool) bool {
+// polled withdraws an attempt that the poll omits only if it was known before the poll. The result is
+// incomplete if a new attempt is brief; the next poll delivers that one, because it is still unknown.
+func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment,
+	isDraining bool) (isComplete, isFull bool) {
 	w.inboxMutex.Lock()
 	defer w.inboxMutex.Unlock()
-	isComplete := true
+	isComplete = true
 	for _, assignment := range listed {
 		key := keyOf(assignment)
 		if task := w.inbox[key]; task == nil && !known[key] && assignment.Brief {
 			isComplete = false
 		} else if task == nil && !known[key] {
-			w.inbox[key] = w.start(assignment, assignment.Details, assignment.Cancelled || isDraining)
+			w.polledTasks.Add(1)
+			w.start(&Task{TasksAssignment: assignment, cameInDrain: isDraining}, assignment.Details)
 		} else if task != nil && assignment.Cancelled {
 			task.cancel(true)
 		}
@@ -246,20 +263,42 @@ func (w *worker) polled(known map[attemptKey]bool, listed []api.TasksAssignment,
 	for key := range known {
 		w.withdraw(key)
 	}
-	return isComplete
+	select {
+	case <-w.hasRoom:
+	default:
+	}
+	return isComplete, len(w.inbox) >= w.options.Slots
 }
 
-// continued starts the tasks that a final report has returned. A drain leaves them to its poll.
-func (w *worker) continued(ended api.TasksAssignment, next []api.TasksNextTask) {
-	if len(next) == 0 || w.working.Err() != nil {
-		return
-	}
+// startsAtOnce reports whether the slot that an outcome has freed would be the next task's.
+func (w *worker) startsAtOnce() bool {
 	w.inboxMutex.Lock()
 	defer w.inboxMutex.Unlock()
-	w.withdraw(keyOf(ended))
-	for _, task := range next {
-		if key := keyOf(*task.Assignment); w.inbox[key] == nil {
-			w.inbox[key] = w.start(*task.Assignment, task.Details, false)
+	claims := len(w.inbox)
+	for _, task := range w.withdrawn {
+		if task.progress.stage.Load() <= stageRunning {
+			claims++
+		}
+	}
+	return claims <= w.options.Slots && w.working.Err() == nil
+}
+
+// continued starts the tasks that a report has returned, and needs inboxMutex. A drain leaves the
+// unstarted ones to its poll. If startedIn is nil, each task must report its start.
+func (w *worker) continued(next []api.TasksNextTask, startedIn *Session) {
+	for _, given := range next {
+		if w.inbox[keyOf(*given.Assignment)] == nil && (given.Started || w.working.Err() == nil) {
+			task := &Task{TasksAssignment: *given.Assignment}
+			if given.Started {
+				task.progress.reportedIn.Store(startedIn)
+			}
+			w.start(task, given.Details)
+		}
+	}
+	if len(w.inbox) < w.options.Slots {
+		select {
+		case w.hasRoom <- struct{}{}:
+		default:
 		}
 	}
 }
@@ -297,14 +336,14 @@ func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool)
 	return err
 }
 
-func (w *worker) start(assignment api.TasksAssignment, given *api.TasksTaskDetails,
-	isCancelled bool) *Task {
-	task := &Task{TasksAssignment: assignment, worker: w}
+// start needs inboxMutex.
+func (w *worker) start(task *Task, given *api.TasksTaskDetails) {
+	task.worker, w.inbox[keyOf(task.TasksAssignment)] = w, task
 	var ctx context.Context
 	task.wanted, task.revoke = context.WithCancel(w.ctx)
 	ctx, task.stop = context.WithCancel(task.wanted)
 	task.progress.arrived = time.Now()
-	if isCancelled {
+	if task.Cancelled {
 		task.cancel(true)
 	}
 	w.goroutines.Add(1)
@@ -315,10 +354,9 @@ func (w *worker) start(assignment api.TasksAssignment, given *api.TasksTaskDetai
 		defer task.revoke()
 		defer task.progress.stage.Store(stageEnded)
 		if err := task.run(ctx, given); err != nil && w.ctx.Err() == nil {
-			w.client.options.Logf("troupe: cannot report task %s: %v", assignment.Name, err)
+			w.client.options.Logf("troupe: cannot report task %s: %v", task.Name, err)
 		}
 	}()
-	return task
 }
 
 func (w *worker) calls(caller api.Caller) api.Tasks {

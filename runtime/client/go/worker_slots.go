@@ -108,7 +108,8 @@ func (w *worker) giveBackSurplus() {
 	var waiting []*Task
 	free := w.options.Slots - w.offer.hungSlots
 	for _, task := range w.inbox {
-		if stage := task.progress.stage.Load(); stage == stageStarting || stage == stageRunning {
+		if stage := task.progress.stage.Load(); stage == stageStarting || stage == stageRunning ||
+			stage == stageWaiting && task.progress.reportedIn.Load() != nil { // It counts as started.
 			free--
 		} else if stage == stageWaiting && task.progress.cancelledAt.Load() == nil {
 			waiting = append(waiting, task)

@@ -41,6 +41,7 @@ type command struct {
 	VisibilityMs                time.Duration  `json:"visibility_ms"`
 	RetryDelayMs                *time.Duration `json:"retry_delay_ms"`
 
+	Instant       bool
 	Effects       string
 	Repeat        *int
 	WaitForServer bool `json:"wait_for_server"`
@@ -382,6 +383,9 @@ func (c *command) take(ctx context.Context, queues api.Queues) error {
 }
 
 func (c *command) handle(ctx context.Context, event string, line fields) ([]byte, error) {
+	if c.Instant {
+		return []byte(line["data"].(string)), nil
+	}
 	finishes := make(chan *command, 1)
 	c.finishes.Store("", finishes)
 	c.finishes.Store(line["data"], finishes)

@@ -388,6 +388,7 @@ public final class Driver {
 
   /** The first field must be the data. */
   private byte[] handle(String event, Object... namesAndValues) throws IOException {
+    if (command.path("instant").asBoolean()) return ((String) namesAndValues[1]).getBytes(UTF_8);
     var own = new LinkedBlockingQueue<Driver>();
     finishes.put("", own);
     finishes.put((String) namesAndValues[1], own);

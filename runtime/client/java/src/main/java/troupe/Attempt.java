@@ -12,8 +12,8 @@ import java.io.StringWriter;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Semaphore;
 import troupe.api.Tasks;
-import troupe.api.Tasks.ReportResultReplies;
 import troupe.api.Tasks.ReportState;
 
 /** Runs the handler for one assignment, and reports its start, heartbeats and outcome. */
@@ -44,22 +44,31 @@ final class Attempt implements Runnable {
   private final Task task;
   private final HandlerThread handlerThread;
   private final Signal returned = new Signal();
-  private final Signal logSent = new Signal();
+  /** Taken while output is on its way, which keeps the chunks in order. */
+  private final Semaphore logCall = new Semaphore(1);
   private final Signal ended = new Signal();
   private TaskLog log; // It is set before the handler's thread starts.
   private String resultUse = ""; // Likewise. It is empty if the details cannot be read.
   /** Null until the handler ends, and after a cancellation that may have cut it short. */
   private volatile Tasks.Report outcome;
   private volatile boolean hasStarted;
-  private boolean isGraceOver; // Another worker may have the task by now.
+  private volatile boolean isGraceOver; // Another worker may have the task by now.
   private volatile Session reportedIn; // The session of the last report `running`.
+  private volatile boolean hasWarnedOfLog;
+  // Only the timer uses the following fields, once the handler runs.
+  private Duration grace;
+  private Deadline graceEnd; // Null while the scheduler knows of the attempt in a live session.
+  private Deadline reportedAt;
+  private Deadline logDue;
   // The monitor guards changes of the following fields.
   private volatile Stage stage = Stage.WAITING;
   private volatile Deadline cancelledAt; // Null before a cancellation.
   private volatile boolean isRevoked; // The scheduler has asked for a stop, or the worker has ended.
   private volatile boolean lacksSlot;
 
-  Attempt(Worker worker, Tasks.Assignment assignment, Tasks.TaskDetails given) {
+  /** Unless {@code startedIn} is null, the scheduler has recorded the start in that session. */
+  Attempt(Worker worker, Tasks.Assignment assignment, Tasks.TaskDetails given, Session startedIn) {
+    reportedIn = startedIn;
     this.worker = worker;
     this.given = given;
     this.assignment = assignment;
@@ -80,9 +89,9 @@ final class Attempt implements Runnable {
     if (stage == Stage.RUNNING) handlerThread.cancel();
   }
 
-  /** Returns the task to the scheduler, unless it has got a slot meanwhile. */
+  /** Returns the task to the scheduler, unless it has got a slot or counts as started. */
   synchronized void giveBack() {
-    if (stage != Stage.WAITING) return;
+    if (stage != Stage.WAITING || reportedIn != null) return;
     lacksSlot = true;
     cancel();
   }
@@ -93,6 +102,10 @@ final class Attempt implements Runnable {
 
   String name() {
     return assignment.name();
+  }
+
+  Inbox.Key key() {
+    return new Inbox.Key(assignment);
   }
 
   Stage stage() {
@@ -132,7 +145,10 @@ final class Attempt implements Runnable {
   @Override
   public void run() {
     try {
-      if (execute()) logSent.await(Deadline.FOREVER);
+      if (execute()) {
+        logCall.acquireUninterruptibly();
+        sendLog(true);
+      }
       if (outcome != null) {
         reportOutcome();
       } else if (lacksSlot) {
@@ -157,10 +173,12 @@ final class Attempt implements Runnable {
     if (!takeSlot()) return false;
     advance(Stage.STARTING);
     try {
-      Duration grace = readDetails();
+      grace = readDetails();
       awaitTurn();
-      reportedIn = worker.session;
-      if (!task.isCancelled) send(report(ReportState.RUNNING));
+      if (reportedIn == null || reportedIn.isLost()) {
+        reportedIn = worker.session;
+        if (!task.isCancelled) send(report(ReportState.RUNNING));
+      }
       if (task.isCancelled || !prepare()) return false;
       log = new TaskLog(task.secrets);
       task.log = new PrintStream(log, true, UTF_8);
@@ -170,11 +188,13 @@ final class Attempt implements Runnable {
         stage = Stage.RUNNING;
         handlerThread.start();
       }
-      Transport.daemon("troupe-task-log", this::sendLog).start();
-      supervise(grace);
+      reportedAt = Deadline.now();
+      logDue = Deadline.after(LOG_INTERVAL);
+      worker.timer.add(this);
       returned.await(Deadline.FOREVER);
       return true;
     } finally {
+      worker.timer.remove(this);
       advance(Stage.OVER);
       worker.slots.free.release();
     }
@@ -334,66 +354,53 @@ final class Attempt implements Runnable {
     }
   }
 
-  /** Sends the new output every second, and once more when the handler has returned. */
-  private void sendLog() {
-    boolean hasWarned = false;
+  /** Sends the new output, and releases {@code logCall}. */
+  private void sendLog(boolean isLast) {
     try {
-      for (boolean isLast = false; !isLast; ) {
-        isLast = returned.await(LOG_INTERVAL);
-        try {
-          sendChunk(log.take(isLast));
-        } catch (TroupeException error) {
-          Transport.LOG.log(hasWarned ? DEBUG : WARNING,
-              "output of task " + assignment.name() + " is not stored: " + error.getMessage());
-          hasWarned = true;
-        }
-      }
+      Tasks.LogChunk chunk = log.take(isLast);
+      if (chunk.data().length == 0) return;
+      chunk.name(assignment.name()).attempt(assignment.attempt()).fence(assignment.fence());
+      worker.call(tasks -> {
+        tasks.appendLogs(new Tasks.AppendLogsParams().worker(worker.name).chunks(List.of(chunk)));
+        return null;
+      });
+    } catch (TroupeException error) {
+      Transport.LOG.log(hasWarnedOfLog ? DEBUG : WARNING,
+          "output of task " + assignment.name() + " is not stored: " + error.getMessage());
+      hasWarnedOfLog = true;
     } finally {
-      logSent.set();
+      logCall.release();
     }
   }
 
-  private void sendChunk(Tasks.LogChunk chunk) {
-    if (chunk.data().length == 0) return;
-    chunk.name(assignment.name()).attempt(assignment.attempt()).fence(assignment.fence());
-    worker.call(tasks -> {
-      tasks.appendLogs(new Tasks.AppendLogsParams().worker(worker.name).chunks(List.of(chunk)));
-      return null;
-    });
+  /**
+   * Sends the log, and ends the grace. Returns the heartbeat with the progress if one is due, or
+   * null. The first heartbeat in a new session reclaims the task.
+   */
+  Tasks.Report tick(Session session, boolean isLost) {
+    if (logDue.hasPassed()) {
+      logDue = Deadline.after(LOG_INTERVAL);
+      if (log.hasUnsent() && logCall.tryAcquire()) worker.threads.execute(() -> sendLog(false));
+    }
+    if (isLost && graceEnd == null) graceEnd = Deadline.after(grace);
+    if (isLost && graceEnd.hasPassed() && !task.isCancelled) {
+      isGraceOver = true;
+      lose(); // No thread can undo an interruption, so the task is not reclaimed.
+    }
+    if (isLost || isGraceOver) return null;
+    byte[] progress = task.unsentProgress.get();
+    Duration interval = Duration.ofMillis(assignment.heartbeatTimeoutMs()).dividedBy(3);
+    boolean isDue = session != reportedIn
+        || (!interval.isZero() && reportedAt.plus(interval).hasPassed())
+        || (progress != null && reportedAt.plus(PROGRESS_INTERVAL).hasPassed());
+    return isDue ? report(ReportState.RUNNING).output(progress) : null;
   }
 
-  /** Sends heartbeats with the progress. The first one in a new session reclaims the task. */
-  private void supervise(Duration grace) {
-    Duration interval = assignment.heartbeatTimeoutMs() == 0 ? Deadline.FOREVER
-        : Duration.ofMillis(assignment.heartbeatTimeoutMs()).dividedBy(3);
-    var heartbeatDue = Deadline.after(interval);
-    var progressDue = Deadline.after(PROGRESS_INTERVAL);
-    Deadline graceEnd = null; // Null while the scheduler knows of the attempt in a live session.
-    while (!returned.await(Deadline.min(interval.dividedBy(4), Outage.PAUSE))) {
-      Session session = worker.session;
-      byte[] progress = task.unsentProgress.get();
-      try {
-        if (session.isLost()) {
-          if (graceEnd == null) graceEnd = Deadline.after(grace);
-          if (graceEnd.hasPassed() && !task.isCancelled) {
-            isGraceOver = true;
-            lose(); // No thread can undo an interruption, so the task is not reclaimed.
-            return;
-          }
-        } else if (session != reportedIn || heartbeatDue.hasPassed()
-            || (progress != null && progressDue.hasPassed())) {
-          var next = Deadline.after(interval);
-          progressDue = Deadline.after(PROGRESS_INTERVAL);
-          worker.callIn(session, tasks -> send(tasks, report(ReportState.RUNNING).output(progress)));
-          task.unsentProgress.compareAndSet(progress, null);
-          reportedIn = session;
-          heartbeatDue = next;
-          graceEnd = null;
-        }
-      } catch (TroupeException error) {
-        Transport.LOG.log(DEBUG, "a heartbeat of task " + assignment.name() + " failed: " + error);
-      }
-    }
+  void heartbeatAnswered(Tasks.Report heartbeat, Session session, Deadline sentAt) {
+    task.unsentProgress.compareAndSet(heartbeat.output(), null);
+    reportedIn = session;
+    reportedAt = sentAt;
+    graceEnd = null;
   }
 
   private void reportOutcome() {
@@ -406,17 +413,7 @@ final class Attempt implements Runnable {
   }
 
   private void send(Tasks.Report report) {
-    worker.call(tasks -> send(tasks, report));
-  }
-
-  private ReportResultReplies send(Tasks tasks, Tasks.Report report) {
-    var request = new Tasks.ReportParams().worker(worker.name).reports(List.of(report));
-    var result = tasks.report(request);
-    worker.inbox.continued(assignment, result.next());
-    ReportResultReplies reply = result.replies().get(0);
-    if (reply == ReportResultReplies.CANCEL) cancel();
-    if (reply == ReportResultReplies.STALE) lose();
-    return reply;
+    worker.reports.send(new Reports.Entry(this, report));
   }
 
   private Tasks.Report report(ReportState state) {

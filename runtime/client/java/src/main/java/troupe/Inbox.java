@@ -15,6 +15,8 @@ import troupe.api.Tasks;
  */
 final class Inbox {
   private static final Duration STOP_WAIT = Duration.ofSeconds(5);
+  /** While all slots are taken, a poll brings only cancellations, so a short task needs no poll. */
+  private static final Duration FULL_PAUSE = Duration.ofMillis(50);
 
   record Key(String name, long attempt, long fence) {
     Key(Tasks.Assignment assigned) {
@@ -25,6 +27,8 @@ final class Inbox {
   private final Worker worker;
   private final Map<Key, Attempt> attempts = new LinkedHashMap<>(); // The oldest is first.
   private final List<Attempt> withdrawn = new ArrayList<>(); // They may still owe a final report.
+  private volatile Signal hasRoom = new Signal(); // Each poll replaces it.
+  private long polledTasks; // The number of new attempts that polls have brought.
 
   Inbox(Worker worker) {
     this.worker = worker;
@@ -55,18 +59,44 @@ final class Inbox {
       var key = new Key(assigned);
       boolean isNew = !gone.remove(key);
       if (isNew && assigned.brief()) isComplete = false;
-      if (isNew && !assigned.brief()) start(assigned, assigned.details());
+      if (isNew && !assigned.brief() && start(assigned, assigned.details(), null)) polledTasks++;
       if (assigned.cancelled() && attempts.containsKey(key)) attempts.get(key).cancel();
     }
     gone.forEach(this::withdraw);
+    hasRoom = new Signal();
+    if (attempts.size() < worker.slots.count) hasRoom.set();
     return isComplete;
   }
 
-  /** During a drain, the next poll delivers the tasks, so that they bring no further ones. */
-  synchronized void continued(Tasks.Assignment ended, List<Tasks.NextTask> next) {
-    if (next == null || next.isEmpty() || worker.isStopping()) return;
-    withdraw(new Key(ended));
-    next.forEach(task -> start(task.assignment(), task.details()));
+  void pauseWhileFull() {
+    hasRoom.await(FULL_PAUSE);
+  }
+
+  synchronized long polledTasks() {
+    return polledTasks;
+  }
+
+  /** Whether the slot that an outcome has freed would be the next task's. */
+  synchronized boolean startsAtOnce() {
+    long lingering = withdrawn.stream().filter(Attempt::needsSlot).count();
+    return attempts.size() + lingering <= worker.slots.count && !worker.isStopping();
+  }
+
+  /**
+   * Applies the reply to a report call, which began in {@code session} at the count {@code polled}.
+   * During a drain, the next poll delivers the unstarted tasks.
+   */
+  synchronized void continued(
+      List<Attempt> ended, List<Tasks.NextTask> next, Session session, long polled) {
+    ended.forEach(attempt -> attempts.remove(attempt.key()));
+    for (var task : next) {
+      // If a poll has overtaken the reply, the task may have ended already.
+      Session startedIn = task.started() && polled == polledTasks ? session : null;
+      if (task.started() || !worker.isStopping()) {
+        start(task.assignment(), task.details(), startedIn);
+      }
+    }
+    if (attempts.size() < worker.slots.count) hasRoom.set();
   }
 
   /** Lets withdrawn attempts confirm their stop. A handler may ignore its interruption. */
@@ -75,16 +105,17 @@ final class Inbox {
     withdrawn().forEach(attempt -> attempt.awaitEnd(limit.remaining()));
   }
 
-  private void start(Tasks.Assignment assigned, Tasks.TaskDetails details) {
-    if (attempts.containsKey(new Key(assigned))) return;
-    var attempt = new Attempt(worker, assigned, details);
-    attempts.put(new Key(assigned), attempt);
+  /** Returns false if the inbox has the attempt already. */
+  private boolean start(Tasks.Assignment assigned, Tasks.TaskDetails details, Session startedIn) {
+    if (attempts.containsKey(new Key(assigned))) return false;
+    var attempt = new Attempt(worker, assigned, details, startedIn);
+    attempts.put(attempt.key(), attempt);
     if (assigned.cancelled()) attempt.cancel();
-    Transport.daemon("troupe-attempt", attempt).start();
+    worker.threads.execute(attempt);
+    return true;
   }
 
   private void withdraw(Key key) {
-    withdrawn.removeIf(Attempt::hasEnded);
     Attempt attempt = attempts.remove(key);
     if (attempt == null) return;
     attempt.lose();

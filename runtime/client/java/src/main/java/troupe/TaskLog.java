@@ -28,6 +28,10 @@ final class TaskLog extends OutputStream {
     if (unsent.size() > 2 * MAX_TAIL_BYTES) dropOldest();
   }
 
+  synchronized boolean hasUnsent() {
+    return unsent.size() > 0;
+  }
+
   /** Removes the unsent output, and returns it with its offset. */
   synchronized Tasks.LogChunk take(boolean isLast) {
     if (isLast) unsent.writeBytes(stream.feed(new byte[0], true));

@@ -2,10 +2,14 @@ package troupe;
 
 import static java.lang.System.Logger.Level.WARNING;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import troupe.api.Topics;
 
 /**
@@ -18,6 +22,11 @@ public final class TopicConsumer extends Loop {
 
   private static final long POLL_MS = 1000; // A stop waits for the poll.
   private static final int MAX_FETCH = 100;
+  private static final Duration LAST_COMMIT_LIMIT = Duration.ofSeconds(3);
+  private static final Executor NEW_THREAD =
+      task -> Transport.daemon("troupe-commit", task).start();
+  private static final Executor AFTER_COMMIT_INTERVAL =
+      CompletableFuture.delayedExecutor(100, MILLISECONDS, NEW_THREAD);
 
   private final Sessions.Renewed sessions;
   private final String component;
@@ -34,16 +43,20 @@ public final class TopicConsumer extends Loop {
   private final Deque<Topics.Message> fetched = new ArrayDeque<>();
   private final BatchLimit batch = new BatchLimit(MAX_FETCH, MAX_FETCH, BatchLimit.TARGET);
   private Session joined; // The session of `token`. Null while the consumer is a standby.
+  private final Object commitLock = new Object(); // Held during a commit, and a change of token.
   private long token;
-  private long position; // The first message that is neither handled nor skipped.
-  private long committed; // A commit is due while this is below `position`.
+  private volatile long position; // The first message that is neither handled nor skipped.
+  private volatile long committed; // A commit is due while this is below `position`.
+  private volatile boolean isTimerSet;
+  private volatile boolean hasTimerFailed; // The loop repeats that commit, and handles its error.
 
   /** It runs in the thread that called {@code run}. */
   @FunctionalInterface
   public interface Handler {
     /**
-     * A return commits the message, unless the thread's interrupt status is set. After an
-     * exception, {@code run} throws HandlerFailed, and the next consumer begins with this message.
+     * A return commits the message within 100 ms, unless the thread's interrupt status is set.
+     * After an exception, {@code run} throws HandlerFailed, and the next consumer begins with this
+     * message.
      */
     void handle(Message message) throws Exception;
   }
@@ -98,15 +111,19 @@ public final class TopicConsumer extends Loop {
   void work() {
     try {
       while (!isStopping() || position > committed) {
-        if (position > committed) {
+        boolean hasWork = !isStopping() && joined != null && !joined.isLost() && !fetched.isEmpty();
+        if (position > committed && (!hasWork || hasTimerFailed)) {
           commit();
-        } else if (joined != null && !joined.isLost() && !fetched.isEmpty()) {
+        } else if (hasWork) {
+          setTimer();
           handle(fetched.remove());
         } else {
           poll();
         }
       }
-    } finally { // The end of the session lets a standby become active.
+    } finally {
+      commitAfterFailure();
+      // The end of the session lets a standby become active.
       if (joined != null) joined.startClosing();
       sessions.close();
     }
@@ -165,9 +182,11 @@ public final class TopicConsumer extends Loop {
     if (!result.active()) return;
     if (!isFirst) warn("has joined again at offset " + result.offset());
     joined = session;
-    token = result.token();
-    position = result.offset();
-    committed = position;
+    synchronized (commitLock) {
+      token = result.token();
+      position = result.offset();
+      committed = position;
+    }
     fetched.clear();
   }
 
@@ -192,13 +211,51 @@ public final class TopicConsumer extends Loop {
   }
 
   private void commit() {
-    // The token stays valid until the server ends its session, so a new session can commit.
-    Runnable call = () -> new Topics(sessions, component)
-        .commit(new Topics.CommitParams().topic(topic).group(group).token(token).offset(position));
-    if (!outage.retry(() -> callWithToken(call), this::reportFailed)) {
-      warn("could not commit, so the message at offset " + committed + " may be delivered again");
+    if (!outage.retry(() -> callWithToken(this::sendCommit), this::reportFailed)) {
+      warnOfRepeats();
+      committed = position;
     }
-    committed = position;
+    hasTimerFailed = false;
+  }
+
+  /** The timer also commits the earlier messages while a handler runs. */
+  private void setTimer() {
+    if (isTimerSet || position == committed) return;
+    isTimerSet = true;
+    AFTER_COMMIT_INTERVAL.execute(() -> {
+      try {
+        sendCommit();
+      } catch (TroupeException error) {
+        hasTimerFailed = true;
+      }
+      isTimerSet = false;
+      if (!hasTimerFailed) setTimer(); // For the messages that were handled during the call.
+    });
+  }
+
+  /** Neither an interruption nor a handler's exception may repeat the messages before it. */
+  private void commitAfterFailure() {
+    if (position == committed) return;
+    var done = new Signal();
+    CompletableFuture.runAsync(this::sendCommit, NEW_THREAD)
+        .whenComplete((unused, error) -> done.set());
+    done.awaitUninterruptibly(Deadline.after(LAST_COMMIT_LIMIT));
+    if (position > committed) warnOfRepeats();
+  }
+
+  /** The token stays valid until the server ends its session, so a new session can commit. */
+  private void sendCommit() {
+    synchronized (commitLock) {
+      long offset = position;
+      if (offset == committed) return;
+      new Topics(sessions, component)
+          .commit(new Topics.CommitParams().topic(topic).group(group).token(token).offset(offset));
+      committed = offset;
+    }
+  }
+
+  private void warnOfRepeats() {
+    warn("could not commit, so the messages from offset " + committed + " may be delivered again");
   }
 
   /** Returns false if a restore or a lost session has fenced the call, which a join cures. */

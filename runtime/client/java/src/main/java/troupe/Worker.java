@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.function.Function;
 import troupe.api.Server;
 import troupe.api.Tasks;
@@ -33,8 +35,13 @@ public final class Worker extends Loop {
   /** Null if the worker takes no task with secrets. */
   Path secretsDir;
   final Inbox inbox = new Inbox(this);
+  final Reports reports = new Reports(this);
+  final WorkerTimer timer = new WorkerTimer(this);
+  /** For the attempts, the reports and the timer. It outlives the client, as a handler may. */
+  final Executor threads =
+      Executors.newCachedThreadPool(task -> Transport.daemon("troupe-worker", task));
+  final Signal ended = new Signal();
   private final Sessions.Renewed sessions;
-  private final Signal ended = new Signal();
   private boolean hasOwnPrefix;
   private String component; // If it is null, the client finds the scheduler.
   private List<String> labels = List.of();
@@ -202,6 +209,7 @@ public final class Worker extends Loop {
         () -> isBusy || isStopping() || load.value() != sentLoad), component);
     var listed = callIn(current, unused -> polls.poll(request)).assignments();
     isInboxFinal = inbox.polled(known, listed) && isDraining;
+    if (!isDraining) inbox.pauseWhileFull();
   }
 
   private void warnIfBlocked() {
