@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -72,6 +73,42 @@ std::string aliased_path(std::span<const path_alias> aliases, std::string_view p
   for (const auto& [parts, objects] : aliases)
     if (is_at_or_below(path, parts)) return objects + std::string{path.substr(parts.size())};
   return {};
+}
+
+/// A team that uses a name outside its own needs no grant, but another name.
+std::string advice_after_denial(const caller_grants& held, std::int32_t wanted,
+                                std::string_view path) {
+  for (const auto* const role : held.roles) {
+    for (const auto& grant : role->grants) {
+      if (!grant.path.ends_with("-*") || !grant.gives(wanted)) continue;
+      const auto stem = grant.stem();
+      const auto parent = stem.substr(0, stem.rfind('/') + 1);
+      if (parent == "/" || !path.starts_with(parent)) continue;
+      return formatted("use a name that begins with `{}`, or ask an administrator for a grant",
+                       shown_text(stem.substr(parent.size())));
+    }
+  }
+  return "ask an administrator for a grant";
+}
+
+/// Returns how the names begin that the caller may use beside `path` or one of its ancestors, as
+/// "billing-" for a team's grant on `/troupe/queues/billing-*`.
+std::set<std::string> granted_name_prefixes(const caller_grants& held, std::int32_t wanted,
+                                            std::string_view path) {
+  constexpr std::size_t max_prefixes = 3;
+  std::set<std::string> prefixes;
+  for (const auto* const role : held.roles) {
+    for (const auto& grant : role->grants) {
+      if (!grant.path.ends_with('*') || !grant.gives(wanted)) continue;
+      const auto stem = grant.stem();
+      const auto name = stem.rfind('/') + 1;
+      // A name below the root would match every path.
+      if (name <= 1 || name == stem.size() || !path.starts_with(stem.substr(0, name))) continue;
+      prefixes.insert(formatted("\"{}\"", shown_text(stem.substr(name))));
+      if (prefixes.size() == max_prefixes) return prefixes;
+    }
+  }
+  return prefixes;
 }
 
 }  // namespace
@@ -234,8 +271,8 @@ std::string access_policy::denial(const identities& caller, std::int32_t wanted,
   }
   return formatted("{} lacks the permission {} on {}: no assigned role grants it; {}",
                    describe(caller), grant_permissions_text(wanted & -wanted), shown_text(path),
-                   users_of(caller).empty() ? "log in as a user that has it"
-                                            : "ask an administrator for a grant");
+                   users_of(caller).empty() ? std::string{"log in as a user that has it"}
+                                            : advice_after_denial(grants_of(caller), wanted, path));
 }
 
 identity_set::outcome access_policy::log_in(identity_set& caller, std::string_view token,
