@@ -56,27 +56,22 @@ class RenamedComponents(FindingCase):
             self.assertEqual(len(self.client.recipe("topics").read(topic=name)["messages"]), 1)
         self.play(scenario)
 
-    def test_concurrent_first_calls_share_one_search(self):
+    def test_a_call_needs_no_search(self):
         def scenario(shared, name):
             proxy = self.enterContext(contextlib.closing(CuttingProxy(self.http.port)))
             driver = self.enterContext(Driver(shared.language))
             driver.connect([proxy.url]).result()
             proxy.requests = []
-            proxy.answering.clear()
-            puts = [driver.send("put", queue=name, data="") for _ in range(20)]
-            driver.send("name", job=name, key="a").result()  # The driver has read the puts.
-            proxy.answering.set()
-            for put in puts:
-                put.result()
-            self.assertEqual(b"".join(proxy.requests).count(b"GET /v1/recipes "), 1)
+            driver.send("put", queue=name, data="").result()
+            self.assertEqual(self.client.recipe("mail").stats(queue=name)["ready"], 1)
+            self.assertNotIn(b"GET /v1/recipes", b"".join(proxy.requests))
         self.play(scenario)
 
     def test_an_error_lists_the_candidates(self):
         def scenario(driver, name):
             error = driver.send("work", label=name, secrets_dir="").next("error")
             self.assertEqual(error["code"], "unknown_recipe")
-            self.assertRegex(error["message"], "none is called tasks; choose one with .*: "
-                                               "batch at /troupe/tasks, nightly at /nightly")
+            self.assertRegex(error["message"], "batch at /troupe/tasks, nightly at /nightly")
         self.play(scenario)
 
 

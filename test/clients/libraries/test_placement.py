@@ -36,12 +36,12 @@ class PlacedRuns(HandleCase):
             for key, costs in (("single", north), ("north", north), ("east", east)):
                 self.assertEqual(placement(job, key), (["van"], costs, HOUR_MS))
 
-            for costs, pattern in (({"north": -1}, "cost -1 of north"), ({"a b": 0}, "label .a b")):
+            for costs, pattern in (({"north": -1}, "0 to 10000"), ({"a b": 0}, "a b")):
                 runs = [{"key": "valid", "data": ""}, {"key": "bad", "data": "", "costs": costs}]
                 error = job.driver.send("start_many", job=job.name, runs=runs).next("error")
                 self.assertEqual(error["code"], job.invalid)
                 self.assertRegex(error["message"], pattern)
-            job.fails("status", "valid", "no_node")
+            job.fails("status", "bad", "no_node")
 
             for priority in (9, 0):
                 job.send("set_priority", "east", priority=priority).result()

@@ -2,9 +2,8 @@
 
 from collections.abc import Callable
 
-from ._core.components import Component, name_of
+from ._core.components import Component
 from ._session import Session
-from ._threads import run
 from ._values import Json
 
 
@@ -18,8 +17,7 @@ class Calls:
         self._subject = subject
 
     def __call__(self, method: str, /, **parameters: object) -> Json:
-        component = run(name_of(self._component))
-        return self._session().call(component, method, {**self._subject, **parameters}).json()
+        return self._session().call(self._component, method, self._subject | parameters).json()
 
     def in_session(self, session: Session) -> "Calls":
         """Returns the same calls, which raise SessionExpired once this session is lost."""

@@ -81,8 +81,7 @@ class Client:
         self._core = core = client.Client(*client.configure(
             ThreadPort(), servers, auth, token, token_file,
             (tls_ca, tls_certificate, tls_key, tls_password), timeout, session_timeout, max_outage))
-        self._choose = core._components.choose
-        self._find_lock = core._components.find_lock
+        self._find_lock = core._find_lock
         self._sessions = Sessions(core._sessions)
 
     def __enter__(self) -> "Client":
@@ -201,7 +200,7 @@ class Client:
         before the report, and its exception fails the attempt. If Django is loaded, the worker then
         closes the thread's connections.
         """
-        component = self._choose(recipe, components.TASKS)
+        component = recipe or components.TASKS
         return lambda function: troupe.Worker(
             self._sessions.core, component, function, slots, labels, jobs, secrets_dir, name_prefix,
             resources, load, processes, around, max_tasks_per_child)
@@ -216,16 +215,16 @@ class Client:
 
     def topic(self, name: str, *, recipe: str | None = None) -> "troupe.Topic":
         """Returns a topic of the component `recipe`. The first publish creates it."""
-        return troupe.Topic(self._sessions, self._choose(recipe, components.TOPICS), name)
+        return troupe.Topic(self._sessions, recipe or components.TOPICS, name)
 
     def group(self, name: str, *, recipe: str | None = None) -> "troupe.Group":
         """Returns a group of the component `recipe`. The first member creates it."""
-        return troupe.Group(self._sessions, self._choose(recipe, components.GROUPS), name)
+        return troupe.Group(self._sessions, recipe or components.GROUPS, name)
 
     @property
     def config(self) -> "troupe.Config":
         """The configuration values. Among several components, `config(recipe=NAME)` selects one."""
-        return troupe.Config(self._sessions, self._choose(None, components.CONFIG))
+        return troupe.Config(self._sessions, components.CONFIG)
 
     def service(self, name: str, *, recipe: str | None = None) -> "troupe.Service":
         """Returns a service of the component `recipe`. The first registration creates it."""
@@ -234,12 +233,12 @@ class Client:
     @property
     def triggers(self) -> "troupe.Triggers":
         """The trigger rules. Among several components, `triggers(recipe=NAME)` selects one."""
-        return troupe.Triggers(self._sessions.shared, self._choose(None, components.TRIGGERS))
+        return troupe.Triggers(self._sessions.shared, components.TRIGGERS)
 
     @property
     def sync(self) -> "troupe.Sync":
         """Barriers, latches, counters and rate limits. `sync(recipe=NAME)` selects a component."""
-        return troupe.Sync(self._sessions.shared, self._choose(None, components.SYNC))
+        return troupe.Sync(self._sessions.shared, components.SYNC)
 
     def recipe(self, component: str) -> Recipe:
         """Returns the methods of any mounted recipe, by its name in the deployment file."""

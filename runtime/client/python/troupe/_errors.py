@@ -202,4 +202,5 @@ def error_from(problem: Json) -> Error:
     if problem["code"] in _UNKNOWN_NAMES:  # Such a server cannot know that the name is newer.
         message += ("; if the name and the component are right, the server is older than this "
                     "client, so upgrade it")
-    return _BY_CODE.get(problem["code"], Error)(message, problem)
+    kind = JobFull if problem.get("recipe_code") == "job_full" else _BY_CODE.get(problem["code"])
+    return (kind or Error)(message, problem)

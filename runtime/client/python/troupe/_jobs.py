@@ -139,12 +139,20 @@ class Job:
         """Starts a run for each item as `start` does, but in few calls. It keeps their order.
 
         `key` is a function of the item. Every other option is such a function, or one value for all
-        items. All items are checked first. After that, an error or an interruption has the runs
-        that have `started`, and those `in_doubt`.
+        items. All keys, tenants and parameters are checked first. After that, an error or an
+        interruption has the runs that have `started`, and those `in_doubt`.
         """
         bulk = BulkStart(self._core, Run, priority=priority, delay=delay, at=at, labels=labels,
                          costs=costs, patience=patience)
         return run(bulk.start(parameters, key, tenant))
+
+    def results(self, runs: Iterable[Run], task: str | None = None, *,
+                timeout: float | None = None) -> list[bytes]:
+        """Waits for runs of this job, and returns their results in order, in few requests.
+
+        It raises what `Run.result` raises for the first run without a result.
+        """
+        return run(self._core.results((each._core for each in runs), task, timeout=timeout))
 
     def run(self, key: Key) -> Run:
         """Returns the handle of the run that was started with this key. It sends no request."""

@@ -5,21 +5,15 @@ import logging
 import sys
 import threading
 import traceback
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, TextIO
 
-from ._core.port import Event, Job, Port
-from ._errors import Error
 from ._fork import PerProcess
-from ._log import log
 from ._secrets import Mask, MaskedStream
 from ._task_errors import RetryLater
 from ._task_variable import TaskVariable
 
 MAX_TAIL_BYTES = 64 << 10  # The scheduler keeps no more of one attempt.
-SEND_INTERVAL_S = 1.0
-
-SendChunk = Callable[[int, bytes], Awaitable[object]]  # An offset, and the bytes from there.
 
 
 class TaskLog:
@@ -49,8 +43,11 @@ class TaskLog:
         self._unsent += masked[-MAX_TAIL_BYTES:]
         del self._unsent[:-MAX_TAIL_BYTES]
 
-    def _take(self, is_last: bool) -> tuple[int, bytes]:
+    def _take(self, room: int, is_last: bool) -> tuple[int, bytes]:
+        """Returns an offset and the unsent bytes from there, or no bytes if they exceed `room`."""
         with self._mutex():
+            if len(self._unsent) > room:
+                return 0, b""
             if is_last:
                 self._append(self._stream.feed(b"", is_last=True))
             data, self._unsent = self._unsent, bytearray()
@@ -152,41 +149,6 @@ class _StandardStreams:
 
 
 _standard_streams = _StandardStreams()
-
-
-class LogSender:
-    """Sends a log: in the background after `start`, and its rest in `finish`."""
-
-    def __init__(self, port: Port, task_log: TaskLog, send: SendChunk) -> None:
-        self._port = port
-        self._log = task_log
-        self._send = send
-        self._job: Job | None = None
-        self._has_warned = False
-
-    def start(self, ended: Event) -> None:
-        """`ended` must be set before `finish`."""
-        self._job = self._port.spawn(self._run(ended), "troupe-task-log")
-
-    async def finish(self) -> None:
-        """Returns when the whole log is sent."""
-        if self._job is not None:
-            await self._job.join()
-        await self._send_unsent(is_last=True)
-
-    async def _run(self, ended: Event) -> None:
-        while not await self._port.wait(ended, SEND_INTERVAL_S):
-            await self._send_unsent(is_last=False)
-
-    async def _send_unsent(self, is_last: bool) -> None:
-        offset, data = self._log._take(is_last)
-        try:
-            if data:
-                await self._send(offset, data)
-        except Error as error:
-            if not self._has_warned:
-                log.warning("the task goes on, but its output is not stored: %s", error)
-            self._has_warned = True
 
 
 @contextlib.contextmanager

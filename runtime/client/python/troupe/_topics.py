@@ -27,6 +27,7 @@ from ._values import Json, bytes_in
 
 Start = Literal["earliest", "latest"]
 MAX_FETCH = 100
+COMMIT_INTERVAL_S = 0.1
 
 
 class MessagesMissed(Error):
@@ -107,8 +108,9 @@ def _page_from(fields: Json) -> Page:
 
 
 class Consumer:
-    """A group's active consumer. Asking for the next message commits the previous one.
+    """A group's active consumer. Asking for the next message marks the previous one as handled.
 
+    It commits the handled messages before each fetch, every 100 ms, and before it ends.
     After a lost session or a restore, it joins again, and continues at the group's cursor.
     """
 
@@ -125,7 +127,9 @@ class Consumer:
         self._fetched: collections.deque[Record] = collections.deque()
         self._batch = BatchLimit(MAX_FETCH, MAX_FETCH)
         self._position = 0  # Behind the last message that was returned.
+        self._handled = 0  # Behind the last message that the loop has finished.
         self._committed = 0
+        self._commit_due = 0.0
 
     def __iter__(self) -> "Consumer":
         return self
@@ -135,10 +139,14 @@ class Consumer:
             _django.drop_broken_connections()
         with contextlib.suppress(Stopped):
             while True:
-                self._commit_or_warn()
+                self._handled = self._position
+                is_lost = self._session is not None and self._session.lost
+                if is_lost or not self._fetched or time.monotonic() >= self._commit_due:
+                    self._commit_or_warn()
                 if self._runner.should_stop():
+                    self._commit_or_warn()
                     break
-                if self._session is not None and self._session.lost:
+                if is_lost and self._session is not None:
                     self._session = None
                     self._runner.interrupted(SessionExpired("its session is lost"))
                     self._runner.retry(self._leave)  # The server may still keep that session.
@@ -159,6 +167,7 @@ class Consumer:
             self._runner.retry(lambda: self._call("commit", token=str(self.token),
                                                   offset=self._position), Intent.FINISH)
             self._committed = self._position
+        self._commit_due = time.monotonic() + COMMIT_INTERVAL_S
 
     def _commit_or_warn(self) -> None:
         """Raises Fenced only if another client has taken the group over or moved its cursor."""
@@ -171,8 +180,8 @@ class Consumer:
                 return
             if not self._has_lost_session():
                 raise
-            log.warning("%s has lost its session before its commit, so the message at offset %d "
-                        "will be delivered again", self._runner.subject, self._committed)
+            log.warning("%s has lost its session before its commit, so the messages from offset "
+                        "%d will be delivered again", self._runner.subject, self._committed)
             self._committed = self._position
 
     def _reset_if_restored(self, error: Error) -> bool:
@@ -196,7 +205,7 @@ class Consumer:
         joined = self._call.in_session(session)("join", wait_ms=wait_ms, **self._request)
         if joined["active"]:
             self._session, self.token = session, int(joined["token"])
-            self._position = self._committed = joined["offset"]
+            self._position = self._handled = self._committed = joined["offset"]
             self._fetched.clear()
             self._request["takeover"] = False  # A rejoin must not fence the consumer's successor.
             self._request["from"] = "earliest"  # A restore may lose the group itself.
@@ -207,6 +216,10 @@ class Consumer:
             log.warning("%s has joined again at offset %d", self._runner.subject, self._position)
 
     def _leave(self) -> None:
+        """After an exception, it commits the earlier messages in one attempt."""
+        if self._handled > self._committed:
+            with contextlib.suppress(Error):
+                self._call("commit", token=str(self.token), offset=self._handled)
         self._call("leave", token=str(self.token))
 
     def _fetch_page(self, session: Session) -> Page:
@@ -235,7 +248,7 @@ class Consumer:
                 raise MessagesMissed(f"{loss}; move the group's cursor with seek, or pass "
                                      "skip_missed=True", {"missed": page.missed})
             log.warning("%s continues, although %s", self._runner.subject, loss)
-            self._position += page.missed
+            self._position, self._commit_due = self._position + page.missed, 0
         self._fetched.extend(page.messages)
 
 
@@ -323,7 +336,7 @@ class Topic:
         Entering waits up to `timeout` seconds for the active consumer to leave, unless `takeover`
         is set. `start` places the cursor of a new group. The iteration ends when `stop` is set,
         and is empty if the consumer was still waiting then.
-        Leaving the block without an exception commits the last message.
+        Leaving the block commits the last message, or after an exception those before it.
         """
         request = {"consumer": name or f"{socket.gethostname()}-{os.getpid()}", "from": start,
                    "takeover": takeover}

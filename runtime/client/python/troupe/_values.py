@@ -4,12 +4,24 @@ import base64
 import dataclasses
 import json
 import os
+import sys
 import urllib.parse
 from typing import Any
 
 Json = dict[str, Any]
 
-_VALUE_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False)
+_TEXT_TYPES = (("uuid", "UUID"), ("decimal", "Decimal"), ("datetime", "date"), ("datetime", "time"))
+
+
+def _as_text(value: Any) -> str:
+    """It imports none of these slow modules: a value of theirs has loaded its own."""
+    if not any(isinstance(value, getattr(sys.modules.get(module), name, ()))
+               for module, name in _TEXT_TYPES):
+        raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+    return str(value.isoformat() if hasattr(value, "isoformat") else value)
+
+
+_VALUE_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, default=_as_text)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -66,7 +78,7 @@ def to_bytes(data: bytes | str) -> bytes:
 
 
 def encode_value(value: object) -> bytes:
-    """Every type but bytes and str becomes JSON."""
+    """Every type but bytes and str becomes JSON, with a UUID, Decimal, date or time as text."""
     if isinstance(value, (bytes, str)):
         return to_bytes(value)
     return _VALUE_ENCODER.encode(value).encode()

@@ -13,5 +13,5 @@ class Call:
     needs_session: bool  #: The route fails without a session.
     keyed: bool  #: The route takes an Idempotency-Key, which makes a retry safe.
     wait: float  #: The seconds that the server may wait before it answers.
-    #: If it is set, `target` has only the default name, and the client finds the component.
+    #: If it is set, `target` has only the default name, and the server finds the component.
     recipe_type: str = ""

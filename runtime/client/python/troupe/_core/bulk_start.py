@@ -12,7 +12,6 @@ from .._errors import Closed, Error, KeyTaken, OlderServer, OutcomeUnknown, Unav
 from .._log import log
 from .._values import Json, encode_value
 from .batch_limit import SMALL_BATCH_BYTES, TARGET_S, BatchLimit
-from .components import name_of
 from .job_requests import Key, input_fields, key_text, option_fields
 from .runs import Run
 from .transport import MEMBERS_PER_TIMEOUT
@@ -168,11 +167,10 @@ class BulkStart(Generic[Handle]):
         first, scheduler = len(self._started), self._job._scheduler
         runs = ",".join(self._encoded[first:end])
         body = f'{{"job":{_quoted(self._job.name)},"runs":[{runs}]}}'.encode()
-        component = await name_of(scheduler.component)
         earlier_doubt, self._doubt_end = self._doubt_end, max(self._doubt_end, end)
         sent_at = time.monotonic()
         try:
-            reply = await scheduler.sessions.call_encoded(component, "start_runs", body)
+            reply = await scheduler.sessions.call_encoded(scheduler.component, "start_runs", body)
         except Error as error:
             if error.problem.get("result_gone"):  # The keys make another call safe.
                 return True

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 
 from .._values import Json, encode_value
 from .arguments import check_wait
-from .components import Component, name_of
+from .components import Component
 from .session import Session
 
 # A long wait is a series of polls, because a repeated call waits again from the start.
@@ -28,14 +28,13 @@ class Calls:
     async def in_session(self, session: Session, method: str, parameters: Json,
                          key: str | None = None) -> Json:
         """Raises SessionExpired once this session is lost. The default `key` is a new one."""
-        component = await name_of(self._component)
-        response = await session._call(component, method, self._subject | parameters, key)
+        response = await session._call(self._component, method, self._subject | parameters, key)
         return response.json()
 
     async def repeat(self, session: Session, method: str, parameters: Json, key: str) -> Json:
         """Like `in_session`, for a call whose earlier attempts may still arrive."""
-        component = await name_of(self._component)
-        return (await session._repeat(component, method, self._subject | parameters, key)).json()
+        response = await session._repeat(self._component, method, self._subject | parameters, key)
+        return response.json()
 
 
 def milliseconds(seconds: float | None) -> int:

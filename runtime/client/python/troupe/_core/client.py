@@ -10,12 +10,11 @@ from .._tls import File, new_context
 from .._values import (Json, Stat, Znode, bytes_in, encode_json, stat_from, to_bytes,
                        unique_key, znode_target)
 from .api_call import Call
-from .components import QUEUES, SERVICES, TASKS, Component, Components
+from .components import QUEUES, SERVICES, TASKS, Component, LockMounts
 from .port import Port
 from .runner import Runner
-from .session import Sessions
+from .session import Sessions, recipe_headers
 from .transport import JSON_CONTENT, Request, Response, Transport
-from .wrong_address import WRONG_ADDRESS
 
 DEFAULT_SESSION_TIMEOUT_S = 10
 
@@ -49,7 +48,7 @@ class Client:
         self._sessions = Sessions(transport, limits)
         self._registrations: list[_lazy.registrations.Registrations] = []  # Only the first counts.
         self._unclaimed: list[_lazy.queues.Unclaimed] = []
-        self._components = Components(transport)
+        self._find_lock = LockMounts(transport).find
         self._schedulers: dict[Component, _lazy.scheduler.Scheduler] = {}
 
     async def _open(self, waits: bool) -> None:
@@ -67,7 +66,7 @@ class Client:
                 await self._refuse_shorter_timeout((await self._sessions.shared()).timeout)
                 return runner.succeeded()
             except INTERRUPTIONS as error:
-                if isinstance(error, TlsError) or WRONG_ADDRESS in str(error):
+                if isinstance(error, TlsError) or error.problem.get("wrong_address"):
                     raise
                 if not waits:
                     if not isinstance(error, OlderServer):
@@ -132,8 +131,9 @@ class Client:
 
     async def set(self, path: str, data: bytes | str, *, version: int | None = None) -> Stat:
         """Sets the data of an existing znode, if it has this version."""
-        result = await self._apply("set", path, data=to_bytes(data), version=version)
-        return stat_from(result["stat"])
+        condition = {"If-Match": "*" if version in (None, -1) else f'"{version}"'}
+        request = Request("PUT", znode_target("tree", path), to_bytes(data), condition)
+        return stat_from((await self._write(request)).json()["stat"])
 
     async def set_acl(self, path: str, acl: Sequence[Json]) -> Stat:
         """Replaces a znode's ACL."""
@@ -160,9 +160,10 @@ class Client:
 
     async def invoke(self, call: Call) -> bytes:
         """Sends a call of the generated classes in `troupe.api`, and returns its response."""
-        is_read, target = call.method == "GET", await self._components.target_of(call)
-        request = Request(call.method, target, call.body, JSON_CONTENT if call.body else {},
-                          call.wait, is_write=not is_read, is_repeatable=is_read or call.keyed)
+        is_read = call.method == "GET"
+        headers = recipe_headers(call.recipe_type) if call.body or call.keyed else {}
+        request = Request(call.method, call.target, call.body, headers, call.wait,
+                          is_write=not is_read, is_repeatable=is_read or call.keyed)
         if call.target == "/v1/txn":
             return (await self._write(request)).body
         if call.keyed or call.needs_session:
@@ -172,30 +173,29 @@ class Client:
 
     async def leader(self, name: str) -> bytes | None:
         """Returns the value of an election's leader, or None if there is no leader."""
-        component, path = await self._components.find_lock(name)
+        component, path = await self._find_lock(name)
         claims = (await self._call(component, "claims", {"path": path}))["claims"]
         return next((bytes_in(claim, "data") for claim in claims
                      if claim["holds"] and not claim["ghost"]), None)
 
     def observe(self, name: str) -> "_lazy.terms.Terms":
         """Returns an iterator over an election's current term, and each new term or value."""
-        return _lazy.terms.Terms(self._sessions, self._components.find_lock, name)
+        return _lazy.terms.Terms(self._sessions, self._find_lock, name)
 
     def job(self, name: str, *, recipe: str | None = None) -> "_lazy.jobs.Job":
         """Returns the handle of a job of the scheduler `recipe`. It sends no request."""
-        component = self._components.choose(recipe, TASKS)
+        component = recipe or TASKS
         scheduler = self._schedulers.get(component) or self._schedulers.setdefault(
             component, _lazy.scheduler.Scheduler(self._transport, self._sessions, component))
         return _lazy.jobs.Job(scheduler, name)
 
     def queue(self, name: str, *, recipe: str | None = None) -> "_lazy.queues.Queue":
         """Returns a work queue of the component `recipe`. The first put creates it."""
-        component = self._components.choose(recipe, QUEUES)
-        return _lazy.queues.Queue(self._sessions, component, name, self._unclaimed)
+        return _lazy.queues.Queue(self._sessions, recipe or QUEUES, name, self._unclaimed)
 
     def service(self, name: str, *, recipe: str | None = None) -> "_lazy.services.Service":
         """Returns a service of the component `recipe`. The first registration creates it."""
-        component = self._components.choose(recipe, SERVICES)
+        component = recipe or SERVICES
         if not self._registrations:
             self._registrations.append(_lazy.registrations.Registrations(self._sessions))
         return _lazy.services.Service(self._sessions, self._registrations[0], component, name)

@@ -208,18 +208,18 @@ class Consumer:
 
     async def _report_failure(self, message: Message, error: Exception) -> None:
         reason = "".join(traceback.format_exception_only(type(error), error)).strip()
-        delay = self._settings.delay_after(message.deliveries)
+        fields: Json = {}
+        delay = self._settings.retry_delay  # Without a delay, the server backs off.
         if isinstance(error, RetryLater):
             delay = min(error.seconds, MAX_DELAY_S)
-            if await self._runner.retry(lambda: message.nack(delay=delay, reason=reason),
-                                        Intent.FINISH):
-                log.warning("message %s is a dead letter in spite of RetryLater, because it has "
-                            "reached the queue's max_deliveries", message.id)
-        elif isinstance(error, PermanentError):
-            await self._runner.retry(lambda: message._nack(reason, permanent=True), Intent.FINISH)
-        else:
-            await self._runner.retry(lambda: message.nack(delay=delay, reason=reason),
-                                     Intent.FINISH)
+        if isinstance(error, PermanentError):
+            fields["permanent"] = True
+        elif delay is not None:
+            fields["delay_ms"] = milliseconds(delay)
+        is_dead = await self._runner.retry(lambda: message._nack(reason, **fields), Intent.FINISH)
+        if is_dead and isinstance(error, RetryLater):
+            log.warning("message %s is a dead letter in spite of RetryLater, because it has "
+                        "reached the queue's max_deliveries", message.id)
 
     async def _return_interrupted(self, message: Message) -> None:
         if not self._runner.is_inherited:

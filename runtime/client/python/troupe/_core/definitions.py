@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable
 
 from .._errors import NoNode
 from .._values import Json
-from .components import Component, name_of
+from .components import Component
 from .port import Result
 from .session import Sessions
 
@@ -40,5 +40,5 @@ class Definitions:
         return await start()
 
     async def _send(self, job: Json) -> None:
-        await self._sessions.call_repeatable(await name_of(self._component), "define_job",
+        await self._sessions.call_repeatable(self._component, "define_job",
                                              {"job": job, "by_program": True})

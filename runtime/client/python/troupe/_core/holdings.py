@@ -8,7 +8,6 @@ import collections
 import dataclasses
 import enum
 import math
-import random
 
 from .batch_limit import TARGET_S, BatchLimit
 from .messages import MAX_BATCH, Message
@@ -18,7 +17,6 @@ FIRST_BATCH = 16  # On a slow link, a larger one could outlast its visibility ti
 MAX_ACK_DELAY_S = 0.05  # An ack waits this long for a take that can carry it.
 REFUSAL_MEMORY_S = 60.0  # After a refusal of acks inside a take, they go alone for this long.
 MAX_STALL_S = 30  # Prefetched messages go back if no handler has begun or ended for this long.
-MAX_BACKOFF_S = 240  # The jitter adds up to a quarter, which makes five minutes.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,12 +38,6 @@ class Settings:
     def is_serial(self) -> bool:
         """Whether the consumer holds one message at most, so that no two of its steps overlap."""
         return self.concurrency == 1 and self.prefetch == 0
-
-    def delay_after(self, deliveries: int) -> float:
-        """Returns the seconds that a message waits after the failure of this delivery."""
-        if self.retry_delay is not None:
-            return self.retry_delay
-        return min(1 << min(max(deliveries - 1, 0), 8), MAX_BACKOFF_S) * random.uniform(1, 1.25)
 
 
 class Phase(enum.IntEnum):

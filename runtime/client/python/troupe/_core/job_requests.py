@@ -16,10 +16,6 @@ Labels = Iterable[str]
 Costs = Mapping[str, int]
 
 MAX_ACTIVE = 3000  # The server's limit.
-MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
-MAX_LABELS = 16  # The server's limits on a run's placement.
-MAX_COST_LABELS = 64
-MAX_COST = 10_000
 DEFAULT_BACKLOG = 100_000
 
 _FAILURE_TARGETS = ("receiver", "webhook", "queue", "topic", "job")
@@ -75,36 +71,22 @@ def _time_ms(at: datetime.datetime) -> int:
 
 
 def checked_priority(priority: int) -> int:
-    if priority not in range(10):
+    if priority not in range(10):  # The server reads -1 as `not set`.
         raise _invalid(f"the priority {priority!r} is invalid; pass 0 (lowest) to 9 (highest)")
     return int(priority)
-
-
-def _checked_label(label: str) -> str:
-    if not isinstance(label, str) or not _NAME.fullmatch(label):
-        raise _invalid(f"the label {label!r} is invalid; use 1 to 64 letters, digits, - and _")
-    return str.__str__(label)
 
 
 def _label_list(labels: Labels) -> list[str]:
     if isinstance(labels, (str, bytes, Mapping)):
         raise TypeError(f'labels must be a list such as ["gpu"], not {type(labels).__name__}')
-    if len(names := sorted(set(map(_checked_label, labels)))) > MAX_LABELS:
-        raise _invalid(f"the run has {len(names)} labels; pass at most {MAX_LABELS}")
-    return names
+    return list(labels)
 
 
 def _cost_list(costs: Costs) -> list[Json]:
     if not isinstance(costs, Mapping):
         raise TypeError('costs must be a dict such as {"north": 0, "east": 5}, not '
                         f"{type(costs).__name__}")
-    if len(costs) > MAX_COST_LABELS:
-        raise _invalid(f"the run has {len(costs)} costs; pass at most {MAX_COST_LABELS}")
-    for label, cost in costs.items():
-        if cost not in range(MAX_COST + 1):
-            raise _invalid(f"the cost {cost!r} of {label} is invalid; pass a whole number from 0 "
-                           f"to {MAX_COST}")
-    return [{"name": _checked_label(label), "amount": int(cost)} for label, cost in costs.items()]
+    return [{"name": label, "amount": cost} for label, cost in costs.items()]
 
 
 def input_fields(parameters: object, tenant: Key | None) -> Json:
@@ -129,9 +111,6 @@ def option_fields(*, priority: int | None, delay: Duration | None, at: datetime.
         raise _invalid("a run can have a delay or a start time, but not both")
     # A negative delay is the rest of a time that has passed.
     if delay is not None and (delay_ms := duration_ms(max(_seconds(delay, "delay"), 0), "delay")):
-        if delay_ms > MAX_DELAY_MS:
-            raise _invalid(f"a delay of {delay_ms // 1000} seconds is over ten years; for a point "
-                           "in time, pass `at=` with a datetime")
         fields["delay_ms"] = delay_ms
     if at is not None:
         fields["start_at_ms"] = _time_ms(at)
@@ -140,9 +119,6 @@ def option_fields(*, priority: int | None, delay: Duration | None, at: datetime.
     if costs is not None and (amounts := _cost_list(costs)):
         fields["costs"] = amounts
     if patience is not None and (patience_ms := duration_ms(patience, "patience")):
-        if patience_ms > MAX_DELAY_MS:
-            raise _invalid(f"a patience of {patience_ms // 1000} seconds is over ten years; to "
-                           "require certain workers, pass `labels`")
         fields["patience_ms"] = patience_ms
     return fields
 
@@ -164,9 +140,6 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
     """Every library must build the same job, or their programs would replace each other's."""
     task: Json = {f"{key}_ms": duration_ms(value, key)
                   for key, value in durations.items() if value is not None}
-    if task.get("backoff_ms", 0) > task.get("max_backoff_ms", math.inf):
-        raise _invalid(f"job {name} has a max_backoff below its backoff, which would cut every "
-                       "wait; raise max_backoff")
     for key in ("timeout", "total_timeout"):
         if task.get(f"{key}_ms") == 0:  # The server reads zero as `no limit`.
             raise _invalid(f"the {key} of job {name} must be positive; pass None for no limit")

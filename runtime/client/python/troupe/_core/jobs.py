@@ -6,14 +6,13 @@ import os
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import Any
 
-from .._errors import Error, JobFull, KeyTaken, OutcomeUnknown, Unavailable
+from .._errors import KeyTaken, OutcomeUnknown, Unavailable
 from .._hints import hinted
 from .._values import Json, unique_key
 from .bulk_start import BulkStart, Item, KeyOf, PerItem
-from .components import name_of
 from .job_requests import (DEFAULT_BACKLOG, MAX_ACTIVE, Costs, Duration, Key, Labels, definition,
                            input_fields, option_fields)
-from .runs import Run
+from .runs import Run, results_of_runs
 from .scheduler import Scheduler
 from .task_function import Around
 from .worker import Task, Worker
@@ -120,8 +119,8 @@ class Job:
         """Starts a run for each item as `start` does, but in few calls. It keeps their order.
 
         `key` is a function of the item. Every other option is such a function, or one value for all
-        items. All items are checked first. After that, an error or an interruption has the runs
-        that have `started`, and those `in_doubt`.
+        items. All keys, tenants and parameters are checked first. After that, an error or an
+        interruption has the runs that have `started`, and those `in_doubt`.
         """
         bulk = BulkStart(self, lambda run: run, priority=priority, delay=delay, at=at,
                          labels=labels, costs=costs, patience=patience)
@@ -130,6 +129,17 @@ class Job:
     def run(self, key: Key) -> Run:
         """Returns the handle of the run that was started with this key. It sends no request."""
         return Run(self._scheduler, self.name, key)
+
+    async def results(self, runs: Iterable[Run], task: str | None = None, *,
+                      timeout: float | None = None) -> list[bytes]:
+        """Waits for runs of this job, and returns their results in order, in few requests.
+
+        It raises what `Run.result` raises for the first run without a result.
+        """
+        runs = list(runs)
+        if other := next((run for run in runs if run.job != self.name), None):
+            raise ValueError(f"{self} cannot read {other}; use that job's handle")
+        return await results_of_runs(runs, task, timeout)
 
     async def _start(self, key: Key | None, fields: Json) -> Run:
         run = self.run(unique_key() if key is None else key)
@@ -141,9 +151,8 @@ class Job:
     async def _request_start(self, run: Run, fields: Json, *, is_key_random: bool) -> Json:
         # The server tells a retry from another start of the key by its Idempotency-Key, which would
         # end with a session. A random key has no other start.
-        sessions = self._scheduler.sessions
+        sessions, component = self._scheduler.sessions, self._scheduler.component
         try:
-            component = await name_of(self._scheduler.component)
             if is_key_random:
                 return await sessions.call_repeatable(component, "start_run", fields)
             return await sessions.call_sessionless(component, "start_run", fields)
@@ -158,8 +167,4 @@ class Job:
             raise
         except KeyTaken as error:
             error.run = run
-            raise
-        except Error as error:
-            if error.code == "quota_exceeded" and f'job "{self.name}" has ' in str(error):
-                raise JobFull(str(error), error.problem) from None
             raise

@@ -18,6 +18,7 @@ from .messages import MAX_BATCH, Message, release
 from .port import Event
 from .runner import Runner, is_set
 from .session import Session, Sessions
+from .transport import MAX_WAIT_MS
 
 HANDOVER_S = 0.25  # The message of a cancelled take waits this long for the client's next take.
 
@@ -121,7 +122,7 @@ class Queue:
         check_visibility(visibility)
         request = {"max": count, "visibility_ms": milliseconds(visibility),
                    "release_with_session": release_with_session}
-        for wait_ms in polls(wait):
+        for wait_ms in polls(wait, MAX_WAIT_MS / 1000):  # Each call begins at the end of the line.
             session, key = await self._sessions.shared(), unique_key()
             terms = (self._component, self.name, session, visibility, release_with_session)
             if left := [entry for entry in self._unclaimed if entry.terms == terms][:count]:

@@ -4,17 +4,11 @@ import contextlib
 import time
 from collections.abc import Callable
 
-from .._values import Json, encode_json
-from .components import Component, known_name_of, name_of
+from .._values import Json
+from .components import Component
 from .port import Event
-from .session import call_target
-from .transport import (CHECK_S, FAILURES, JSON_CONTENT, MEMBERS_PER_TIMEOUT, Exchange, Request,
-                        Transport)
-
-
-def _request(component: str, method: str, fields: Json) -> Request:
-    return Request("POST", call_target(component, method), encode_json(fields), JSON_CONTENT,
-                   fields.get("wait_ms", 0) / 1000, is_write=False)
+from .session import call_request
+from .transport import CHECK_S, FAILURES, MEMBERS_PER_TIMEOUT, Exchange, Transport
 
 
 class Reads:
@@ -27,15 +21,14 @@ class Reads:
 
     async def __call__(self, method: str, fields: Json, cancel: Event | None = None) -> Json:
         """Repeats the call until a member serves it, as `Transport.send` does."""
-        request = _request(await name_of(self._component), method, fields)
+        request = call_request(self._component, method, fields, is_write=False)
         return (await self._transport.send(request, cancel)).json()
 
     async def once(self, method: str, fields: Json, deadline: float,
                    is_unwanted: Callable[[], bool]) -> Json | None:
         """Makes one attempt, which ends soon after the deadline. Any failure gives None."""
-        if not (component := known_name_of(self._component)):
-            return None
-        request, transport = _request(component, method, fields), self._transport
+        request = call_request(self._component, method, fields, is_write=False)
+        transport = self._transport
         start, patience = time.monotonic(), transport.timeout / MEMBERS_PER_TIMEOUT
         end = min(start + request.wait + patience, max(deadline, start) + CHECK_S)
         with (contextlib.suppress(*FAILURES),

@@ -7,6 +7,7 @@ from .._errors import AuthFailed, Closed, Error, NoNode, SessionExpired, Stopped
 from .._fork import reset_in_children
 from .._log import log
 from .._values import Json
+from .components import Component
 from .calls import POLL_S, Calls
 from .runner import Runner
 from .session import Session, Sessions
@@ -78,11 +79,11 @@ class Registrations:
     def _forget_parent(self) -> None:
         self._kept, self._has_job = {}, False
 
-    async def register(self, component: str, service: str, request: Json) -> str:
+    async def register(self, component: Component, service: str, request: Json) -> str:
         """Registers an instance, and returns its id. An instance with a TTL needs no care."""
         async def add() -> str:
             results = await call.in_session(session, "register", request)
-            key = InstanceKey(component, service, results["id"])
+            key = InstanceKey(str(component), service, results["id"])
             self._kept.pop(key, None)
             if not request["ttl_ms"]:
                 # No caller could handle MaxOutageExceeded, and the service itself is still alive.

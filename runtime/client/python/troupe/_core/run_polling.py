@@ -73,14 +73,13 @@ class Polling:
             cost += PAGE_COST_S
             try:
                 page = await self._reads("list_runs", {"job": job, "state": "active", "limit": 1000,
-                                                       "after": after})
+                                                       "after": after, "skip_history": True})
             except INTERRUPTIONS:
                 raise
             except Exception:  # Each wait gets the error of its own check.
                 return cost
             active.update(each["run"] for each in page["runs"])
-            after = page["next"]
-            if not after or "/h/" in after:  # The remaining pages are the history.
+            if not (after := page["next"]):
                 return cost
 
     async def _check(self, wait: Wait) -> float:

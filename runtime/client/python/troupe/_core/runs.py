@@ -1,6 +1,5 @@
 """The handle of a run (docs/recipes/submitting-work.md)."""
 
-import contextlib
 import dataclasses
 import json
 import math
@@ -9,7 +8,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from .._errors import NoNode, NoResult, RunCancelled, RunFailed, RunTimeout, TaskCancelled
+from .._errors import NoNode, NoResult, RunTimeout, TaskCancelled
 from .._hints import hinted
 from .._lifecycle import INTERRUPTIONS, Intent, Outage
 from .._log import log
@@ -18,11 +17,10 @@ from .job_requests import Key, checked_priority, key_text, run_name
 from .own_job import current_task
 from .run_polling import describe_run
 from .scheduler import Scheduler
-from .task_results import checked_result, describe_task_status
+from .task_results import read_outcomes, result_in
 from .transport import CHECK_S
 
-# Up to this size, reading a run's tasks is cheaper than `describe_job`, which reads the job's runs.
-SMALL_RUN_TASKS = 8
+MAX_PAGE_RUNS = 250  # The server answers for no more in one call.
 
 
 @dataclasses.dataclass(frozen=True, eq=False)
@@ -95,16 +93,15 @@ class Run:
         skipped or fanned-out task, among several final tasks, and for a run in the history. Raises
         IncompleteResult if the worker has cut the result or masked a secret in it.
         """
-        name, details = await _ResultReader(self, timeout).single_task(task)
-        return checked_result(details, f"task {name} of {self}")
+        return result_in((await _EndWait(self, timeout).outcomes(task))[0])
 
     async def json(self, task: str | None = None, *, timeout: float | None = None) -> Any:
         """Like `result`, but decodes JSON. An empty result gives None.
 
         Also raises NoResult if the result is not JSON.
         """
-        name, details = await _ResultReader(self, timeout).single_task(task)
-        result = checked_result(details, f"task {name} of {self}")
+        outcome, = await _EndWait(self, timeout).outcomes(task)
+        result, name = result_in(outcome), outcome["task"]
         try:
             return json.loads(result) if result else None
         except ValueError as error:
@@ -117,11 +114,7 @@ class Run:
 
         An item that was skipped or marked as succeeded has an empty result.
         """
-        reader = _ResultReader(self, timeout)
-        name, details = await reader.finished_task(task)
-        if not details["fanned_out"]:
-            return [checked_result(details, f"task {name} of {self}")]
-        return [await reader.item_result(f"{name}~{index}") for index in range(details["items"])]
+        return list(map(result_in, await _EndWait(self, timeout).outcomes(task, items=True)))
 
     async def cancel(self) -> None:
         """Cancels the run, unless it has ended. `wait` returns once its tasks have stopped."""
@@ -183,7 +176,7 @@ class _EndWait:
         self._is_interrupted = _watch_for_cancellation(task.cancelled if task else None)
 
     async def ended(self) -> Json:
-        """Returns the run's `summary`, with its `tasks` or perhaps its final task's `details`."""
+        """Returns the run's `summary`, and perhaps its final task's `outcome`."""
         try:
             while (found := await self._next_end()) is None:
                 await self._pause(1)
@@ -191,15 +184,23 @@ class _EndWait:
         except NoNode as error:
             raise self._run._missing(error) from None
 
-    async def with_tasks(self, ended: Json) -> Json:
-        """Returns the result of `describe_run`. After a repair, it waits for the new end."""
-        while "tasks" not in ended:
-            with contextlib.suppress(NoNode):  # The next wait explains it.
-                described = await self.read("describe_run", run=self._run.name)
-                if described.get("summary") and described["summary"]["state"] != "active":
-                    return described
-            ended = await self.ended()
-        return ended
+    async def outcomes(self, task: str | None, items: bool = False) -> list[Json]:
+        """Waits for the run's end, or after a repair for its new end."""
+        if task and not isinstance(task, str):
+            raise TypeError(f"the first argument names a task; pass a timeout as timeout={task!r}")
+        while True:
+            final = (await self.ended()).get("outcome")
+            if final and not items and (not task or (final["code"], final["task"]) == ("ok", task)):
+                outcomes = [final]
+            else:
+                try:
+                    outcomes = await read_outcomes(self.read, runs=[self._run.name],
+                                                   task=task or "", items=items)
+                except NoNode:
+                    await self.ended()  # It explains a missing run.
+                    raise
+            if not outcomes or outcomes[-1]["code"] != "active":
+                return outcomes
 
     async def read(self, method: str, **fields: object) -> Json:
         """Continues through outages."""
@@ -257,116 +258,22 @@ class _EndWait:
                           f"wait again, or cancel it ({reason})")
 
 
-def _failure_reason(dead: Json) -> str:
-    """Explains a dead task that has no error message."""
-    if not dead["attempts"]:
-        return str(dead["reason"])
-    last = dead["attempts"][-1]["reason"]
-    if last == "attempts_exhausted":  # Only the loss of its worker ends an attempt in this way.
-        return (f"the worker {dead['attempts'][-1]['worker']} was lost during the last attempt, "
-                "and max_losses allows no more; check whether the task crashes or blocks the "
-                "worker's process")
-    verb = "timed out" if last.endswith("_timeout") else "ended"
-    return f"{dead['reason']}; the last attempt {verb} ({last})"
+async def results_of_runs(runs: list[Run], task: str | None, timeout: float | None) -> list[bytes]:
+    """Waits for the last active run of a page, because the earlier ones then have mostly ended."""
+    def wait_for(run: Run) -> _EndWait:
+        return _EndWait(run, None if timeout is None else timeout - (time.monotonic() - began))
 
-
-class _ResultReader:
-    """The reads of one call of `result` or `results`, which share its timeout."""
-
-    def __init__(self, run: Run, timeout: float | None) -> None:
-        self._run = run
-        self._wait = _EndWait(run, timeout)
-
-    async def finished_task(self, name: str | None) -> tuple[str, Json]:
-        """Waits for the run's end. Returns the task's name and details, or raises why it cannot."""
-        if name and not isinstance(name, str):
-            raise TypeError(f"the first argument names a task; pass a timeout as timeout={name!r}")
-        ended = await self._wait.ended()
-        details = ended.get("details")
-        if details and details["state"] == "succeeded" and (name or ended["task"]) == ended["task"]:
-            return ended["task"], details
+    results: list[bytes] = []
+    began = time.monotonic()
+    while page := runs[len(results):len(results) + MAX_PAGE_RUNS]:
         try:
-            return await self._select(await self._wait.with_tasks(ended), name)
-        except NoNode:  # The run may just have been archived or deleted.
-            return await self._select(await self._described_end(), name)
-
-    async def single_task(self, wanted: str | None) -> tuple[str, Json]:
-        name, details = await self.finished_task(wanted)
-        if details["fanned_out"]:
-            raise NoResult(f"task {name} of {self._run} is fanned out; call `results`, or name an "
-                           f"item such as {name}~0")
-        return name, details
-
-    async def item_result(self, name: str) -> bytes:
-        """An item can fail after its fan-out was marked as succeeded or skipped."""
-        item = await self.task(name)
-        if item["state"] not in ("succeeded", "skipped"):
-            await self._refuse(await self._described_end(), name, item)
-        return checked_result(item, f"task {name} of {self._run}")
-
-    async def task(self, name: str) -> Json:
-        return await self._wait.read("describe_task", run=self._run.name, task=name)
-
-    async def _task_status(self, name: str) -> Json:
-        return await describe_task_status(self._wait.read, run=self._run.name, task=name)
-
-    async def _described_end(self) -> Json:
-        return await self._wait.with_tasks(await self._wait.ended())
-
-    async def _select(self, ended: Json, name: str | None) -> tuple[str, Json]:
-        is_archived = ended["summary"].get("archived")
-        if not name or is_archived:
-            await self._require_success(ended, name)
-        if ended["summary"].get("evicted"):
-            raise NoResult(f"{self._run} has succeeded, but has moved to the history early, "
-                           "because the scheduler was short of room; read results sooner, or raise "
-                           "the job's quota, max_mount_bytes or tree.max_bytes")
-        if is_archived:
-            raise NoResult(f"{self._run} has succeeded, but has moved to the history, which keeps "
-                           "no results; read them sooner, or raise the option keep_runs")
-        name = name or await self._final_task(ended)
-        details = await self.task(name)
-        if details["state"] != "succeeded" and not await self._is_partly_skipped(name, details):
-            await self._refuse(ended, name, details)
-        return name, details
-
-    async def _is_partly_skipped(self, name: str, details: Json) -> bool:
-        """One skipped item makes a fan-out skipped. If it never began, its rule has skipped all."""
-        return bool(details["state"] == "skipped" and details["items"]
-                    and (await self._task_status(f"{name}~0"))["reason"] != "upstream_rule")
-
-    async def _refuse(self, ended: Json, name: str, details: Json) -> None:
-        await self._require_success(ended, name)
-        raise NoResult(f"task {name} of {self._run} is {details['state']}, so it has no result")
-
-    async def _require_success(self, ended: Json, wanted: str | None) -> None:
-        if ended["summary"]["state"] == "succeeded":
-            return
-        if ended["summary"]["state"] == "cancelled":
-            raise RunCancelled(f"{self._run} was cancelled")
-        dead = [task for task in ended["tasks"]
-                if task["state"] == "dead" and task["reason"] != "upstream_rule"]
-        if not dead:  # The list of a large run is incomplete.
-            raise RunFailed(f"{self._run} has failed; see `troupe tasks logs {self._run.job} "
-                            f"{self._run.name}`")
-        task = next((each for each in dead if each["task"] == wanted), dead[0])
-        error = task["attempts"][-1]["error"] if task["attempts"] else ""
-        with contextlib.suppress(NoNode):  # The history has only the start of the message.
-            error = (await self._task_status(task["task"]))["error"]
-        error = error or _failure_reason(task)
-        raise RunFailed(f"task {task['task']} of {self._run} has failed: {error}",
-                        {"task": task["task"], "error": error})
-
-    async def _final_task(self, ended: Json) -> str:
-        names: list[str] = [task["task"] for task in ended["tasks"] if "~" not in task["task"]]
-        if ended["summary"]["tasks"] > SMALL_RUN_TASKS:
-            job = await self._wait.read("describe_job", revision=ended["summary"]["revision"])
-            tasks = job["definition"]["tasks"]
-            names = [task["name"] for task in tasks]
-        else:
-            tasks = [await self._task_status(name) for name in names] if len(names) > 1 else []
-        final = sorted(set(names).difference(*(task.get("depends_on") or () for task in tasks)))
-        if len(final) != 1:
-            raise NoResult(f"{self._run} has {len(final)} final tasks; name one, such as "
-                           + " or ".join(final[:2]))
-        return final[0]
+            outcomes = (await wait_for(page[0]).read(
+                "read_results", runs=[run.name for run in page], task=task or ""))["outcomes"]
+        except NoNode:
+            await wait_for(page[0]).ended()  # It explains a missing run.
+            raise
+        active = [index for index, outcome in enumerate(outcomes) if outcome["code"] == "active"]
+        results += map(result_in, outcomes[:active[0]] if active else outcomes)
+        if active:
+            await wait_for(page[active[-1]]).ended()
+    return results

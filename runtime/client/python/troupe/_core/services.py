@@ -10,7 +10,7 @@ from .._picker import Instance, Picker, Strategy
 from .._values import Json
 from .arguments import check_positive
 from .calls import POLL_S, Calls, milliseconds
-from .components import Component, name_of
+from .components import Component
 from .registrations import InstanceKey, Registrations
 from .runner import Runner
 from .session import Sessions
@@ -169,7 +169,7 @@ class Service:
                    "check": check, "interval_ms": milliseconds(interval)}
         # A caller that is cancelled never learns an id that the server has chosen.
         return await self._sessions.port.shielded(
-            self._registrations.register(await name_of(self._component), self.name, request),
+            self._registrations.register(self._component, self.name, request),
             undo=None if instance_id else self.deregister)
 
     async def deregister(self, instance_id: str) -> bool:
@@ -177,7 +177,7 @@ class Service:
 
         If this client keeps the id registered, a registration that has replaced its own stays.
         """
-        token = await self._registrations.forget(await self._key(instance_id))
+        token = await self._registrations.forget(self._key(instance_id))
         return bool((await self._call("deregister", id=instance_id, token=token))["removed"])
 
     async def heartbeat(self, instance_id: str) -> None:
@@ -189,7 +189,7 @@ class Service:
         """Sets the weight, the reported load, or both."""
         await self._call("update", id=instance_id, weight=weight, load=load)
         if weight is not None:
-            self._registrations.set_weight(await self._key(instance_id), weight)
+            self._registrations.set_weight(self._key(instance_id), weight)
 
     async def drain(self, instance_id: str, draining: bool = True) -> None:
         """Takes an instance out of the traffic, also across its restarts, or puts it back."""
@@ -223,5 +223,5 @@ class Service:
         """Deletes the service, which must have no instances."""
         await self._call("delete")
 
-    async def _key(self, instance_id: str) -> InstanceKey:
-        return InstanceKey(await name_of(self._component), self.name, instance_id)
+    def _key(self, instance_id: str) -> InstanceKey:
+        return InstanceKey(str(self._component), self.name, instance_id)

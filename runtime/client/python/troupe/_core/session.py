@@ -16,9 +16,10 @@ from .._lifecycle import Limits
 from .._log import log
 from .._values import Json, encode_json, unique_key, wait_seconds
 from .clock import now
+from .components import TYPE_HEADER, Component, Default
 from .grants import is_grant
 from .idling import prolonged
-from .own_job import with_own_job_flag
+from .own_job import task_header
 from .transport import FAILURES, JSON_CONTENT, MAX_BACKOFF_S, RETRY, Request, Response, Transport
 
 CLOSE_TIMEOUT_S = 3.0
@@ -28,15 +29,22 @@ EPHEMERAL = re.compile(rb'"ephemeral": ?true')  # In the body of a transaction.
 
 
 @functools.lru_cache
-def call_target(component: str, method: str) -> str:
+def _call_target(component: str, method: str) -> str:
     names = "/".join(urllib.parse.quote(name, safe="") for name in (component, method))
     return f"/v1/recipes/{names}"
 
 
-def _call_request(component: str, method: str, parameters: Json) -> Request:
+def recipe_headers(recipe_type: str) -> dict[str, str]:
+    return JSON_CONTENT | task_header() | ({TYPE_HEADER: recipe_type} if recipe_type else {})
+
+
+def call_request(component: Component, method: str, parameters: Json, body: bytes | None = None,
+                 is_write: bool = True) -> Request:
+    """`body` replaces the encoded `parameters`."""
     wait_ms = parameters.get("wait_ms", parameters.get("waitMs", 0))
-    return Request("POST", call_target(component, method), encode_json(parameters), JSON_CONTENT,
-                   wait_seconds(float(wait_ms)))
+    return Request("POST", _call_target(str(component), method), body or encode_json(parameters),
+                   recipe_headers(component.recipe_type if isinstance(component, Default) else ""),
+                   wait_seconds(float(wait_ms)), is_write)
 
 
 class Session:
@@ -117,21 +125,22 @@ class Session:
         # The server needs the keys of a session in ascending order.
         return await self._write_mutex.run(send)
 
-    async def call(self, component: str, method: str, parameters: Json) -> Response:
+    async def call(self, component: Component, method: str, parameters: Json) -> Response:
         """Calls a recipe. Every attempt has the same idempotency key."""
         return await self._call(component, method, parameters, None)
 
-    async def _call(self, component: str, method: str, parameters: Json,
+    async def _call(self, component: Component, method: str, parameters: Json,
                     key: str | None) -> Response:
-        request = _call_request(component, method, parameters)
+        request = call_request(component, method, parameters)
         # Rarer keepalives would notice a silent member later than short polls do.
         if self.timeout <= self._transport.timeout:
             request = prolonged(request, self._transport.disturbed_at)
         return await self._send(request, key or unique_key())
 
-    async def _repeat(self, component: str, method: str, parameters: Json, key: str) -> Response:
+    async def _repeat(self, component: Component, method: str, parameters: Json,
+                      key: str) -> Response:
         """Sends a call whose earlier attempts may still arrive."""
-        request = _call_request(component, method, parameters)
+        request = call_request(component, method, parameters)
         return await self._send(dataclasses.replace(request, headers=request.headers | RETRY), key)
 
     async def _delete(self) -> None:
@@ -147,7 +156,6 @@ class Session:
 
     async def _send(self, request: Request, key: str | None,
                     timeout: float | None = None) -> Response:
-        request = with_own_job_flag(request)
         headers = request.headers | self._header | ({"Idempotency-Key": key} if key else {})
         doubt = ""
         try:
@@ -262,13 +270,13 @@ class Sessions:
             await session.close()
         raise Closed("the client is closed")
 
-    async def call_repeatable(self, component: str, method: str, parameters: Json) -> Json:
+    async def call_repeatable(self, component: Component, method: str, parameters: Json) -> Json:
         """Makes a call that needs no session, and that is safe to repeat under another key.
 
         It uses the shared session, which keeps the record of a call cheaply. If that is lost, the
         call continues without one, so that an outage costs the client's timeout only once.
         """
-        request, timeout = _call_request(component, method, parameters), self._transport.timeout
+        request, timeout = call_request(component, method, parameters), self._transport.timeout
         deadline = time.monotonic() + timeout
         doubt: Error | None = None
         if (session := self.shared.last) is not None and not session.lost:
@@ -289,20 +297,19 @@ class Sessions:
             await self.shared()
         return reply
 
-    async def call_sessionless(self, component: str, method: str, parameters: Json,
+    async def call_sessionless(self, component: Component, method: str, parameters: Json,
                                timeout: float | None = None) -> Json:
         """Makes a call whose attempts the server recognises, also after the loss of a session."""
-        return await self._send_sessionless(_call_request(component, method, parameters), timeout)
+        return await self._send_sessionless(call_request(component, method, parameters), timeout)
 
-    async def call_encoded(self, component: str, method: str, body: bytes) -> Json:
+    async def call_encoded(self, component: Component, method: str, body: bytes) -> Json:
         """Like `call_sessionless`, for parameters in JSON that ask for no wait."""
-        return await self._send_sessionless(
-            Request("POST", call_target(component, method), body, JSON_CONTENT), None)
+        return await self._send_sessionless(call_request(component, method, {}, body), None)
 
     async def _send_sessionless(self, request: Request, timeout: float | None) -> Json:
         request = dataclasses.replace(
             request, headers=request.headers | {"Idempotency-Key": unique_key()})
-        return (await self._transport.send(with_own_job_flag(request), timeout=timeout)).json()
+        return (await self._transport.send(request, timeout=timeout)).json()
 
     def refuse_new(self) -> list[Session]:
         """Makes `open` raise Closed, and returns the sessions that may still be open."""

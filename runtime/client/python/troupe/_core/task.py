@@ -3,13 +3,12 @@
 import json
 from typing import Any, Protocol
 
-from .._errors import NoResult
 from .._hints import hinted
 from .._task_errors import PermanentError
 from .._task_log import TaskLog
 from .._values import Json, bytes_in, encode_value
 from .port import Port
-from .task_results import checked_result
+from .task_results import read_outcomes, result_in
 
 
 class Caller(Protocol):
@@ -65,7 +64,7 @@ class Task:
 
     async def parameters(self) -> bytes:
         """Returns the parameters of the run."""
-        return bytes_in(self._details or await self._describe(self.name), "parameters")
+        return bytes_in(self._details or await self._describe(), "parameters")
 
     async def json(self) -> Any:
         """Decodes the parameters of the run as JSON. Empty ones give None.
@@ -91,29 +90,25 @@ class Task:
 
         Raises NoResult for a fanned-out task, and IncompleteResult for a cut or masked result.
         """
-        details = await self._describe(task)
-        if details["fanned_out"]:
-            raise NoResult(f"{self._title(task)} is fanned out; call `results_of`, or name an item "
-                           f"such as {task}~0")
-        return checked_result(details, self._title(task))
+        return (await self._upstream(task))[0]
 
     async def results_of(self, task: str) -> list[bytes]:
         """Reads one result for each item of an upstream task, or its only one if it has no fan-out.
 
         An item that has not succeeded has an empty result.
         """
-        details = await self._describe(task)
-        if not details["fanned_out"]:
-            return [checked_result(details, self._title(task))]
-        return [await self.result_of(f"{task}~{index}") for index in range(details["items"])]
+        return await self._upstream(task, items=True)
 
     def _set_details(self, details: Json) -> None:
         self._details = details
         self.key = details["key"]
         self.tenant = details["tenant"]
 
-    def _title(self, task: str) -> str:
-        return f"task {task} of run {self.run} of job {self.job}"
+    async def _upstream(self, task: str, items: bool = False) -> list[bytes]:
+        return list(map(result_in, await read_outcomes(
+            self._registration.call, job=self.job, runs=[self.run], task=task, items=items,
+            upstream=True)))
 
-    async def _describe(self, task: str) -> Json:
-        return await self._registration.call("describe_task", job=self.job, run=self.run, task=task)
+    async def _describe(self) -> Json:
+        return await self._registration.call("describe_task", job=self.job, run=self.run,
+                                             task=self.name)

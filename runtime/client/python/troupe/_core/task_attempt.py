@@ -8,21 +8,18 @@ from collections.abc import Awaitable, Callable
 
 from .._errors import Error
 from .._fork import PerProcess
-from .._lifecycle import INTERRUPTIONS
 from .._log import log
 from .._secrets import Mask, MissingSecret, read_secret
-from .._task_log import LogSender, TaskLog
+from .._task_log import MAX_TAIL_BYTES, TaskLog
 from .._values import Json
-from .port import Event
 from .session import Session
 from .task import Task
 from .task_outcome import MAX_RESULT_BYTES, Outcomes
-from .task_results import describe_task_status
 from .task_turns import TaskTurns
 from .worker_registration import SESSION_CHECK_S, Registration
 from .worker_reports import Reports
 from .worker_slots import NO_SLOT_NOTE, Progress, Slots, Stage
-from .worker_timer import SharedTimer
+from .worker_timer import Timer
 
 PROGRESS_INTERVAL_S = 1.0
 MAX_PROGRESS_BYTES = 1000
@@ -42,7 +39,7 @@ class Services:
     slots: Slots
     turns: TaskTurns
     reports: Reports
-    timer: SharedTimer
+    timer: Timer
 
 
 class Attempt:
@@ -63,10 +60,15 @@ class Attempt:
         self._reported_in = started_in  # The session of the last report `running`.
         self._identity = {name: assignment[name] for name in ("name", "attempt", "fence")}
         self._secret_names: list[str] = assignment.get("secrets", [])
-        self._heartbeat_s = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
+        self.heartbeat_s: float = assignment["heartbeat_timeout_ms"] / 3000 or math.inf
+        # The timer uses the next members while the function runs.
+        self.began = self._heartbeat_due = self._progress_due = math.inf
+        self._sent_progress = b""
+        self._grace_s = 0.0  # The job's `worker_grace`.
+        self._grace_end = math.inf  # It is finite while the worker has no session.
+        self._has_heartbeats = True
         self._timeout_at = math.inf
         self._port = self._registration.port
-        self._returned: Event | None = None  # None until the function has run for a while.
         # Unlike `task.cancelled`, this ignores the end of the grace, and only the worker reads it.
         self._cancelled = self._port.event()
         self._is_revoked = False  # The scheduler has asked for a stop, or the worker has ended.
@@ -136,7 +138,7 @@ class Attempt:
         try:
             if self._cancelled.is_set():
                 return None
-            grace_s = await self._read_details()
+            await self._read_details()
             await self._services.turns.acquire(self._identity["name"], self._cancelled)
             is_reported = self._reported_in is not None and not self._reported_in.lost
             if not is_reported:
@@ -145,7 +147,7 @@ class Attempt:
                 self._timeout_at = time.monotonic() + timeout_ms / 1000
             if not is_reported and not self._cancelled.is_set():
                 self._obey(await self._report(state="running"))
-            return None if self._cancelled.is_set() else await self._execute(grace_s)
+            return None if self._cancelled.is_set() else await self._execute()
         finally:
             self.progress.stage = Stage.OVER
 
@@ -168,29 +170,19 @@ class Attempt:
             self.has_work = False
             self.ended.set()
 
-    async def _describe(self) -> Json:
-        return await describe_task_status(self._registration.call, job=self.task.job,
-                                          run=self.task.run, task=self.task.name)
-
-    async def _read_details(self) -> float:
-        """Gives the task its details, and returns the job's `worker_grace`."""
+    async def _read_details(self) -> None:
         try:
-            details = self._details or await self._describe()
+            details = self._details or await self.task._describe()
         except Error as error:
             log.warning("task %s will be cancelled if the session is lost, because its "
                         "worker_grace cannot be read: %s", self._identity["name"], error)
-            return 0
+            return
         self.task._set_details(details)
-        return float(details["worker_grace_ms"]) / 1000
+        self._grace_s = details["worker_grace_ms"] / 1000
 
-    async def _execute(self, grace_s: float) -> Json | None:
+    async def _execute(self) -> Json | None:
         """Returns None if the function was cancelled, because it may then have returned early."""
-        def supervise() -> None:
-            self._returned = returned = self._port.event()
-            self._port.spawn(self._supervise(returned, grace_s, began), self._name)
-            sender.start(returned)
-
-        self.has_work, began = True, time.monotonic()
+        self.has_work, self.began = True, time.monotonic()
         if self.task._details.get("command"):
             return Outcomes(self.task).of_accident(
                 "no-shell", "the task has a command, which only `troupe worker --shell` runs")
@@ -203,21 +195,16 @@ class Attempt:
                     "output": str(error).encode(errors="replace")}
         if self.task.secrets:
             self.task.log = TaskLog(Mask(self.task.secrets.values()))
-        sender = LogSender(self._port, self.task.log, self._send_output)
-        if self._heartbeat_s < SESSION_CHECK_S:
-            supervise()
-        else:
-            self._services.timer.add(supervise)
+        self._heartbeat_due = self.began + self.heartbeat_s
+        self._progress_due = self.began + SESSION_CHECK_S
+        self._services.timer.add(self)
         try:
             self.progress.stage = Stage.RUNNING
             outcome = await self._services.execute(self)
             return outcome and self._within_size_limit(outcome)
         finally:
             if not self._registration.origin.is_inherited:
-                self._services.timer.cancel(supervise)
-                if self._returned is not None:
-                    self._returned.set()
-                await sender.finish()
+                await self._services.timer.remove(self)
 
     def _may_have_returned_early(self) -> bool:
         """The loss of the task matters only if the function has seen it."""
@@ -233,42 +220,38 @@ class Attempt:
         is_discarded = self.task._details.get("result_use") == "none"
         return outcome | {"output": b""} if is_discarded else Outcomes(self.task).oversized(size)
 
-    async def _send_output(self, offset: int, data: bytes) -> None:
-        await self._registration.call("append_logs",
-                                      chunks=[{**self._identity, "offset": offset, "data": data}])
+    def unsent_log(self, room: int = MAX_TAIL_BYTES, is_last: bool = False) -> list[Json]:
+        """Returns the next chunk for `append_logs`, if there is one that fits."""
+        offset, data = self.task.log._take(room, is_last)
+        return [{**self._identity, "offset": offset, "data": data}] if data else []
 
-    async def _supervise(self, returned: Event, grace_s: float, began: float) -> None:
-        """Sends heartbeats and progress. The first report in a new session reclaims the task."""
-        due, grace_end = began + self._heartbeat_s, math.inf
-        sent_progress, progress_due = b"", began
-        while not await self._port.wait(returned, min(SESSION_CHECK_S, self._heartbeat_s / 4)):
-            progress = self.task._progress
-            session, now = self._registration.session, time.monotonic()
-            if session is None or session.lost:
-                grace_end = min(grace_end, now + grace_s)
-                if now >= grace_end:
-                    self._is_grace_over = True
-                    self.task.cancelled.set()
-            elif self._is_grace_over and self.task.cancelled.was_seen:
-                return
-            elif (session is not self._reported_in or now >= due
-                  or progress != sent_progress and now >= progress_due):
-                try:
-                    await self._send_heartbeat(session, progress)
-                    sent_progress, progress_due = progress, now + PROGRESS_INTERVAL_S
-                    self._reported_in, due, grace_end = session, now + self._heartbeat_s, math.inf
-                    self._retract_cancellation()
-                except INTERRUPTIONS as error:
-                    log.info("a heartbeat of task %s failed: %s", self._identity["name"], error)
-                except Error as error:
-                    log.warning("the heartbeats of task %s ended: %s", self._identity["name"],
-                                error)
-                    return
+    def tick(self, session: Session, is_lost: bool, now: float) -> bool:
+        """Returns whether a heartbeat is due. The first one in a new session reclaims the task."""
+        if is_lost:
+            self._grace_end = min(self._grace_end, now + self._grace_s)
+            if now >= self._grace_end:
+                self._is_grace_over = True
+                self.task.cancelled.set()
+            return False
+        if not self._has_heartbeats or self._is_grace_over and self.task.cancelled.was_seen:
+            return False
+        return (session is not self._reported_in or now >= self._heartbeat_due
+                or now >= self._progress_due and self.task._progress != self._sent_progress)
 
-    async def _send_heartbeat(self, session: Session, progress: bytes) -> None:
-        output = self.task.log._mask.apply(progress)[:MAX_PROGRESS_BYTES]
-        self._obey((await self._registration.call_in(session, "report", reports=[
-            {**self._identity, "state": "running", "output": output}]))["replies"][0])
+    def heartbeat(self, progress: bytes) -> Json:
+        return {**self._identity, "state": "running",
+                "output": self.task.log._mask.apply(progress)[:MAX_PROGRESS_BYTES]}
+
+    def note_heartbeat(self, session: Session, progress: bytes, reply: str, sent_at: float) -> None:
+        self._obey(reply)
+        self._sent_progress, self._progress_due = progress, sent_at + PROGRESS_INTERVAL_S
+        self._reported_in, self._heartbeat_due = session, sent_at + self.heartbeat_s
+        self._grace_end = math.inf
+        self._retract_cancellation()
+
+    def end_heartbeats(self, error: Error) -> None:
+        log.warning("the heartbeats of task %s ended: %s", self._identity["name"], error)
+        self._has_heartbeats = False
 
     def _retract_cancellation(self) -> None:
         """A reclaimed task goes on, if its function has not seen the end of the grace."""
@@ -300,6 +283,6 @@ class Attempt:
         """A lost task needs no report: the scheduler retries it, and counts no failure."""
         log.warning("task %s was cancelled, because the worker had no session for its worker_grace",
                     self._identity["name"])
-        if (await self._describe())["state"] in ("running", "cancelling"):
+        if (await self.task._describe())["state"] in ("running", "cancelling"):
             await self._report(state="failed", error_class="worker-restarted",
                                output="the worker lost its session during this attempt")

@@ -58,7 +58,7 @@ async def call_function(port: Port, function: TaskFunction, task: Task,
                         on_return: Callable[[], bool]) -> Json | None:
     """Returns the final report, unless `on_return` says that the function's outcome is void."""
     origin, counts = Origin(), False
-    current = CurrentTask(task.job, task._assignment["name"], task.cancelled)
+    current = CurrentTask(task._assignment["name"], task.cancelled)
     try:
         with _django.dropping_broken_connections(port), capturing(task.log), executing(current):
             try:

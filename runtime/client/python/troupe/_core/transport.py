@@ -164,7 +164,7 @@ class Attempts:
             return
         if text := await self._transport.port.run_blocking(
                 lambda: explain_wrong_ports(connections.members)):
-            raise Unavailable(text) from None
+            raise Unavailable(text, {"wrong_address": True}) from None
 
     async def failed(self, exchange: "Exchange", error: Exception) -> None:
         """Returns when the next attempt is due, or raises the request's final error."""

@@ -30,7 +30,7 @@ from .worker_processes import Processes
 from .worker_registration import Registration
 from .worker_reports import Receiver, Reports
 from .worker_slots import Offer, Slots, Stage
-from .worker_timer import SharedTimer
+from .worker_timer import Timer
 
 POLL_MS = 1000
 # While all slots are taken, a poll can only bring a cancellation, so a short task needs no poll.
@@ -56,8 +56,7 @@ class _Attempts:
         self._registration = registration
         self._slots = slots
         self._services = Services(registration, execute, slots, TaskTurns(registration.port),
-                                  Reports(registration, self._receiver),
-                                  SharedTimer(registration.port))
+                                  Reports(registration, self._receiver), Timer(registration))
         self._has_room = registration.port.event()  # Only a poll clears it.
         self._runner = runner
         self._mutex = PerProcess(threading.Lock)  # For the next three members.

@@ -11,13 +11,14 @@ from .._fork import Origin
 from .._lifecycle import INTERRUPTIONS
 from .._log import log
 from .._values import Json, unique_key
-from .components import Component, name_of
+from .components import Component
 from .session import RenewedSession, Session, Sessions
 from .transport import Request
 from .worker_load import Load, LoadMeter
 from .worker_slots import Offer
 
 SESSION_CHECK_S = 0.25
+READS = ("describe_task", "read_results")  # They need no worker.
 PREFIX = r"[A-Za-z0-9_-]{1,40}"
 
 
@@ -128,10 +129,10 @@ class Registration:
                        for key, value in fields.items())
 
     async def call_in(self, session: Session, method: str, /, **parameters: object) -> Json:
-        if not method.startswith("describe_"):
+        if method not in READS:
             parameters["worker"] = self._name
         try:
-            return (await session.call(await name_of(self._component), method, parameters)).json()
+            return (await session.call(self._component, method, parameters)).json()
         except NoAuth:  # The scheduler's answer to a session that no longer has the name.
             await session._confirm()
             raise
@@ -141,7 +142,7 @@ class Registration:
         has_warned = False
         while True:
             if self.origin.is_inherited:
-                if method != "describe_task":
+                if method not in READS:
                     raise Closed("the worker belongs to the parent process")
                 return await self.call_in(await self._sessions.shared(), method, **parameters)
             if (session := self.session) is not None and not session.lost:

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from .port import Member
 
-WRONG_ADDRESS = "wrong address: "  # The error begins so.
 PROBE_TIMEOUT_S = 1.0
 PROBE = b"srvr / \r\n\r\n"  # A four-letter word for ZooKeeper, and invalid in the other protocols.
 ZOOKEEPER_REPLIES = (b"Zookeeper", b"This ZooKeeper", b"srvr is not")
@@ -27,7 +26,7 @@ def explain_wrong_ports(members: Sequence[Member]) -> str | None:
     if not (kind := _port_kind(members[0])) or not all(map(_port_kind, members[1:])):
         return None
     host = urllib.parse.urlsplit(members[0].url).hostname or ""
-    return (f"{WRONG_ADDRESS}{members[0].url} is a {kind} port; use the gateway.http port, by "
+    return (f"wrong address: {members[0].url} is a {kind} port; use the gateway.http port, by "
             f"default http://{f'[{host}]' if ':' in host else host}:2180"
             + (LOCAL_ENSEMBLE if host in ("127.0.0.1", "localhost") else ""))
 

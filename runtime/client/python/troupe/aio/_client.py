@@ -149,7 +149,7 @@ class Client(client.Client):
         No other block uses the lock's session meanwhile. A cancellation of the acquire or the
         release closes that session, which is certain to free this lock and affects nothing else.
         """
-        place = await self._components.find_lock(name)
+        place = await self._find_lock(name)
         claim = locks.Claim(*place, kind, to_bytes(data), timeout, on_lost)
         async with self._hold(claim) as held:
             yield held
@@ -159,7 +159,7 @@ class Client(client.Client):
                         timeout: float | None = None, data: bytes | str = b"",
                         on_lost: Callable[[], object] | None = None) -> AsyncIterator[HeldLock]:
         """Holds `count` of a semaphore's `permits` during one block, as `lock` does."""
-        place = await self._components.find_lock(name)
+        place = await self._find_lock(name)
         claim = locks.Claim(*place, "", to_bytes(data), timeout, on_lost, permits, count)
         async with self._hold(claim) as held:
             yield held
@@ -186,7 +186,7 @@ class Client(client.Client):
 
         Without `timeout`, the candidate waits across outages. Cancel its task to withdraw it.
         """
-        place = await self._components.find_lock(name)
+        place = await self._find_lock(name)
         claim = locks.Claim(*place, "leader", to_bytes(value), timeout, on_lost)
         async with locks.lead(self._sessions, claim, None) as term:
             try:
@@ -218,7 +218,7 @@ class Client(client.Client):
         `around(task)` returns a context manager, plain or `async`, in which the worker calls the
         function. It ends before the report, and its exception fails the attempt.
         """
-        component = self._components.choose(recipe, components.TASKS)
+        component = recipe or components.TASKS
         return lambda function: Worker(self._sessions, component, function, slots, labels, jobs,
                                        secrets_dir, name_prefix, resources, load, processes, around,
                                        max_tasks_per_child)

@@ -147,6 +147,10 @@ class Command:
     async def results(self, job, key, task=None):
         return [result.decode() for result in await self.client.job(job).run(key).results(task)]
 
+    async def results_many(self, job, keys):
+        handle = self.client.job(job)
+        return [result.decode() for result in await handle.results(map(handle.run, keys))]
+
     async def json(self, job, key):
         return await self.client.job(job).run(key).json()
 
@@ -278,7 +282,7 @@ class Command:
                                                stop=self.stopping, **delay, **options)
 
     async def work(self, secrets_dir, label="", job="", load_file="", concurrency=1, effects="",
-                   json=False, default_name=False):
+                   json=False, default_name=False, instant=False):
         async def load():
             return float(await asyncio.to_thread(pathlib.Path(load_file).read_bytes))
 
@@ -300,6 +304,10 @@ class Command:
                 return await self._await_in_handler(data)
             if data.startswith("read "):
                 return await task.result_of(data.split()[1])
+            if data.startswith("collect "):
+                return len(await task.results_of(data.split()[1]))
+            if instant:
+                return data
             is_deaf = data.startswith("deaf") and task.attempt == 1
             result = await self._handle("task", is_deaf, data=data,
                                         attempt=task.attempt, env=task.env, secrets=task.secrets,

@@ -144,6 +144,10 @@ class Command:
     def results(self, job, key, task=None):
         return [result.decode() for result in self.client.job(job).run(key).results(task)]
 
+    def results_many(self, job, keys):
+        handle = self.client.job(job)
+        return [result.decode() for result in handle.results(map(handle.run, keys))]
+
     def json(self, job, key):
         return self.client.job(job).run(key).json()
 
@@ -273,7 +277,7 @@ class Command:
                                          stop=self.stopping, **delay, **options)
 
     def work(self, secrets_dir, label="", job="", load_file="", concurrency=1, effects="",
-             json=False, default_name=False):
+             json=False, default_name=False, instant=False):
         def load():
             return float(pathlib.Path(load_file).read_bytes())
 
@@ -294,6 +298,10 @@ class Command:
                 return self._await_in_handler(data)
             if data.startswith("read "):
                 return task.result_of(data.split()[1])
+            if data.startswith("collect "):
+                return len(task.results_of(data.split()[1]))
+            if instant:
+                return data
             is_deaf = data.startswith("deaf") and task.attempt == 1
             cancelled = threading.Event() if is_deaf else task.cancelled
             result = self._handle(cancelled, "task", data=data,
@@ -336,10 +344,12 @@ class Command:
     def append(self, topic, data, dedup_id=None):
         return self.client.topic(topic).publish(data, dedup_id=dedup_id)
 
-    def subscribe(self, topic, group, latest=False, **options):
+    def subscribe(self, topic, group, latest=False, instant=False, **options):
         with self.client.topic(topic).consumer(group, start="latest" if latest else "earliest",
                                                stop=self.stopping, **options) as records:
             for record in records:
+                if instant:
+                    continue
                 try:
                     self._handle(threading.Event(), "record", data=record.data.decode(),
                                  offset=record.offset, token=str(records.token))
