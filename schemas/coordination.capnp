@@ -753,4 +753,5 @@ struct Error {
   limit @2 :UInt64;
   size @3 :UInt64;
   message @4 :Text;            # for people; empty if the code says it all
+  recipeCode @5 :Text;         # A recipe's own name for the error, such as job_full, if it has one.
 }

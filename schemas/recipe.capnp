@@ -45,6 +45,14 @@ annotation jsonZeroes @0xc81d5e2f7a4b9320 (param) :Void;
 # and adds each of those parameters that it gives as 0, false or "". So a handler can tell them from
 # omitted ones.
 
+annotation jsonOmissionMark @0xc81d5e2f7a4b9321 (param) :Text;
+# Names a hidden Text parameter. A call in JSON that omits this parameter sets that one to "". So a
+# handler can tell the omission from the default, and a leader that lacks the mark ignores it.
+
+annotation jsonSetByTask @0xc81d5e2f7a4b9322 (param) :List(Text);
+# For a Bool. It is true if the header Troupe-Task names a task of the job in the parameter `job`,
+# and the call gives neither this parameter nor one with a listed JSON name.
+
 annotation needsSession @0xc81d5e2f7a4b9306 (method) :Void;
 # The method is useful only in a session that outlives the call. Results with capabilities imply it.
 

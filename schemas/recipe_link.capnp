@@ -75,4 +75,5 @@ struct RecipeAnswer {
   resultGone @12 :Bool;          # The call is a retry whose first result is no longer stored.
   afterLookup @13 :Bool;         # The recipe has found no retry record of the refused call.
   needsAdmin @14 :Bool;          # For the audit log: the call has required the grant `admin`.
+  recipeCode @15 :Text;          # The recipe's own name for the error, if it has one.
 }

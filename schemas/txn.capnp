@@ -123,6 +123,7 @@ struct CallAnswer {
   size @5 :UInt64;
   object @6 :Data;
   needsAdmin @7 :Bool;
+  recipeCode @8 :Data;
 }
 
 # The flat message of a recipe's results, without the fields that are copies from znodes.

@@ -65,6 +65,7 @@ void dns_actor::on_exit() {
   udp_ = nullptr;
   hosts_ = nullptr;
   reads_.clear();
+  waiting_.clear();
   tcp_ = nullptr;
 }
 
@@ -184,7 +185,10 @@ kj::Promise<void> dns_actor::refresh(const std::string& service) {
     read_at = known->second.read_at;
   if (!serving_ || (read_at && ports_.clock.now() - *read_at < max_cache_age)) return kj::READY_NOW;
   auto read = kj::newPromiseAndFulfiller<void>();
-  reads_.emplace(++last_token_, open_read{service, kj::mv(read.fulfiller)});
+  auto& queries_of_service = waiting_[service];
+  queries_of_service.push_back(kj::mv(read.fulfiller));
+  if (queries_of_service.size() > 1) return kj::mv(read.promise);
+  reads_.emplace(++last_token_, service);
   // Without identities, the read sees only what everybody may read.
   tree_.send(role::tree::read_changes{.to = self<troupe::handle<role::tree::changes>>(),
                                       .token = last_token_,
@@ -200,28 +204,36 @@ kj::Promise<void> dns_actor::refresh(const std::string& service) {
 void dns_actor::take_znodes(const role::tree::changes& subtree) {
   auto read = reads_.extract(subtree.token);
   if (read.empty()) return;
-  const auto& service = read.mapped().service;
-  const auto path = mount_ + "/" + service;
-  const auto now = ports_.clock.now();
+  const auto& service = read.mapped();
   if (service.empty()) {
     names_ = service_names{mount_, subtree.changes};
-    names_read_at_ = now;
-    return read.mapped().done->fulfill();
+    names_read_at_ = ports_.clock.now();
+  } else {
+    update_service(service, subtree);
   }
+  auto waiting = waiting_.extract(service);
+  for (auto& done : waiting.mapped())
+    done->fulfill();
+}
+
+void dns_actor::update_service(const std::string& service, const role::tree::changes& subtree) {
+  const auto path = mount_ + "/" + service;
+  const auto now = ports_.clock.now();
   if (subtree.too_large) {
     services_[service] = {lookup::outcome::failed, {}, now};
   } else if (subtree.changes.empty() || subtree.changes.front().path != path ||
              subtree.changes.front().what == role::tree::tree_change::kind::skipped) {
     services_.erase(service);
   } else {
-    auto endpoints = available_endpoints(path, subtree.changes);
+    auto instances = std::move(services_[service].instances);
+    auto endpoints = instances.available(path, subtree.changes);
     const bool has_host_names = std::ranges::any_of(
         endpoints, [](const endpoint& instance) { return ip_bytes(instance.address).empty(); });
-    services_[service] = {lookup::outcome::found, std::move(endpoints), now, has_host_names};
+    services_[service] = {lookup::outcome::found, std::move(endpoints), now, has_host_names,
+                          std::move(instances)};
   }
   if (services_.size() > max_cached_services)
     std::erase_if(services_, [&](const auto& entry) { return entry.first != service; });
-  read.mapped().done->fulfill();
 }
 
 }  // namespace dns

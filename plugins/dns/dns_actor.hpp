@@ -44,10 +44,7 @@ private:
     std::vector<endpoint> endpoints = {};
     troupe::monotonic_time read_at = {};
     bool has_host_names = false;
-  };
-  struct open_read {
-    std::string service;  ///< Empty for the names of all services.
-    kj::Own<kj::PromiseFulfiller<void>> done;
+    service_instances instances = {};
   };
 
   void listen();
@@ -60,6 +57,7 @@ private:
   kj::Promise<std::string> respond(const query& asked, const std::string& service);
   /// Reads the service again unless its entry is recent; for an empty name, `names_`.
   kj::Promise<void> refresh(const std::string& service);
+  void update_service(const std::string& service, const troupe::role::tree::changes& subtree);
   void take_znodes(const troupe::role::tree::changes& subtree);
 
   const troupe::role::tree::actor tree_;
@@ -73,9 +71,12 @@ private:
   bool serving_ = false;
   service_names names_;
   std::optional<troupe::monotonic_time> names_read_at_;
-  std::map<std::string, known_service>
-      services_;                              ///< Only those that exist, by their znode's name.
-  std::map<std::uint64_t, open_read> reads_;  ///< By token.
+  /// Only the services that exist, by their znode's name.
+  std::map<std::string, known_service> services_;
+  /// The service of each open read, by token. An empty name stands for the names of all services.
+  std::map<std::uint64_t, std::string> reads_;
+  /// The queries that share each open read, by its service.
+  std::map<std::string, std::vector<kj::Own<kj::PromiseFulfiller<void>>>> waiting_;
   std::uint64_t last_token_ = 0;
   std::size_t connections_ = 0;
   kj::Own<kj::ConnectionReceiver> tcp_;

@@ -26,26 +26,43 @@ std::uint64_t rank_of(const endpoint& instance) {
 
 }  // namespace
 
-std::vector<endpoint> available_endpoints(const std::string& service, const znode_list& znodes) {
+service_instances::parsed_instance
+service_instances::parse(const troupe::role::tree::tree_change& znode) {
+  const auto parsed = troupe::discovery::parse_instance(znode.data.view());
+  if (!parsed.may_get_traffic()) return {znode.zxid.value};
+  // The scope of an IPv6 address means nothing on another host.
+  const endpoint target{parsed.address.substr(0, parsed.address.find('%')), parsed.port,
+                        parsed.weight};
+  return {znode.zxid.value, target, rank_of(target)};
+}
+
+std::vector<endpoint> service_instances::available(const std::string& service,
+                                                   const znode_list& znodes) {
   std::set<std::string> unavailable;
-  std::multimap<std::uint64_t, endpoint> ranked;
+  std::vector<const parsed_instance*> ranked;
+  auto earlier = std::exchange(by_path_, {});
   for (const auto& znode : znodes) {
     if (znode.path == service) {  // A parent comes before its children.
       unavailable = troupe::discovery::decode_unavailable(znode.data.view());
-    } else if (troupe::parent_path(znode.path) == service &&
-               !unavailable.contains(std::string{troupe::base_name(znode.path)})) {
-      const auto parsed = troupe::discovery::parse_instance(znode.data.view());
-      if (!parsed.may_get_traffic()) continue;
-      // The scope of an IPv6 address means nothing on another host.
-      const endpoint instance{parsed.address.substr(0, parsed.address.find('%')), parsed.port,
-                              parsed.weight};
-      ranked.emplace(rank_of(instance), instance);
+      continue;
     }
+    if (troupe::parent_path(znode.path) != service ||
+        znode.what == troupe::role::tree::tree_change::kind::skipped)
+      continue;
+    const auto known = earlier.find(znode.path);
+    auto& instance = by_path_[znode.path];
+    if (known != earlier.end() && known->second.modified == znode.zxid.value)
+      instance = known->second;
+    else
+      instance = parse(znode);
+    if (instance.target && !unavailable.contains(std::string{troupe::base_name(znode.path)}))
+      ranked.push_back(&instance);
   }
+  std::ranges::stable_sort(ranked, {}, &parsed_instance::rank);
   std::vector<endpoint> found;
   found.reserve(ranked.size());
-  for (auto& [rank, instance] : ranked)
-    found.push_back(std::move(instance));
+  for (const auto* const instance : ranked)
+    found.push_back(instance->target.value());
   return found;
 }
 

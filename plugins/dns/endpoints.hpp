@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,10 +20,25 @@ struct endpoint {
   std::uint32_t weight = 1;
 };
 
-/// `znodes` is the subtree at `service`. The order of the result depends only on the addresses and
-/// ports, so every member cuts a long list at the same instances.
-[[nodiscard]] std::vector<endpoint> available_endpoints(const std::string& service,
-                                                        const znode_list& znodes);
+/// The instances of one service. It parses only the znodes that have changed since the last call.
+class service_instances {
+public:
+  /// `znodes` is the subtree at `service`. The order of the result depends only on the addresses
+  /// and ports, so every member cuts a long list at the same instances.
+  [[nodiscard]] std::vector<endpoint> available(const std::string& service,
+                                                const znode_list& znodes);
+
+private:
+  struct parsed_instance {
+    std::uint64_t modified = 0;            ///< The znode's mzxid.
+    std::optional<endpoint> target = {};  ///< Empty if the instance may get no traffic.
+    std::uint64_t rank = 0;
+  };
+
+  static parsed_instance parse(const troupe::role::tree::tree_change& znode);
+
+  std::map<std::string, parsed_instance> by_path_;
+};
 
 inline constexpr std::size_t ipv4_bytes = 4, ipv6_bytes = 16;
 /// Returns the 4 or 16 bytes of an IP address, or none for a host name.

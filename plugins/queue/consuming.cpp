@@ -6,9 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/prng.hpp>
 #include <troupe/base/text.hpp>
 #include <troupe/sdk/typed_recipe.hpp>
 
+#include "core/redelivery.hpp"
 #include "deliveries.hpp"
 #include "schemas/queue.capnp.h"
 #include "upkeep.hpp"
@@ -97,10 +99,15 @@ void ack(sdk::txn& txn, const settings& options, Queues::AckParams::Reader param
 void nack(sdk::txn& txn, const settings& options, Queues::NackParams::Reader params,
           Queues::NackResults::Builder results) {
   auto queue = open_for_consumer(txn, options, params.getQueue());
-  const auto delay_ms = checked_ms("delay_ms", params.getDelayMs());
+  const bool backs_off = params.getDelayMs() == -1 || params.hasDelayOmitted();
+  auto delay_ms = backs_off ? 0 : checked_ms("delay_ms", params.getDelayMs());
   deliveries in_flight{txn, options, queue};
   auto held = in_flight.remove(sdk::view_of(params.getReceipt()));
   if (!held) refuse_stale(queue);
+  if (backs_off) {
+    const auto random = troupe::prng{txn.id().value}();
+    delay_ms = troupe::queues::backoff_delay(held->deliveries, random).count();
+  }
   // A long reason is cut, because a refusal would leave the message in flight.
   const std::string reason{troupe::utf8_prefix(sdk::view_of(params.getReason()), max_text_bytes)};
   results.setDead(queue.give_back(*std::move(held),

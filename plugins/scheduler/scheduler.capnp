@@ -28,7 +28,8 @@ interface Scheduler {
                priority :Int32 = -1 $Recipe.addedIn(6), allowEmpty :Bool $Recipe.addedIn(7),
                tenant :Text $Recipe.addedIn(7), delayMs :Int64 $Recipe.addedIn(7),
                startAtMs :Int64 $Recipe.timestamp $Recipe.addedIn(7),
-               fromTask :Bool $Recipe.addedIn(8), labels :List(Text) $Recipe.addedIn(9),
+               fromTask :Bool $Recipe.jsonSetByTask(["now"]) $Recipe.addedIn(8),
+               labels :List(Text) $Recipe.addedIn(9),
                costs :List(Amount) $Recipe.addedIn(9), patienceMs :Int64 $Recipe.addedIn(9))
            -> (run :Text, begun :Bool $Recipe.jsonName("started"), waiting :Text $Recipe.addedIn(5),
                reusedKey :Bool $Recipe.addedIn(5), usedDefault :Bool $Recipe.addedIn(7))
@@ -41,7 +42,8 @@ interface Scheduler {
   # `started` reports that this call, or an earlier attempt of it, has created the run, and
   # `reused_key` that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
-  # A task of the job sets `from_task`, which means `now` unless the job's `overlap` is `allow`.
+  # A task of the job sets `from_task`, which means `now` unless the job's `overlap` is `allow`. Over
+  # HTTP, the header Troupe-Task does that.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
   # The job's `parameters` replace omitted ones, and `used_default` reports that. Empty ones count
   # as omitted unless `allow_empty` is set, so set it whenever you pass `parameters`.
@@ -62,7 +64,8 @@ interface Scheduler {
   # `force` includes the fire times whose history was evicted or lost in a restore; they may have run.
 
   control @3 (call :Recipe.CallOptions, action :Action, job :Text, run :Text, task :Text,
-              priority :Int32, now :Bool $Recipe.addedIn(5), allHeld :Bool $Recipe.addedIn(8))
+              priority :Int32, now :Bool $Recipe.jsonSetByTask([]) $Recipe.addedIn(5),
+              allHeld :Bool $Recipe.addedIn(8))
           -> (tasks :UInt32, waiting :Text $Recipe.addedIn(5),
               followers :List(Text) $Recipe.addedIn(5)) $Recipe.sessionless;
   # Applies `action` to a job, a run, a task or all jobs. Leave `run` and `task` empty if the action
@@ -100,10 +103,15 @@ interface Scheduler {
   # random secret of the worker's process. With the same key, a new session takes the name from a
   # lost one at once.
 
-  poll @7 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, known :List(Text))
-       -> (assignments :List(Assignment)) $Recipe.needsSession;
+  poll @7 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, known :List(Text),
+           cursor :Text $Recipe.addedIn(9))
+       -> (assignments :List(Assignment), removed :List(Text) $Recipe.addedIn(9),
+           cursor :Text $Recipe.addedIn(9)) $Recipe.needsSession;
   # Returns all assignments of the worker, as soon as their names differ from `known`, one of them
   # is cancelled, or the wait times out. A new one may have the `details` of its task.
+  # A worker with many tasks also gets a `cursor`. A call that passes it instead of `known` returns
+  # only the new and changed assignments, and the names of the `removed` ones. After an empty
+  # `cursor`, pass `known` again.
 
   report @8 (call :Recipe.CallOptions, worker :Text $Recipe.jsonRequired, reports :List(Report),
              startNext :UInt32 $Recipe.addedIn(7))
@@ -184,7 +192,7 @@ interface Scheduler {
 
   rerun @18 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired,
              run :Text $Recipe.jsonRequired, task :Text, latest :Bool,
-             now :Bool $Recipe.addedIn(5))
+             now :Bool $Recipe.jsonSetByTask([]) $Recipe.addedIn(5))
         -> (tasks :UInt32, revision :UInt32, newestRevision :UInt32,
             waiting :Text $Recipe.addedIn(5), followers :List(Text) $Recipe.addedIn(5))
         $Recipe.sessionless;
@@ -237,7 +245,7 @@ interface Scheduler {
   # is freed in the background, while `describe_job` shows `deleting`.
 
   startRuns @25 (call :Recipe.CallOptions, job :Text $Recipe.jsonRequired, runs :List(RunInputs),
-                 now :Bool, fromTask :Bool)
+                 now :Bool, fromTask :Bool $Recipe.jsonSetByTask(["now"]))
             -> (accepted :UInt32, started :List(Bool), reusedKey :List(Bool), runs :List(Text))
             $Recipe.sessionless;
   # Starts up to 1,000 runs in order, each as `start_run` would. Their keys, tenants and parameters
@@ -892,7 +900,7 @@ struct RunRecord {
   postponedUntil @27 :Int64;    # When a postponed run is due; elapsed time.
   postponedSequence @28 :UInt64;  # 0 if the run is not postponed.
   postponedRank @29 :UInt8;     # The priority at which it waits.
-  taskName @30 :Text;           # Of the run's only task, if this record holds it.
+  taskName @30 :Text;           # The name of the run's only task, if this record holds it.
   task @31 :Data;               # That task's `TaskRecord`.
   taskWritten @32 :UInt64;      # The zxid of that task's last change.
   parameters @33 :Data;         # Empty if the run has none, or has the znode `~params`.
@@ -991,7 +999,7 @@ struct HistoryRecord {          # A run in the history. Its times are dates.
   repairedBy @10 :Text;
   key @11 :Text;                # Only if the run's name is the hash of its key.
   tenant @12 :Text;
-  keyUntil @13 :Int64;          # Of a run that was evicted: the end of `keep_runs`; elapsed time.
+  keyUntil @13 :Int64;          # The end of an evicted run's `keep_runs`; elapsed time.
   startId @14 :UInt64;          # Only if the run holds its key.
   tasks @15 :List(HistoryTask);
   hasMoreTasks @16 :Bool;       # `tasks` omits some, or all.

@@ -60,7 +60,7 @@ class Awaiting(unittest.TestCase):
         self.report_all("succeeded", output="north")
         ended = {run["job"]: run for run in Api.finish(waiting).ok().json["ended"]}
         self.assertEqual({job: (run["run"], run["summary"]["state"],
-                                (run.get("details") or {}).get("result"))
+                                (run.get("outcome") or {}).get("result"))
                           for job, run in ended.items()},
                          {"open": ("k-order:17", "succeeded", "north"),
                           "open-closed": ("k-order:17", "succeeded", None)})

@@ -242,7 +242,7 @@ TEST_CASE("simulation: requests take no needless round trip", "[simulation]") {
                                                   {"wait_ms", 30'000}});
       worker.await_task();
       worker.report("succeeded");
-      CHECK(session.await(ended).at("ended").at(0).at("details").at("state") == "succeeded");
+      CHECK(session.await(ended).at("ended").at(0).at("outcome").at("code") == "ok");
     });
   });
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -78,14 +79,18 @@ void write_value_file(const fs::path& path, const std::string& data) {
 
 std::string read_value_file(const std::string& path) {
   std::ifstream file{path, std::ios::binary};
-  std::string bytes(max_release_bytes + 1, '\0');
-  file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  std::string bytes;
+  std::array<char, 4096> chunk{};
+  while (file && bytes.size() <= max_release_bytes) {
+    file.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
+    bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
+  }
   if (!file.is_open() || file.bad())
     throw usage_error{path, "cannot read this file; check its path and its permissions"};
-  if (!file.eof())
+  if (bytes.size() > max_release_bytes)
     throw usage_error{path, "the file has more than 1 MiB, which is too large for a value or a "
                             "schema; make it smaller"};
-  return bytes.substr(0, static_cast<std::size_t>(file.gcount()));
+  return bytes;
 }
 
 std::string read_schema_file(const std::string& path) {

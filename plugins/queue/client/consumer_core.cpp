@@ -21,12 +21,6 @@ std::vector<consumer_core::job_id> pop_batch(std::deque<consumer_core::job_id>& 
 
 }  // namespace
 
-milliseconds backoff_delay(std::uint32_t deliveries, std::uint64_t random) {
-  const auto doublings = std::clamp<std::uint32_t>(deliveries, 1, 9) - 1;
-  const auto base_ms = std::min<std::uint64_t>(std::uint64_t{1'000} << doublings, 240'000);
-  return milliseconds{static_cast<std::int64_t>(base_ms + random % (base_ms / 4 + 1))};
-}
-
 consumer_core::consumer_core(consumer_rules rules)
     : rules_(std::move(rules)),
       extension_period_(std::clamp(rules_.visibility / 4, milliseconds{1}, milliseconds{60'000})),
@@ -83,6 +77,7 @@ void consumer_core::handled(job_id id) { end_job(id, state::handled); }
 
 void consumer_core::failed(job_id id, std::string reason, std::uint64_t random) {
   auto& held = deliveries_.at(id);
+  // A leader of 0.8.0 refuses the delay -1, and this consumer must work in a mixed ensemble.
   held.delay = rules_.retry_delay.value_or(backoff_delay(held.input.deliveries, random));
   held.reason = std::move(reason);
   end_job(id, state::failed);

@@ -15,6 +15,8 @@
 #include <troupe/client/batch_limit.hpp>
 #include <troupe/recipes/queue.hpp>
 
+#include "../core/redelivery.hpp"
+
 namespace troupe::queues {
 
 struct consumer_rules {
@@ -26,10 +28,6 @@ struct consumer_rules {
   std::optional<milliseconds> retry_delay = {};  ///< Default: `backoff_delay`.
   std::uint64_t max_jobs = 0;  ///< The consumer drains after starting so many. Zero: no limit.
 };
-
-/// Returns the delay after a message's failed delivery number `deliveries`. It doubles from 1 s to
-/// 4 minutes, and `random` adds up to a quarter.
-[[nodiscard]] milliseconds backoff_delay(std::uint32_t deliveries, std::uint64_t random);
 
 /// The driver reports events, and then calls `advance` and carries out its effects.
 class consumer_core {

@@ -19,9 +19,11 @@ namespace troupe::cli {
 /// The scheduler refused a call; the text says why.
 class call_refused : public std::runtime_error {
 public:
-  explicit call_refused(const std::string& message, client::fault cause = client::fault::refused)
-      : std::runtime_error(message), kind(cause) {}
+  explicit call_refused(const std::string& message, client::fault cause = client::fault::refused,
+                        std::string code = {})
+      : std::runtime_error(message), kind(cause), recipe_code(std::move(code)) {}
   client::fault kind;
+  std::string recipe_code;
 };
 
 /// What a call is about; what it does not need is empty.

@@ -34,13 +34,16 @@ inline std::string checked_run(capnp::Text::Reader text) {
 
 std::string run_param(auto params) { return checked_run(params.getRun()); }
 
-task_name task_param(auto params) {
-  task_name name{job_param(params), run_param(params), string_of(params.getTask())};
+inline task_name checked_task(task_name name) {
   if (task_of(entry_of(name))) return name;
   throw troupe::sdk::bad_call(
       troupe::formatted("the task \"{}\" is not a valid name; write the name from the job's "
                         "definition, or NAME~NUMBER for a task of a fan-out",
                         name.task.substr(0, 80)));
+}
+
+task_name task_param(auto params) {
+  return checked_task({job_param(params), run_param(params), string_of(params.getTask())});
 }
 
 }  // namespace scheduler

@@ -15,7 +15,9 @@ void poll_table::add(const planned_call& planned) {
   by_worker_.emplace(plan.polling_worker, number);
   auto& poll = polls_[number];
   poll.planned = planned;
-  directory_->add(plan.polling_worker, {number, planned.call.session, planned.call.who});
+  // A decision that assigns tasks answers with the whole inbox.
+  if (plan.cursor.empty())
+    directory_->add(plan.polling_worker, {number, planned.call.session, planned.call.who});
   poll.is_expired = plan.timeout_ms == 0;
   if (!poll.is_expired) {
     const auto wait = plan.timeout_ms < 0 ? max_wait_ms : std::min(plan.timeout_ms, max_wait_ms);
@@ -47,6 +49,7 @@ std::vector<poll_table::open_poll*> poll_table::polls_of(const std::string& work
 void poll_table::on_inbox_change(const mount_change& change) {
   const std::string worker{change.name};
   notified_.erase(worker);
+  logs_.note(worker, change.rest);
   for (auto* poll : polls_of(worker)) {
     if (directory_->is_reserved(poll->planned.call.number)) continue;  // See `end_assigning`.
     if ((change.created || change.deleted) && reporting_.contains(worker))
@@ -70,8 +73,11 @@ void poll_table::end_report(const std::string& worker, const inbox_news& news) {
       known.insert(news.next.begin(), news.next.end());
       poll->relies_on_reply = true;
     }
+    const bool has_cursor = !poll->planned.plan.cursor.empty();
+    if (has_cursor && !news.next.empty()) poll->relies_on_reply = true;
     const auto is_news = [&](const auto& change) {
-      return is_known(change.first) != change.second;
+      if (!has_cursor) return is_known(change.first) != change.second;
+      return !std::ranges::contains(change.second ? news.next : news.ended, change.first);
     };
     const bool has_news = std::ranges::any_of(std::exchange(poll->deferred, {}), is_news);
     if (has_news || (poll->is_expired && poll->state == poll_state::waiting)) read(*poll);
@@ -99,18 +105,36 @@ void poll_table::read(open_poll& poll) {
   }
   poll.state = poll_state::reading;
   const auto number = poll.planned.call.number;
-  submit_call(term_, poll.planned,
+  submit_call(term_, with_cursor(poll.planned),
               [this, number](const call_outcome& outcome) { on_read(number, outcome); });
+}
+
+planned_call poll_table::with_cursor(planned_call planned) {
+  auto& plan = planned.plan;
+  const auto& worker = plan.polling_worker;
+  if (!plan.cursor.empty()) {
+    if (auto changes = logs_.since(worker, plan.cursor)) {
+      plan.changed = std::move(changes->names);
+      plan.next_cursor = std::move(changes->cursor);
+    }
+  } else if (plan.known.size() >= large_inbox_entries) {
+    plan.next_cursor = logs_.restart(worker, term_.actor.context().ports.entropy.number());
+  } else {
+    logs_.erase(worker);
+  }
+  return planned;
 }
 
 void poll_table::on_read(std::uint64_t number, const call_outcome& outcome) {
   const auto found = polls_.find(number);
   if (found == polls_.end()) return;
   auto& poll = found->second;
-  if (outcome.value != nullptr && outcome.value->inbox.listed == poll.planned.plan.known) {
+  const auto& plan = poll.planned.plan;
+  if (outcome.value != nullptr && (plan.cursor.empty() ? outcome.value->inbox.listed == plan.known
+                                                       : outcome.value->inbox.is_current)) {
     if (std::exchange(poll.state, poll_state::waiting) == poll_state::outdated) return read(poll);
-    const bool is_news = outcome.value->inbox.has_cancelled &&
-                         notified_.insert(poll.planned.plan.polling_worker).second;
+    const bool is_news =
+        outcome.value->inbox.has_cancelled && notified_.insert(plan.polling_worker).second;
     if (!poll.is_expired && !is_news) return;
   }
   remove(number);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "leader/call_decision.hpp"
+#include "leader/inbox_logs.hpp"
 
 namespace scheduler {
 
@@ -49,6 +50,8 @@ private:
 
   std::vector<open_poll*> polls_of(const std::string& worker);
   void read(open_poll& poll);
+  /// Returns the call with the changes that it lists, and with the cursor of its reply.
+  planned_call with_cursor(planned_call planned);
   void on_read(std::uint64_t number, const call_outcome& outcome);
 
   const term_context& term_;
@@ -59,6 +62,7 @@ private:
   /// The workers that have received a cancellation since the last change of their inboxes. A
   /// cancellation changes no name, so the `known` of a poll cannot show that.
   std::set<std::string> notified_;
+  inbox_logs logs_;
 };
 
 }  // namespace scheduler

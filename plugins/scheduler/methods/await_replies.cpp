@@ -43,8 +43,7 @@ awaited_name awaited_name_of(wire::AwaitedRun::Reader from) {
 struct ended_run {
   awaited_name name;
   std::optional<run_facts> summary = {};
-  std::string task = {};
-  std::optional<task_details> details = {};
+  std::optional<result_outcome> outcome = {};
 };
 
 /// Reads runs for one decision, and counts what that costs.
@@ -65,9 +64,9 @@ public:
     try {
       ended.summary = read_summary(reader, name, caller);
       if (ended.summary && ended.summary->state != run_state::active)
-        read_final_task(reader, caller, ended);
+        read_outcome(reader, caller, ended);
     } catch (const troupe::decision_refused&) {
-      ended.task.clear();  // The caller gets the error from `describe_run` or `describe_task`.
+      ended.outcome.reset();  // The caller gets the error from `read_results`.
     }
     accesses_ += 5 + reader.budget.spent(work_kind::search);
     if (ended.summary && ended.summary->state == run_state::active) return std::nullopt;
@@ -92,24 +91,17 @@ private:
     return std::move(outcome.summary);
   }
 
-  void read_final_task(book& reader, const troupe::identities& caller, ended_run& ended) {
-    if (ended.summary->state != run_state::succeeded || ended.summary->archived) return;
+  void read_outcome(book& reader, const troupe::identities& caller, ended_run& ended) {
+    const auto& summary = ended.summary.value();
+    if (summary.state == run_state::failed) {
+      // The search for the dead task of a large run is left to `read_results`.
+      constexpr std::uint32_t max_tasks = 32;
+      if (summary.tasks > max_tasks) return;
+      accesses_ += std::size_t{3} * summary.tasks;
+    }
     accesses_ += 15;
-    const auto& known = reader.definition(ended.name.job, ended.summary->revision);
-    const auto is_final = [](const auto& successors) { return successors.empty(); };
-    if (std::ranges::count_if(known.downstream, is_final) != 1) return;
-    const auto index = std::ranges::find_if(known.downstream, is_final) - known.downstream.begin();
-    ended.task = known.job.tasks.at(static_cast<std::size_t>(index)).name;
-    auto details = details_of(reader, {ended.name.job, ended.name.run, ended.task}, caller);
-    require_whole_result(reader, {ended.name.job, ended.name.run, ended.task}, details.record);
-    details.definition.payload.clear();
-    details.definition.command.clear();
-    details.record.item.clear();
-    details.parameters.clear();
-    bytes_ += details.record.result.size() + details.record.progress.size();
-    for (const auto& upstream : details.definition.upstream)
-      bytes_ += upstream.size() + 16;
-    ended.details = std::move(details);
+    ended.outcome = final_outcome(reader, ended.name.job, summary, caller);
+    bytes_ += ended.outcome->bytes();
   }
 
   book& with_;
@@ -121,9 +113,8 @@ void put_ended_runs(const std::vector<ended_run>& runs, await_results::Builder r
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setJob(text_of(runs[i].name.job));
     list[i].setRun(text_of(runs[i].name.given));
-    list[i].setTask(text_of(runs[i].task));
     if (const auto& summary = runs[i].summary) put_fields(*summary, list[i].initSummary());
-    if (const auto& details = runs[i].details) put_fields(*details, list[i].initDetails());
+    if (const auto& outcome = runs[i].outcome) put_fields(*outcome, list[i].initOutcome());
   }
 }
 

@@ -20,6 +20,9 @@
 
 namespace scheduler {
 
+/// From this size of its inbox on, a worker can poll for the changes alone.
+inline constexpr std::size_t large_inbox_entries = 256;
+
 /// The facts that the actor needs about a call before its decision.
 struct call_plan {
   std::uint64_t request_id = 0;
@@ -39,6 +42,10 @@ struct call_plan {
   bool needs_admin = false;  ///< The call redefines or destroys a job, a backlog or a pool.
   call_object object;
   std::multiset<std::string> known;  ///< The assignments that the polling worker knows.
+  std::string cursor;                ///< If set, the poll lists only the changes after it.
+  /// The `poll_table` sets these two for each read. Without `next_cursor`, the reply has no cursor.
+  std::set<std::string> changed;
+  std::string next_cursor;
   std::shared_ptr<const await_request> await_change;  ///< Set for `await_runs`.
   /// The runs that one decision of `await_runs` checks. The `await_table` chooses them.
   std::shared_ptr<const std::vector<awaited_name>> awaited_runs;
@@ -61,6 +68,7 @@ struct inbox_news {
   std::vector<std::string> ended = {}, next = {};  ///< By `report`.
   bool may_be_retry = false;   ///< The reply to an earlier report may have been lost.
   bool has_cancelled = false;  ///< `poll` has listed an assignment that has to stop.
+  bool is_current = false;     ///< The cursor of `poll` is valid, and no change follows it.
 };
 
 /// The first argument of a handler.

@@ -318,6 +318,9 @@ void serve_await_runs(call_context& in, calls::AwaitRunsParams::Reader,
 
 void plan_call(calls::PollParams::Reader params, call_plan& plan) {
   plan.polling_worker = checked_name("worker", params.getWorker());
+  plan.cursor = string_of(params.getCursor());
+  if (!plan.cursor.empty() && params.getKnown().size() > 0)
+    throw bad_call("give either `known` or `cursor`");
   // An inbox has at most 10,000 entries, so a longer list differs from it in any case.
   for (const auto name : params.getKnown())
     if (plan.known.size() <= 10'000) plan.known.insert(string_of(name));
@@ -403,6 +406,7 @@ const std::vector<served_call>& scheduler_methods() {
       typed_method(&calls::Client::listWaitingRequest, right::to_look, serve_list_waiting),
       typed_method(&calls::Client::listPoolsRequest, right::to_look, serve_list_pools),
       typed_method(&calls::Client::listTasksRequest, right::to_look, serve_list_tasks),
+      typed_method(&calls::Client::readResultsRequest, right::to_look, serve_read_results),
       typed_method(&calls::Client::readLogRequest, right::to_look, serve_read_log),
       typed_method(&calls::Client::awaitRunsRequest, right::to_look, serve_await_runs),
       typed_method(&calls::Client::rerunFailedRequest, right::to_control, serve_rerun_failed),

@@ -12,6 +12,7 @@
 #include "decisions/calls/explaining.hpp"
 #include "decisions/calls/logs.hpp"
 #include "decisions/calls/overview.hpp"
+#include "decisions/calls/results.hpp"
 #include "decisions/calls/run_status.hpp"
 #include "decisions/calls/task_list.hpp"
 #include "decisions/sources/jobs.hpp"
@@ -132,11 +133,45 @@ void serve_list_tasks(call_context& in, calls::ListTasksParams::Reader params,
   results.setNext(text_of(page.next));
 }
 
+void serve_read_results(call_context& in, calls::ReadResultsParams::Reader params,
+                        calls::ReadResultsResults::Builder results) {
+  constexpr unsigned max_runs = 1'000;
+  if (params.getRuns().size() > max_runs)
+    throw bad_call(troupe::formatted("`runs` may have at most {} runs; split the call", max_runs));
+  if (params.getItems() && params.getRuns().size() != 1)
+    throw bad_call("`items` needs exactly one name in `runs`; make one call for each run");
+  if (params.getUpstream() && params.getTask().size() == 0)
+    throw bad_call("`upstream` needs a `task`; name the task whose result you want");
+  result_query query{.job = job_param(params),
+                     .task = string_of(params.getTask()),
+                     .items = params.getItems(),
+                     .upstream = params.getUpstream(),
+                     .offset = params.getOffset(),
+                     .caller = in.call.who};
+  for (const auto run : params.getRuns())
+    query.runs.push_back(checked_run(run));
+  if (!query.task.empty() && !query.runs.empty())
+    checked_task({query.job, query.runs.front(), query.task});
+  const auto page = read_results(in.with, query);
+  put_each(page.outcomes, results.initOutcomes(list_size(page.outcomes)));
+  results.setTotal(static_cast<std::uint32_t>(page.total));
+}
+
 void serve_read_log(call_context& in, calls::ReadLogParams::Reader params,
                     calls::ReadLogResults::Builder results) {
-  put_fields(
-      read_log(in.with, task_param(params), params.getAttempt(), params.getOffset(), in.call.who),
-      results.initPage());
+  constexpr std::size_t max_pages = 100, max_bytes = std::size_t{512} << 10U;
+  const auto name = task_param(params);
+  put_fields(read_log(in.with, name, params.getAttempt(), params.getOffset(), in.call.who),
+             results.initPage());
+  std::vector<log_page> pages;
+  std::size_t bytes = 0;
+  for (const auto task : params.getMoreTasks()) {
+    if (pages.size() == max_pages || bytes >= max_bytes) break;
+    const auto other = checked_task({name.job, name.run, string_of(task)});
+    pages.push_back(read_log(in.with, other, 0, 0, in.call.who));
+    bytes += pages.back().text.size();
+  }
+  put_each(pages, results.initMorePages(list_size(pages)));
 }
 
 }  // namespace scheduler

@@ -25,6 +25,8 @@ void serve_list_waiting(call_context& in, wire::Scheduler::ListWaitingParams::Re
                         wire::Scheduler::ListWaitingResults::Builder results);
 void serve_list_pools(call_context& in, wire::Scheduler::ListPoolsParams::Reader params,
                       wire::Scheduler::ListPoolsResults::Builder results);
+void serve_read_results(call_context& in, wire::Scheduler::ReadResultsParams::Reader params,
+                        wire::Scheduler::ReadResultsResults::Builder results);
 void serve_list_tasks(call_context& in, wire::Scheduler::ListTasksParams::Reader params,
                       wire::Scheduler::ListTasksResults::Builder results);
 void serve_read_log(call_context& in, wire::Scheduler::ReadLogParams::Reader params,

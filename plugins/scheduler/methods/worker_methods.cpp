@@ -73,6 +73,27 @@ void put_next_tasks(call_context& in, const std::string& worker, reply_features 
   results.adoptNext(kj::mv(delivered));
 }
 
+/// Returns the changed entries of the worker's inbox, and names the removed ones in `results`.
+std::vector<inbox_entry> read_inbox_changes(call_context& in, const std::string& worker,
+                                            wire::Scheduler::PollResults::Builder results) {
+  check_owner(in.with, worker, in.call.session);
+  std::vector<inbox_entry> found;
+  std::vector<std::string> removed;
+  for (const auto& name : in.plan.changed) {
+    if (const auto node = in.with.tree().node(in.with.paths().inbox(worker) + "/" + name))
+      found.push_back({name, node->data, node->stat.czxid});
+    else
+      removed.push_back(name);
+  }
+  put_texts(results.initRemoved(list_size(removed)), removed);
+  return found;
+}
+
+bool has_large_inbox(book& with, const std::string& worker) {
+  const auto inbox = with.tree().node(with.paths().inbox(worker));
+  return inbox && static_cast<std::size_t>(inbox->stat.num_children) >= large_inbox_entries;
+}
+
 }  // namespace
 
 void serve_register(call_context& in, wire::Scheduler::RegisterParams::Reader params,
@@ -110,12 +131,18 @@ void serve_register(call_context& in, wire::Scheduler::RegisterParams::Reader pa
 
 void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
                 wire::Scheduler::PollResults::Builder results) {
-  const auto inbox = inbox_of(in.with, string_of(params.getWorker()), in.call.session);
+  const auto worker = string_of(params.getWorker());
+  const auto inbox = in.plan.cursor.empty() ? inbox_of(in.with, worker, in.call.session)
+                                            : read_inbox_changes(in, worker, results);
+  if (!in.plan.next_cursor.empty() && has_large_inbox(in.with, worker)) {
+    results.setCursor(text_of(in.plan.next_cursor));
+    in.inbox.is_current = in.plan.changed.empty();
+  }
   in.with.common().logins->note(in.with.tree(), in.call.session, in.call.who);
-  in.with.common().touched->workers.insert(string_of(params.getWorker()));  // For a new login.
-  confirm_worker(in.with, string_of(params.getWorker()));
+  in.with.common().touched->workers.insert(worker);  // For a new login.
+  confirm_worker(in.with, worker);
   details_writer details{in.with, details_writer::source::tree};
-  assignment_writer{details, in.call.who, reply_features_of(in.with, string_of(params.getWorker()))}
+  assignment_writer{details, in.call.who, reply_features_of(in.with, worker)}
       .put_inbox(
           inbox, [&](const std::string& name) { return !in.plan.known.contains(name); }, results);
   for (const auto listed : results.asReader().getAssignments()) {

@@ -102,8 +102,8 @@ call_error to_call_error(const client::problem& problem) {
   auto message = problem.text;
   if (message.empty())
     message = (problem.path.empty() ? "" : problem.path + ": ") + std::string{text.message};
-  return {problem.what, std::string{text.code}, std::move(message),
-          problem.path, problem.limit,          problem.size};
+  return {problem.what,  std::string{text.code}, std::move(message), problem.path,
+          problem.limit, problem.size,           problem.recipe_code};
 }
 
 call_error to_call_error(error_code code, std::string message, std::string path) {

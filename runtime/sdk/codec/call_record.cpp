@@ -223,6 +223,7 @@ blob pack_answer(const blob& results, const decision_refused* refusal) {
     root.setSize(about.size);
     root.setObject(data_of(about.object));
     root.setNeedsAdmin(about.needs_admin);
+    root.setRecipeCode(data_of(about.recipe_code));
   }
   return blob{view_of(capnp::Data::Reader{capnp::messageToFlatArray(message).asBytes()})};
 }
@@ -241,7 +242,8 @@ blob unpack_answer(const blob& packed) {
                             .size = stored.getSize(),
                             .results = results,
                             .object = std::string{view_of(stored.getObject())},
-                            .needs_admin = stored.getNeedsAdmin()}};
+                            .needs_admin = stored.getNeedsAdmin(),
+                            .recipe_code = std::string{view_of(stored.getRecipeCode())}}};
   });
   return results;
 }

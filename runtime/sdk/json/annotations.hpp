@@ -28,6 +28,8 @@ inline constexpr std::uint64_t timestamp_id = 0xc81d5e2f7a4b9309;
 inline constexpr std::uint64_t unique_by_default_id = 0xc81d5e2f7a4b930a;
 inline constexpr std::uint64_t audited_id = 0xc81d5e2f7a4b930b;
 inline constexpr std::uint64_t zeroes_id = 0xc81d5e2f7a4b9320;
+inline constexpr std::uint64_t omission_mark_id = 0xc81d5e2f7a4b9321;
+inline constexpr std::uint64_t set_by_task_id = 0xc81d5e2f7a4b9322;
 inline constexpr std::uint64_t read_only_id = 0xc81d5e2f7a4b9330;
 
 template <class Proto>

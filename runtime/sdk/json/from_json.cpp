@@ -163,7 +163,8 @@ bool repeats_default_text(const property& what, std::optional<std::string_view> 
 /// Fills one message. Throws `json_error` at the first mistake.
 class message_filler {
 public:
-  explicit message_filler(const parsed_params& source) : source_(source) {}
+  message_filler(const parsed_params& source, std::string_view calling_job)
+      : source_(source), calling_job_(calling_job) {}
 
   std::int64_t take_wait(member_list& params) {
     std::int64_t wait = 0;
@@ -200,6 +201,9 @@ public:
     }
     for (const auto& one : shape.properties) {
       if (one.lists_zeroes) list_zeroes(into, one, given);
+      if (one.omission_mark && !std::ranges::contains(given, &one))
+        into.set(*one.omission_mark, capnp::Text::Reader{""});
+      if (is_set_by_task(one, members, given)) into.set(one.path.back(), true);
       if (!one.is_required || std::find(given.begin(), given.end(), &one) != given.end()) continue;
       enter(one.name);
       invalid("this field is required");
@@ -263,6 +267,16 @@ private:
       owner = (exists ? owner.get(*step) : owner.init(*step)).as<DynamicStruct>();
     }
     return owner;
+  }
+
+  [[nodiscard]] bool is_set_by_task(const property& flag, const member_list& members,
+                                    const absl::InlinedVector<const property*, 8>& given) const {
+    if (!flag.set_by_task_unless || calling_job_.empty()) return false;
+    const auto job = std::ranges::find(members, std::string_view{"job"}, &object_member::key);
+    return job != members.end() && source_.string_of(job->value) == calling_job_ &&
+           std::ranges::none_of(given, [&](const property* field) {
+             return std::ranges::contains(*flag.set_by_task_unless, field->name);
+           });
   }
 
   /// Adds to `list` the enumerant of each given field that is zero or empty.
@@ -410,6 +424,7 @@ private:
   }
 
   const parsed_params& source_;
+  const std::string_view calling_job_;
   std::vector<deferred_string> deferred_;
   std::string where_;          ///< The path of the current value, such as `locks[0].path`.
   std::size_t allocated_ = 0;  ///< An estimate of the message's size so far.
@@ -441,11 +456,12 @@ std::string suggestion(std::string_view wrong, const std::vector<std::string>& k
 }
 
 result<encoded_params, json_error> encode_params(const method_shape& method, std::string_view text,
-                                                 std::uint64_t request_id, bool is_retry) {
+                                                 std::uint64_t request_id, bool is_retry,
+                                                 std::string_view calling_job) {
   try {
     const parsed_params parsed{text};
     auto params = members_of(parsed.root());
-    message_filler filler{parsed};
+    message_filler filler{parsed, calling_job};
     const auto wait_ms = method.has_wait ? filler.take_wait(params) : 0;
     std::array<capnp::word, 128> scratch{};
     capnp::MallocMessageBuilder message{kj::arrayPtr(scratch.data(), scratch.size())};

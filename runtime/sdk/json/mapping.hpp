@@ -12,7 +12,8 @@ namespace troupe::sdk::json {
 
 // from_json.cpp
 result<encoded_params, json_error> encode_params(const method_shape& method, std::string_view text,
-                                                 std::uint64_t request_id, bool is_retry);
+                                                 std::uint64_t request_id, bool is_retry,
+                                                 std::string_view calling_job);
 /// Returns the text in quotes, shortened and with only printable ASCII.
 std::string quoted_excerpt(std::string_view text);
 /// Returns "did you mean ...?" or the list of all `known` names.

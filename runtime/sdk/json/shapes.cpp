@@ -240,6 +240,19 @@ property schema_shapes::property_of(std::vector<schema_field> path) {
   if (annotation(field.getProto(), required_id)) made.is_required = true;
   made.lists_zeroes = annotation(field.getProto(), zeroes_id) && made.field_type.isList() &&
                       made.field_type.asList().getElementType().isEnum();
+  if (const auto mark = annotation(field.getProto(), omission_mark_id)) {
+    for (const auto other : field.getContainingStruct().getFields())
+      if (other.getProto().getName() == mark->getText() && other.getType().isText())
+        made.omission_mark = other;
+    if (!made.omission_mark)
+      throw unusable_schema{"$jsonOmissionMark of " + made.name + " must name a Text parameter"};
+  }
+  if (const auto others = annotation(field.getProto(), set_by_task_id);
+      others && made.field_type.isBool()) {
+    made.set_by_task_unless = std::vector{made.name};
+    for (const auto other : others->getList().getAs<capnp::List<capnp::Text>>())
+      made.set_by_task_unless->emplace_back(other.cStr());
+  }
   if (element.isStruct()) made.object = &shape_of(element.asStruct());
   if (element.isEnum()) {
     for (const auto value : element.asEnum().getEnumerants())

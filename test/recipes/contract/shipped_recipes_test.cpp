@@ -95,6 +95,7 @@ TEST_CASE("recipe.scheduler") {
            "fence": "${poll/assignments/0/fence}", "state": "succeeded"}]})"},
       {"describe_run", reads, R"({"job": "etl", "run": "k-first"})"},
       {"list_tasks", reads, R"({"job": "etl", "run": "k-first"})"},
+      {"read_results", reads, R"({"job": "etl", "runs": ["k-first"], "task": "load"})"},
       {"describe_task", reads, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"read_log", reads, R"({"job": "etl", "run": "k-first", "task": "load"})"},
       {"describe_job", reads, R"({"job": "etl"})"},

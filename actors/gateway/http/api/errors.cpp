@@ -167,6 +167,7 @@ api_error error_of(const role::api::reply& reply, const std::string& path) {
   error.size = reply.about.size;
   error.zxid = reply.zxid;
   error.result_gone = reply.about.result_gone;
+  error.recipe_code = reply.about.recipe_code;
   return error;
 }
 
@@ -185,6 +186,7 @@ std::string problem_json(const api_error& error) {
                   {"status", error.status},
                   {"code", error.code},
                   {"detail", error.detail}};
+  if (!error.recipe_code.empty()) problem["recipe_code"] = error.recipe_code;
   if (!error.path.empty()) problem["path"] = error.path;
   if (!error.field.empty()) problem["field"] = error.field;
   if (error.operation) problem["operation"] = *error.operation;

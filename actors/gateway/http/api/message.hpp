@@ -74,6 +74,7 @@ struct api_error {
   std::string allow = {};    ///< The allowed methods, with status 405.
   bool result_gone = false;  ///< With status 504: a further retry gets the same error.
   bool in_doubt = false;     ///< An earlier attempt may have taken effect, or may still do so.
+  std::string recipe_code = {};
 };
 
 /// The document of the admin command `watches`. If that is not available, it has no such list.

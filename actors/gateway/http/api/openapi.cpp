@@ -391,7 +391,8 @@ constexpr const char* openapi_objects = R"({
              "grants": "Grant[]"},
   "Problem": {"status": "integer", "title": "string", "code": "string", "detail": "string",
               "path": "string", "field": "string", "operation": "integer", "limit": "integer",
-              "size": "integer", "result_gone": "boolean", "in_doubt": "boolean"}
+              "size": "integer", "result_gone": "boolean", "in_doubt": "boolean",
+              "recipe_code": "string"}
 })";
 
 json schema_for(const std::string& type) {

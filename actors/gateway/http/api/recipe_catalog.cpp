@@ -27,6 +27,28 @@ std::pair<std::string_view, std::string_view> call_target(const api_request& req
   return {rest.substr(0, slash), slash == rest.npos ? "" : rest.substr(slash + 1)};
 }
 
+/// Whether the request only asks which component a type stands for.
+bool asks_for_choice(const api_request& request) {
+  const auto& path = request.target.path;
+  return request.headers.recipe_type && request.method == "GET" && path.starts_with(call_prefix) &&
+         path.find('/', call_prefix.size()) == std::string::npos;
+}
+
+/// Returns the job of Troupe-Task, which is JOB.RUN.TASK, or an empty name.
+std::string_view calling_job(const api_request& request) {
+  if (!request.headers.task) return {};
+  const std::string_view task = *request.headers.task;
+  return task.substr(0, task.find('.'));
+}
+
+/// Returns the value of Troupe-Waited-Ms, which saturates after 49 days.
+std::uint32_t earlier_wait_ms(const api_request& request) {
+  if (!request.headers.waited_ms) return 0;
+  const auto waited = parse_number<std::uint64_t>(*request.headers.waited_ms);
+  if (!waited) throw bad_request("Troupe-Waited-Ms must be a whole number of milliseconds");
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(*waited, UINT32_MAX));
+}
+
 api_error mapping_error(const sdk::json_error& cause) {
   api_error error{400, cause.code, cause.message, {}, cause.limit, cause.size, cause.field};
   if (cause.from_recipe) {
@@ -74,8 +96,10 @@ bool recipe_catalog::serves(const api_request& request) {
 }
 
 bool recipe_catalog::lacks_component(const api_request& request) const {
-  return request.target.path.starts_with(call_prefix) &&
-         !components_.contains(call_target(request).first);
+  if (!request.target.path.starts_with(call_prefix) || asks_for_choice(request)) return false;
+  const auto found = components_.find(call_target(request).first);
+  const auto& type = request.headers.recipe_type;
+  return found == components_.end() || (type && *type != found->second->type);
 }
 
 void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
@@ -85,7 +109,9 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
       return recipe.component == known.first && recipe.mount == known.second->mount;
     });
   });
+  configured_.clear();
   for (const auto& recipe : mounts) {
+    configured_.push_back({recipe.component, recipe.type, recipe.mount});
     // A recipe that is not running is listed without its schema.
     if (!recipe.recipe || components_.contains(recipe.component)) continue;
     auto schema = sdk::recipe_schema::load(recipe.schema, recipe.interfaces);
@@ -97,19 +123,72 @@ void recipe_catalog::update(const std::vector<role::recipe::mounted>& mounts) {
 }
 
 api_plan recipe_catalog::plan(const api_request& request, std::uint64_t random) {
-  allow_parameters(request, {});
-  if (request.target.path.starts_with(call_prefix)) return plan_call(request, random);
+  if (asks_for_choice(request)) {
+    allow_parameters(request, {"path"});
+  } else {
+    allow_parameters(request, {});
+    if (request.target.path.starts_with(call_prefix)) return plan_call(request, random);
+  }
   allow_methods(request, "GET, HEAD");
   return {role::api::list_mounts{}, [this, &request](const role::api::reply& reply) {
-            const auto& mounts = std::get<std::vector<role::recipe::mounted>>(reply.value);
-            update(mounts);
+            update(std::get<std::vector<role::recipe::mounted>>(reply.value));
+            if (asks_for_choice(request)) return choice(request);
             if (request.target.path.starts_with(console_pages_prefix)) return console_page(request);
-            return request.target.path == "/v1/recipes" ? listing(mounts) : openapi();
+            return request.target.path == "/v1/recipes" ? listing() : openapi();
           }};
 }
 
+std::string_view recipe_catalog::component_of(const api_request& request) const {
+  const auto name = call_target(request).first;
+  const auto& type = request.headers.recipe_type;
+  if (!type) return name;
+  std::vector<const configured_recipe*> candidates;
+  for (const auto& recipe : configured_) {
+    if (recipe.type != *type) continue;
+    if (recipe.component == name) return name;
+    candidates.push_back(&recipe);
+  }
+  if (candidates.size() == 1) return candidates.front()->component;
+  if (candidates.empty()) {
+    const auto has_name = [&](const configured_recipe& recipe) { return recipe.component == name; };
+    if (std::ranges::any_of(configured_, has_name)) return name;
+    throw api_error{404, "unknown_recipe",
+                    formatted("the server has no component of the type {}; add one to its "
+                              "deployment file",
+                              *type)};
+  }
+  std::ranges::sort(candidates, {}, &configured_recipe::component);
+  const auto listed = joined(candidates, ", ", [](const configured_recipe* recipe) {
+    return recipe->component + " at " + recipe->mount;
+  });
+  throw api_error{404, "unknown_recipe",
+                  formatted("the server has several components of type {}, and none is called {}; "
+                            "choose one by its name, or a lock by its whole path: {}",
+                            *type, name, listed)};
+}
+
+api_response recipe_catalog::choice(const api_request& request) const {
+  const auto& type = request.headers.recipe_type.value();
+  const auto path = parameter(request, "path");
+  const bool has_type = std::ranges::contains(configured_, type, &configured_recipe::type);
+  // A path chooses among all components of the type.
+  const auto name = path && has_type ? std::string_view{} : component_of(request);
+  std::string mounts;
+  for (const auto& recipe : configured_) {
+    if (name.empty() ? recipe.type != type : recipe.component != name) continue;
+    if (!path || path->starts_with(recipe.mount + '/')) {
+      return json_response(
+          json{{"component", recipe.component}, {"type", recipe.type}, {"mount", recipe.mount}});
+    }
+    mounts += (mounts.empty() ? "" : " or ") + recipe.mount;
+  }
+  throw api_error{400, "bad_path",
+                  formatted("'{}' must be a path below {}", path.value_or(""), mounts)};
+}
+
 api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t random) const {
-  const auto [component, name] = call_target(request);
+  const auto component = component_of(request);
+  const auto name = call_target(request).second;
   const auto found = components_.find(component);
   if (found == components_.end()) {
     throw api_error{404, "unknown_recipe",
@@ -134,7 +213,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
   const auto request_id = std::max<std::uint64_t>(
       1, has_key ? request_id_for_key(request, found->first + '/' + method.name) : random);
   const bool is_repeated = has_key && request.headers.retry.has_value();
-  const auto params = schema.encode(method, request.body, request_id, is_repeated);
+  const auto params =
+      schema.encode(method, request.body, request_id, is_repeated, calling_job(request));
   if (!params) throw mapping_error(params.error());
   // A session bounds the wait of a client that has vanished. The retry store keeps a result for
   // the limited wait only, so a longer call could take effect twice.
@@ -147,7 +227,7 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                                 method.has_options || recipe.uses_retry_store ? request_id : 0,
                                 temporary_session,
                                 recipe.uses_retry_store ? std::optional{scope} : std::nullopt,
-                                is_repeated},
+                                is_repeated, recipe.uses_retry_store ? earlier_wait_ms(request) : 0},
                 [owner = found->second, &schema, &method](const role::api::reply& reply) {
                   api_response response;
                   response.source = std::get<blob>(reply.value);
@@ -173,11 +253,11 @@ api_response recipe_catalog::console_page(const api_request& request) const {
                   "no running recipe has this page; /v1/recipes lists the running recipes"};
 }
 
-api_response recipe_catalog::listing(const std::vector<role::recipe::mounted>& mounts) const {
+api_response recipe_catalog::listing() const {
   const auto recipes =
       joined(components_, ",", [](const auto& entry) { return entry.second->listed; });
   auto configured = json::array();
-  for (const auto& recipe : mounts)
+  for (const auto& recipe : configured_)
     configured.push_back(
         {{"component", recipe.component}, {"type", recipe.type}, {"mount", recipe.mount}});
   return {200, R"({"configured":)" + dump(configured) + R"(,"recipes":[)" + recipes + "]}\n"};

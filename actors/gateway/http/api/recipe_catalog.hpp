@@ -18,7 +18,8 @@ namespace troupe::http {
 class recipe_catalog {
 public:
   [[nodiscard]] static bool serves(const api_request& request);
-  /// Whether `update` must come before `plan`, because the request names an unknown component.
+  /// Whether `update` must come before `plan`, because the request names an unknown component, or
+  /// the choice of one depends on the list of all components.
   [[nodiscard]] bool lacks_component(const api_request& request) const;
   void update(const std::vector<role::recipe::mounted>& mounts);
   void remove(const std::string& component) { components_.erase(component); }
@@ -28,6 +29,9 @@ public:
   api_plan plan(const api_request& request, std::uint64_t random);
 
 private:
+  struct configured_recipe {
+    std::string component, type, mount;
+  };
   struct entry {
     std::string type;
     std::string mount;
@@ -37,13 +41,18 @@ private:
     std::string listed = {};  ///< Its JSON object in `/v1/recipes`, which each new client reads.
   };
 
+  /// Returns the component that a request means. With Troupe-Recipe-Type, the name in its path is
+  /// only the default (docs/use/finding-recipes.md). Throws `api_error` if the type is ambiguous.
+  [[nodiscard]] std::string_view component_of(const api_request& request) const;
+  [[nodiscard]] api_response choice(const api_request& request) const;
   [[nodiscard]] api_plan plan_call(const api_request& request, std::uint64_t random) const;
   [[nodiscard]] api_response console_page(const api_request& request) const;
-  [[nodiscard]] api_response listing(const std::vector<role::recipe::mounted>& mounts) const;
+  [[nodiscard]] api_response listing() const;
   [[nodiscard]] api_response openapi() const;
 
   /// An open call shares the entry of its recipe.
   std::map<std::string, std::shared_ptr<const entry>, std::less<>> components_;
+  std::vector<configured_recipe> configured_;  ///< Of the last `update`, running or not.
 };
 
 }  // namespace troupe::http

@@ -77,6 +77,8 @@ void put(wire::RecipeMessage::Builder into, const remote_answer& from) {
   answer.setResultGone(about.result_gone);
   answer.setAfterLookup(about.after_lookup);
   answer.setNeedsAdmin(about.needs_admin);
+  if (!about.recipe_code.empty())
+    put_text([&](unsigned n) { return answer.initRecipeCode(n); }, about.recipe_code);
   if (!about.object.empty())
     put_text([&](unsigned n) { return answer.initObject(n); }, about.object);
 }
@@ -127,6 +129,7 @@ remote_answer answer_of(wire::RecipeAnswer::Reader from) {
   answer.what.about.result_gone = from.getResultGone();
   answer.what.about.after_lookup = from.getAfterLookup();
   answer.what.about.needs_admin = from.getNeedsAdmin();
+  answer.what.about.recipe_code = text_of(from.getRecipeCode());
   return answer;
 }
 

@@ -171,6 +171,7 @@ void put_refusal(api::Error::Builder into, const role::recipe::answered& from) {
   why.limit = from.about.limit;
   why.size = from.about.size;
   why.text = from.why;
+  why.recipe_code = from.about.recipe_code;
   put(into, why, from.about.path);
   if (from.error == error_code::operation_timeout && !from.about.result_gone)
     into.setCode(api::ErrorCode::CALL_AGAIN);

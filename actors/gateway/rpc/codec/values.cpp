@@ -108,6 +108,8 @@ void put(api::Error::Builder into, const problem& from, std::string_view path) {
   into.setSize(from.size);
   if (!path.empty()) put_text([&](unsigned n) { return into.initPath(n); }, path);
   if (!from.text.empty()) put_text([&](unsigned n) { return into.initMessage(n); }, from.text);
+  if (!from.recipe_code.empty())
+    put_text([&](unsigned n) { return into.initRecipeCode(n); }, from.recipe_code);
 }
 
 problem as_problem(error_code error) {

@@ -135,7 +135,7 @@ void task_door::throw_error(const call_error& error, const std::string& mount) {
     throw call_refused(
         formatted("{}; if {} is not a scheduler, name one with --mount", text, mount), error.kind);
   default:
-    throw call_refused(text, error.kind);
+    throw call_refused(text, error.kind, error.recipe_code);
   }
 }
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <optional>
 #include <ostream>
+#include <span>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -93,8 +95,9 @@ void report_retry(const task_wish& options, const scheduler::log_page& page, wor
          << task.job << ' ' << task.run << "` shows why, and --attempt chooses another\n";
 }
 
-void print_task_log(const task_wish& options, reconnector& sessions, task_door& door,
-                    workplace& at) {
+/// `first_page` replaces the first read.
+void print_task_log(const task_wish& options, reconnector& sessions, task_door& door, workplace& at,
+                    std::optional<scheduler::log_page> first_page = {}) {
   scheduler::log_page page{.attempt = options.attempt};
   bool has_announced_wait = false;
   do {
@@ -102,7 +105,9 @@ void print_task_log(const task_wish& options, reconnector& sessions, task_door& 
     const auto read = [&](task_door& source) {
       page = read_log_page(source, options.mount, options.on, page.attempt, offset);
     };
-    if (options.follow)
+    if (first_page)
+      page = *std::exchange(first_page, std::nullopt);
+    else if (options.follow)
       sessions.persist([&](workplace& here) {
         task_door current{here.with.native()};
         read(current);
@@ -170,6 +175,43 @@ run_attempts read_run_attempts(const task_wish& options, workplace& at) {
   return found;
 }
 
+/// Reads the first pages of many logs in one call.
+class log_prefetcher {
+public:
+  /// Returns the first page of the log of `attempts.front()`, or nothing if the caller must read it.
+  std::optional<scheduler::log_page> first_page(std::span<const logged_attempt> attempts,
+                                                const task_wish& options, task_door& door) {
+    const auto& wanted = attempts.front();
+    if (!pages_.contains(wanted.task) && attempts.size() > 1 && !is_refused_)
+      fetch(attempts, options, door);
+    auto found = pages_.extract(wanted.task);
+    if (found.empty() || found.mapped().attempt != wanted.number) return std::nullopt;
+    return std::move(found.mapped());
+  }
+
+private:
+  void fetch(std::span<const logged_attempt> attempts, const task_wish& options,
+             task_door& door) try {
+    constexpr std::size_t max_tasks = 100;
+    tasks::read_log request{options.on.job,          options.on.run, attempts.front().task,
+                            attempts.front().number, 0,              options.mount};
+    for (const auto& other : attempts.subspan(1, std::min(attempts.size() - 1, max_tasks)))
+      request.more_tasks.push_back(other.task);
+    auto reply = door.call(request);
+    pages_[request.task] = {reply.attempt, reply.offset, std::move(reply.text), reply.complete};
+    for (std::size_t i = 0; i < reply.more_pages.size(); ++i) {
+      auto& page = reply.more_pages[i];
+      pages_[request.more_tasks.at(i)] = {page.attempt, page.offset, std::move(page.text),
+                                          page.complete};
+    }
+  } catch (const call_refused&) {
+    is_refused_ = true;  // One log is closed to the caller, or the leader runs 0.8.0.
+  }
+
+  std::map<std::string, scheduler::log_page> pages_;  ///< By task.
+  bool is_refused_ = false;
+};
+
 /// Prints one log after another, each under a heading.
 void print_run_logs(task_wish options, reconnector& sessions, task_door& door, workplace& at) {
   auto run = read_run_attempts(options, at);
@@ -181,8 +223,10 @@ void print_run_logs(task_wish options, reconnector& sessions, task_door& door, w
            << ' ' << options.on.run << "` shows why\n";
   std::map<std::string, std::uint32_t> printed;
   std::string gap;
+  log_prefetcher prefetcher;
   for (;;) {
-    for (const auto& [task, number, has_failed, reason, error] : run.attempts) {
+    for (std::size_t i = 0; i < run.attempts.size(); ++i) {
+      const auto& [task, number, has_failed, reason, error] = run.attempts[i];
       if (at.show.failed()) return;
       if (std::exchange(printed[task], number) == number) continue;
       at.show.record("", formatted("{}==> {}, attempt {}{} <==\n", std::exchange(gap, "\n"),
@@ -190,7 +234,11 @@ void print_run_logs(task_wish options, reconnector& sessions, task_door& door, w
                                    has_failed ? failure_heading(reason, error) : ""));
       options.on.task = task;
       options.attempt = number;
-      print_task_log(options, sessions, door, at);
+      // With --follow, each read must be able to change to a new session.
+      print_task_log(options, sessions, door, at,
+                     options.follow
+                         ? std::nullopt
+                         : prefetcher.first_page(std::span{run.attempts}.subspan(i), options, door));
     }
     if (!goes_on()) break;
     std::this_thread::sleep_for(run_poll_interval);

@@ -158,7 +158,8 @@ public:
       return start(lines);
     } catch (const recipe_refusal& refusal) {
       if (lines.size() == 1)
-        throw recipe_refusal(refusal.error, error_of_line(lines.front().line, refusal.what()));
+        throw recipe_refusal(refusal.error, error_of_line(lines.front().line, refusal.what()),
+                             refusal.recipe_code);
     } catch (const usage_error&) {
       if (lines.size() == 1) throw;
     } catch (...) {

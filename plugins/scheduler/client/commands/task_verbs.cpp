@@ -135,13 +135,14 @@ bool accepts_latest(task_job how) {
   return how == explain_run || how == show_result || how == show_log;
 }
 
-/// The error code does not say whether the job, the run or the task is missing.
-std::string hint_for_refusal(const std::string& message, const task_wish& wish,
+/// `refusal` is a `call_refused` or a `recipe_refusal`.
+std::string hint_for_refusal(const auto& refusal, const task_wish& wish,
                              const std::string& typed_run, workplace& at) {
+  const std::string message = refusal.what();
   if (typed_run != wish.on.run && wish.on.run.starts_with("h-") &&
       message.find(wish.on.run) != std::string::npos)
     return formatted("; {} is the name of the run {}", wish.on.run, harmless(typed_run));
-  return message.find("there is no job ") == std::string::npos ? "" : job_name_hint(wish, at);
+  return refusal.recipe_code == "no_job" ? job_name_hint(wish, at) : "";
 }
 
 int with_door(task_job how, task_wish wish, workplace& at) {
@@ -157,11 +158,11 @@ int with_door(task_job how, task_wish wish, workplace& at) {
   } catch (const usage_error& error) {
     return wrong(at, error.what());
   } catch (const call_refused& why) {
-    at.err << "troupe: " << why.what() << hint_for_refusal(why.what(), wish, typed_run, at) << '\n';
+    at.err << "troupe: " << why.what() << hint_for_refusal(why, wish, typed_run, at) << '\n';
     return exit_refused;
   } catch (const recipe_refusal& refusal) {
     at.err << "troupe: " << harmless(refusal.what())
-           << hint_for_refusal(refusal.what(), wish, typed_run, at) << '\n';
+           << hint_for_refusal(refusal, wish, typed_run, at) << '\n';
     return refusal.error == error_code::operation_timeout ? exit_unreachable : exit_refused;
   }
 }

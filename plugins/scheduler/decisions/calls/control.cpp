@@ -86,10 +86,7 @@ std::string who_waits_for(book& with, const std::string& pool) {
 
 void pause_job(book& with, const std::string& job, bool paused) {
   auto* record = with.job(job);
-  if (record == nullptr) {
-    refuse(error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (record == nullptr) refuse_missing_job(job);
   if (record->paused && !paused) end_pause(with, job);
   record->paused = paused;
   arm_trigger(with, job);

@@ -190,10 +190,7 @@ job_page list_jobs(book& with, const std::string& after, const troupe::identitie
 job_details describe_job(book& with, const std::string& job, std::uint32_t revision,
                          const troupe::identities& caller) {
   const auto* const record = live_job(with, job);
-  if (record == nullptr) {
-    refuse(troupe::error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (record == nullptr) refuse_missing_job(job);
   require_read(with, with.paths().definition(job, record->revision), caller);
   if (revision == 0) revision = record->revision;
   const auto path = with.paths().definition(job, revision);

@@ -65,12 +65,17 @@ task_details details_of(book& with, const task_name& name, const troupe::identit
   return details;
 }
 
-void require_whole_result(book& with, const task_name& name, const task_record& task) {
+std::string incomplete_result_text(const task_name& name, const task_record& task) {
   const auto reason = incomplete_reason(task);
-  if (reason.empty() || !with.tree().has_level(troupe::feature_level::v0_9)) return;
-  refuse(troupe::error_code::incomplete_result,
-         troupe::formatted("the result of task {} in the run {} of job {} is incomplete: {}",
-                           name.task, name.run, name.job, reason));
+  if (reason.empty()) return {};
+  return troupe::formatted("the result of task {} in the run {} of job {} is incomplete: {}",
+                           name.task, name.run, name.job, reason);
+}
+
+void require_whole_result(book& with, const task_name& name, const task_record& task) {
+  const auto text = incomplete_result_text(name, task);
+  if (!text.empty() && with.tree().has_level(troupe::feature_level::v0_9))
+    refuse(troupe::error_code::incomplete_result, text);
 }
 
 }  // namespace scheduler

@@ -21,6 +21,9 @@ struct task_details {
 /// Refuses if the task does not exist, or if `caller` may not read the znodes that hold the data.
 task_details details_of(book& with, const task_name& name, const troupe::identities& caller);
 
+/// Returns the error for a result that a worker has cut or masked, or "" for a whole one.
+std::string incomplete_result_text(const task_name& name, const task_record& task);
+
 /// From level 9, refuses with `incomplete_result` if a worker has cut or masked the result.
 void require_whole_result(book& with, const task_name& name, const task_record& task);
 

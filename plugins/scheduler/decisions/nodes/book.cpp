@@ -3,11 +3,19 @@
 #include <algorithm>
 
 #include <troupe/base/prng.hpp>
+#include <troupe/base/text.hpp>
 
 namespace scheduler {
 
 void refuse(troupe::error_code error, const std::string& why) {
   throw troupe::decision_refused(error, why);
+}
+
+void refuse_missing_job(const std::string& job) {
+  throw troupe::decision_refused{
+      troupe::error_code::no_node,
+      troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job),
+      {.recipe_code = "no_job"}};
 }
 
 book::book(troupe::decision_tree& tree, const settings& common, std::uint64_t random)

@@ -268,5 +268,7 @@ private:
 
 /// Refuses the decision.
 [[noreturn]] void refuse(troupe::error_code error, const std::string& why);
+/// Refuses with `no_node` and the code `no_job`.
+[[noreturn]] void refuse_missing_job(const std::string& job);
 
 }  // namespace scheduler

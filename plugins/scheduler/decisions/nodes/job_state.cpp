@@ -22,19 +22,13 @@ void make_folders(book& with) {
 
 trigger_record& trigger_of(book& with, const std::string& job) {
   auto* trigger = with.trigger(job);
-  if (trigger == nullptr) {
-    refuse(troupe::error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (trigger == nullptr) refuse_missing_job(job);
   return *trigger;
 }
 
 const job_definition& newest_definition(book& with, const std::string& job) {
   const auto* record = with.job(job);
-  if (record == nullptr) {
-    refuse(troupe::error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (record == nullptr) refuse_missing_job(job);
   return with.definition(job, record->revision).job;
 }
 
@@ -84,7 +78,9 @@ void require_run_order(book& with, const std::string& job) {
 }
 
 void refuse_as_full(const std::string& job, const std::string& excess) {
-  refuse(troupe::error_code::quota_exceeded, troupe::formatted("job \"{}\" has {}", job, excess));
+  throw troupe::decision_refused{troupe::error_code::quota_exceeded,
+                                 troupe::formatted("job \"{}\" has {}", job, excess),
+                                 {.recipe_code = "job_full"}};
 }
 
 void require_quota(book& with, const std::string& job) {

@@ -111,10 +111,7 @@ void remove_tenant_runs(book& with, const std::string& job, const std::string& t
 std::uint32_t delete_backlog_runs(book& with, const std::string& job,
                                   const std::optional<std::string>& tenant) {
   const auto* record = with.job(job);
-  if (record == nullptr || record->deleted) {
-    refuse(troupe::error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (record == nullptr || record->deleted) refuse_missing_job(job);
   const auto runs = tenant ? cut_off_tenant(with, job, *tenant) : cut_off_all(with, job);
   if (runs == 0) return 0;
   // A tenant needs the walk only for runs that were scheduled or held below level 9.

@@ -81,10 +81,7 @@ std::size_t rerun_next_runs(book& with, const std::string& job, std::size_t max_
 
 std::size_t rerun_failed(book& with, const std::string& job, bool latest, const std::string& user) {
   const auto* record = with.job(job);
-  if (record == nullptr || record->deleted) {
-    refuse(troupe::error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (record == nullptr || record->deleted) refuse_missing_job(job);
   require_run_order(with, job);
   const auto failed = with.order_of(job).size(run_list::failed);
   if (failed == 0) return 0;

@@ -344,10 +344,7 @@ std::uint32_t delete_job(book& with, const std::string& job) {
   replace_if_corrupt(with, with.paths().job(job), job_record{1, false, false, {}});
   replace_if_corrupt(with, with.paths().trigger(job), trigger_record{});
   auto* record = with.job(job);
-  if (record == nullptr) {
-    refuse(troupe::error_code::no_node,
-           troupe::formatted("there is no job {}; `troupe tasks jobs` lists the jobs", job));
-  }
+  if (record == nullptr) refuse_missing_job(job);
   if (const auto follower = first_follower(with, job); !follower.empty()) {
     refuse(troupe::error_code::not_empty,
            troupe::formatted(

@@ -77,6 +77,16 @@ void put_fields(const task_outcome& task, wire::TaskFacts::Builder to) {
   put_each(task.attempts, to.initAttempts(list_size(task.attempts)));
 }
 
+void put_fields(const result_outcome& outcome, wire::Outcome::Builder to) {
+  static_assert(static_cast<int>(result_code::incomplete_result) ==
+                static_cast<int>(wire::OutcomeCode::INCOMPLETE_RESULT));
+  to.setCode(static_cast<wire::OutcomeCode>(outcome.code));
+  to.setTask(text_of(outcome.task));
+  to.setResult(data_of(outcome.result));
+  if (!outcome.message.empty()) to.setMessage(text_of(outcome.message));
+  if (!outcome.error.empty()) to.setError(text_of(outcome.error));
+}
+
 void put_fields(const log_page& page, wire::LogPage::Builder to) {
   to.setAttempt(page.attempt);
   to.setOffset(page.offset);

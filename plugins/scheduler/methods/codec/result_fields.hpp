@@ -7,6 +7,7 @@
 #include "core/znodes/text.hpp"
 #include "decisions/archive/outcome.hpp"
 #include "decisions/calls/overview.hpp"
+#include "decisions/calls/results.hpp"
 #include "decisions/calls/task_details.hpp"
 
 namespace scheduler {
@@ -15,6 +16,7 @@ void put_fields(const assignment_text& assignment, wire::Assignment::Builder to)
 void put_fields(const attempt_record& attempt, wire::AttemptFacts::Builder to);
 void put_fields(const task_outcome& task, wire::TaskFacts::Builder to);
 void put_fields(const task_details& task, wire::TaskDetails::Builder to);
+void put_fields(const result_outcome& outcome, wire::Outcome::Builder to);
 void put_fields(const log_page& page, wire::LogPage::Builder to);
 void put_fields(const run_facts& run, wire::RunFacts::Builder to);
 void put_fields(const job_status& job, wire::JobFacts::Builder to);

@@ -208,7 +208,8 @@ std::string scheduler_caller::awaited(std::uint64_t call) const {
     for (const auto run : results.getEnded()) {
       text += scheduler::string_of(run.getRun());
       if (run.hasSummary()) text += " " + states.at(run.getSummary().getState());
-      if (run.hasDetails()) text += " " + scheduler::string_of(run.getDetails().getResult());
+      if (run.hasOutcome() && run.getOutcome().getCode() == scheduler::wire::OutcomeCode::OK)
+        text += " " + scheduler::string_of(run.getOutcome().getResult());
       text += "\n";
     }
     return std::optional{text};

@@ -27,9 +27,10 @@ kj::Exception::Type type_of(fault what) {
   }
 }
 
-/// "limit 5, size 9, path /a b": for people, too.
+/// "limit 5, size 9, code job_full, path /a b": for people, too.
 std::string fields_of(const problem& why) {
-  return formatted("limit {}, size {}, path {}", why.limit, why.size, why.path);
+  return formatted("limit {}, size {}{}{}, path {}", why.limit, why.size,
+                   why.recipe_code.empty() ? "" : ", code ", why.recipe_code, why.path);
 }
 
 /// What follows `name` in `text`, which goes on behind that.
@@ -68,6 +69,11 @@ problem codec::as_problem(const kj::Exception& why) {
   std::string_view fields{context->description.begin(), context->description.size()};
   found.limit = take_refusal_field(fields, "limit ");
   found.size = take_refusal_field(fields, "size ");
+  if (constexpr std::string_view code = ", code "; fields.starts_with(code)) {
+    const auto end = fields.find(", path ");
+    found.recipe_code = fields.substr(code.size(), end - code.size());
+    fields.remove_prefix(end);
+  }
   fields.remove_prefix(std::string_view{", path "}.size());
   found.path = fields;
   // What stands before it is the name of the fault.

@@ -37,6 +37,8 @@ struct refusal_facts {
   bool after_lookup = false;
   /// For the audit log: the call has required the grant `admin`. A successful answer has it too.
   bool needs_admin = false;
+  /// The recipe's own name for the refusal, such as `job_full`, if the error code is too general.
+  std::string recipe_code = {};
 };
 
 /// A call needs a grant of at least one of the `permission` bits `wanted` on `path`.

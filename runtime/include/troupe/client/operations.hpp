@@ -105,6 +105,8 @@ struct problem {
   std::uint64_t limit = 0;
   std::uint64_t size = 0;
   std::string text = {};  ///< for people; may be empty
+  /// A recipe's own name for the error, such as "job_full", if it has one.
+  std::string recipe_code = {};
 };
 
 /// A page of children. `data` and `stat` of an entry are there if they were asked for.

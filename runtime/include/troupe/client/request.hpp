@@ -48,6 +48,8 @@ struct call_error {
   std::string path = {};     ///< The znode or mount concerned, if the server names one.
   std::uint64_t limit = 0;   ///< The limit that the request has exceeded, if any.
   std::uint64_t size = 0;    ///< The amount that has exceeded `limit`.
+  /// Tells a recipe's errors of one `kind` apart, as "job_full" does. It is empty for most errors.
+  std::string recipe_code = {};
 
   [[nodiscard]] bool is(client::fault wanted) const noexcept { return kind == wanted; }
   /// Compares with a recipe's own code, as in `error.is(locks::refusal_kind::busy)`.

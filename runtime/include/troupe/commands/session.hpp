@@ -75,8 +75,10 @@ public:
 /// A recipe has refused a call, or its parameters are invalid. `what()` is for people.
 class recipe_refusal : public std::runtime_error {
 public:
-  recipe_refusal(error_code code, const std::string& why) : std::runtime_error(why), error(code) {}
+  recipe_refusal(error_code code, const std::string& why, std::string_view own_code = {})
+      : std::runtime_error(why), error(code), recipe_code(own_code) {}
   error_code error;
+  std::string recipe_code;  ///< As in `call_error`.
 };
 
 /// A session with a deployment. Every call waits for its answer, and throws `not_connected` if

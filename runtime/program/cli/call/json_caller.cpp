@@ -36,7 +36,8 @@ std::string json_caller::call(client::blocking_session& session, const std::stri
   const auto answer = recipe.invoke(**method, *encoded);
   leave.reset();
   if (!answer)
-    throw recipe_refusal{client::to_error_code(answer.error().what), answer.error().text};
+    throw recipe_refusal{client::to_error_code(answer.error().what), answer.error().text,
+                         answer.error().recipe_code};
   const auto results = schema.decode(**method, *answer);
   if (!results) throw recipe_refusal{error_code::system_error, results.error().message};
   return *results;

@@ -12,8 +12,13 @@ namespace troupe {
 
 // The context has only built-in types, so CAF can print the error and send it to another node.
 caf::error to_caf_error(const call_error& error) {
-  return caf::make_error(caf::sec::runtime_error, error.code, error.message, error.path,
-                         static_cast<std::uint16_t>(error.kind), error.limit, error.size);
+  const auto make = [&](const auto&... more) {
+    return caf::make_error(caf::sec::runtime_error, error.code, error.message, error.path,
+                           static_cast<std::uint16_t>(error.kind), error.limit, error.size,
+                           more...);
+  };
+  // An application of 0.8.0 reads only the form without `recipe_code`.
+  return error.recipe_code.empty() ? make() : make(error.recipe_code);
 }
 
 call_error to_call_error(const caf::error& error) {
@@ -28,14 +33,18 @@ call_error to_call_error(const caf::error& error) {
   }
   if (error == caf::sec::runtime_error) {
     const auto& context = error.context();
-    if (context.match_elements<std::string, std::string, std::string, std::uint16_t, std::uint64_t,
-                               std::uint64_t>()) {
+    using text = std::string;
+    const bool has_recipe_code = context.match_elements<text, text, text, std::uint16_t,
+                                                        std::uint64_t, std::uint64_t, text>();
+    if (has_recipe_code ||
+        context.match_elements<text, text, text, std::uint16_t, std::uint64_t, std::uint64_t>()) {
       return {.kind = static_cast<client::fault>(context.get_as<std::uint16_t>(3)),
               .code = context.get_as<std::string>(0),
               .message = context.get_as<std::string>(1),
               .path = context.get_as<std::string>(2),
               .limit = context.get_as<std::uint64_t>(4),
-              .size = context.get_as<std::uint64_t>(5)};
+              .size = context.get_as<std::uint64_t>(5),
+              .recipe_code = has_recipe_code ? context.get_as<text>(6) : text{}};
     }
   }
   return {.message = adapter::error_text(error)};

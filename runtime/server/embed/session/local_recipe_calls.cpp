@@ -126,6 +126,7 @@ void local_recipe_calls::on_answer(role::recipe::answered& answer) {
   auto error = to_call_error(answer.error, std::move(answer.why), std::move(answer.about.path));
   error.limit = answer.about.limit;
   error.size = answer.about.size;
+  error.recipe_code = std::move(answer.about.recipe_code);
   listener_.on_call_answer(answer.call, std::move(error));
 }
 

@@ -18,7 +18,6 @@ namespace troupe::tasks::detail {
 
 struct run_end {
   ended_run announced;  ///< Without a summary, `describe_run` says what has become of the run.
-  std::optional<describe_run_result> described = {};
 };
 
 /// One thread's wait for a run.

@@ -28,44 +28,13 @@ std::optional<std::string> invalid_run_priority(std::int32_t priority) {
   return formatted("the priority {} is invalid; pass 0 (lowest) to 9 (highest)", priority);
 }
 
-bool is_run_label(std::string_view text) {
-  const auto is_allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_';
-  };
-  return !text.empty() && text.size() <= 64 && std::ranges::all_of(text, is_allowed);
-}
-
-/// The limits are the server's.
-std::optional<std::string> invalid_run_placement(const start_options& options) {
-  constexpr std::size_t label_limit = 16, cost_label_limit = 64;
-  constexpr std::int64_t cost_limit = 10'000;
-  if (options.labels.size() > label_limit)
-    return formatted("the run has {} labels; pass at most {}", options.labels.size(), label_limit);
-  if (const auto count = options.costs.size(); count > cost_label_limit)
-    return formatted("the run has {} costs; pass at most {}", count, cost_label_limit);
-  if (options.patience.count() < 0 || options.patience > std::chrono::days{3653})
-    return "the patience is invalid; pass zero to ten years";
-  auto labels = options.labels;
-  for (const auto& [label, cost] : options.costs) {
-    if (cost < 0 || cost > cost_limit)
-      return formatted("the cost {} of {} is invalid; pass 0 to {}", cost, label, cost_limit);
-    labels.push_back(label);
-  }
-  for (const auto& label : labels) {
-    if (!is_run_label(label))
-      return formatted("the label \"{}\" is invalid; use 1 to 64 letters, digits, - and _", label);
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 std::optional<std::string> detail::invalid_option(const start_options& options) {
   if (auto reason = invalid_run_priority(options.priority.value_or(0))) return reason;
   if (options.delay.count() > 0 && options.start_at)
     return "a run has one start time; pass `delay` or `start_at`";
-  return invalid_run_placement(options);
+  return std::nullopt;
 }
 
 detail::single_start detail::start_one(job_client_state& state, const run_handle& run,
@@ -80,11 +49,7 @@ detail::single_start detail::start_one(job_client_state& state, const run_handle
   return {options.key.empty() || reply->started};
 }
 
-bool is_job_full(const call_error& error) noexcept {
-  const auto name = error.message.find("job \"");
-  return error.is(fault::quota_exceeded) && name != std::string::npos &&
-         error.message.find("\" has ", name) != std::string::npos;
-}
+bool is_job_full(const call_error& error) noexcept { return error.recipe_code == "job_full"; }
 
 call_result<job_handle> job_handle::define(const define_options& options) const {
   task only{.name = "main"};

@@ -163,7 +163,7 @@ run_monitor::cost run_monitor::check(const await_set::wait_pointer& target) {
     return describe_cost + task_cost * std::ssize(found->tasks);
   const std::lock_guard lock{mutex_};
   if (found)
-    set_.finish(target, run_end{{.summary = found->summary}, *found});
+    set_.finish(target, run_end{{.summary = found->summary}});
   else
     set_.finish(target, found.error());
   return milliseconds{0};
